@@ -103,6 +103,7 @@ pub struct TopicConfig {
     pub(crate) remote_copy_lag_bytes: i64,
     /// `ottla.restore.in.progress`
     restore_in_progress: bool,
+    undelete_in_progress: bool,
 }
 
 impl TopicConfig {
@@ -112,6 +113,21 @@ impl TopicConfig {
     /// When a value does not fit its key.
     pub fn resolve(node: &BrokerConfig, overrides: &ConfigMap) -> Result<Self, ConfigError> {
         Ok(Self::of(&Resolved::of(node, overrides)?))
+    }
+
+    /// Marks the topic as undeleted but not open yet, and suspends its retention and compaction.
+    #[doc(hidden)]
+    pub const fn close_for_undelete(&mut self) {
+        self.undelete_in_progress = true;
+        (self.retention_ms, self.retention_bytes) = (-1, -1);
+        (self.min_compaction_lag_ms, self.max_compaction_lag_ms) = (i64::MAX, i64::MAX);
+    }
+
+    /// Whether the topic is undeleted but not open yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_being_undeleted(&self) -> bool {
+        self.undelete_in_progress
     }
 
     pub(crate) fn of(values: &Resolved) -> Self {
@@ -160,6 +176,7 @@ impl TopicConfig {
             remote_copy_lag_ms: values.get("remote.copy.lag.ms"),
             remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
             restore_in_progress: values.get("ottla.restore.in.progress"),
+            undelete_in_progress: false,
         }
     }
 }

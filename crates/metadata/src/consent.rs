@@ -12,6 +12,7 @@ const MAY_BE_REPLACED: u8 = 4;
 const HAS_FAST_FAILOVER: u8 = 8;
 const KEEPS_SESSION: u8 = 16;
 const COMPARES_LOGS: u8 = 32;
+const KEEPS_DELETED_TOPICS: u8 = 64;
 
 /// The parts of fast failover to which a registered node has agreed. Apache Kafka's nodes, and Ottla's nodes without
 /// fast failover, have agreed to none.
@@ -81,6 +82,20 @@ impl Consent {
     #[doc(hidden)]
     pub const fn compares_logs(self) -> bool {
         self.0 & COMPARES_LOGS != 0
+    }
+
+    /// This consent, for a node that [keeps deleted topics](Self::keeps_deleted_topics).
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn with_deleted_topics(self) -> Self {
+        Self(self.0 | KEEPS_DELETED_TOPICS)
+    }
+
+    /// Whether the node follows the notes about deleted topics, and accepts the return of a topic id.
+    #[must_use]
+    #[doc(hidden)]
+    pub const fn keeps_deleted_topics(self) -> bool {
+        self.0 & KEEPS_DELETED_TOPICS != 0
     }
 
     /// Whether the broker keeps its whole session even if its connection to the controller closes.

@@ -27,6 +27,7 @@ mod create_partitions;
 mod create_topics;
 mod delegation_tokens;
 mod delete_topics;
+mod deleted_notes;
 mod drained;
 mod early;
 mod elections;
@@ -43,6 +44,7 @@ mod registration;
 mod scram;
 mod sessions;
 mod topic_name;
+mod undelete;
 mod update_features;
 
 use std::{
@@ -87,6 +89,9 @@ use crate::{ConfigKind, Image, Position, Refusal, ReplayFault, Topic, VersionedR
 
 /// The most records that one decision may write.
 pub const MAX_RECORDS_PER_DECISION: usize = 10_000;
+
+/// The most records of a deletion or an undelete that are written as one batch.
+const MAX_ATOMIC_RECORDS: usize = 1000;
 
 /// Size limit of the records of one decision about ACLs, credentials or quotas. With their framing they fit the
 /// 8 MiB that Apache Kafka allows for a batch of the metadata log.
@@ -243,6 +248,10 @@ impl Controller {
         let mut draft = Draft::new(at);
         self.reports.begin_decision();
         let reply = command.decide(self, &mut draft);
+        if draft.may_affect_notes() {
+            self.tasks
+                .review_notes_by(at.now.mono + deleted_notes::MIN_PAUSE);
+        }
         Decision {
             base_offset: at.next_offset,
             records: draft.records,
@@ -261,10 +270,11 @@ impl Controller {
             self.registered_at
                 .insert(BrokerId(registration.broker_id), at.offset);
         }
-        let may_change_config = matches!(
-            record,
-            MetadataRecord::ConfigRecord(_) | MetadataRecord::EndTransactionRecord(_)
-        );
+        let may_change_config = if let MetadataRecord::ConfigRecord(it) = record {
+            !crate::deleted::is_shard(ConfigKind(it.resource_type), &it.resource_name)
+        } else {
+            matches!(record, MetadataRecord::EndTransactionRecord(_))
+        };
         if may_change_config {
             self.refresh_effective_config();
         }

@@ -28,6 +28,8 @@
 mod bootstrap;
 mod consent;
 mod controller;
+#[doc(hidden)]
+pub mod deleted;
 mod fault;
 mod features;
 mod image;

@@ -158,6 +158,8 @@
 
 mod api_key;
 mod compat;
+#[doc(hidden)]
+pub mod deleted_topics;
 mod frame;
 #[allow(
     missing_docs,

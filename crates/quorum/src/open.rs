@@ -58,7 +58,9 @@ pub struct QuorumStart {
 impl QuorumStart {
     /// Puts this node's consent to fast failover into its registrations.
     fn register_consent(&mut self, failover: &FastFailover) {
-        let consent = Consent::of_config(failover).with_log_comparison();
+        let consent = Consent::of_config(failover)
+            .with_log_comparison()
+            .with_deleted_topics();
         let broker = self.broker.iter_mut().map(|it| &mut it.incarnation_id);
         let controller = self.controller.iter_mut().map(|it| &mut it.incarnation_id);
         for id in broker.chain(controller) {

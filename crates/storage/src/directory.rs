@@ -50,6 +50,8 @@ mod error;
 #[doc(hidden)]
 pub mod incomplete;
 pub mod inventory;
+#[doc(hidden)]
+pub mod kept;
 mod layout;
 pub mod meta_properties;
 pub mod partition_metadata;

@@ -39,6 +39,11 @@ const DERIVED: &[(&str, &str)] = &[
     ("opa.authorizer.metrics.enabled", ".asks_opa"),
     ("ottla.authentication.timeout.ms", "settings.timeout"),
     ("ottla.fast.failover.enable", "failover.is_enabled"),
+    (
+        "ottla.deleted.topic.retention.ms",
+        ".deleted_topic_retention_ms",
+    ),
+    ("ottla.protected.topics.pattern", ".deletion_refusal"),
     ("ottla.scrub.interval.ms", ".scrub_interval"),
     ("ottla.topic.policy.configs", "policy.check_config"),
     ("ottla.topic.policy.exempt.pattern", "policy.check_name"),

@@ -209,6 +209,13 @@ impl BrokerConfig {
         &self.layers.topic_policy
     }
 
+    /// `ottla.deleted.topic.retention.ms`
+    #[doc(hidden)]
+    #[must_use]
+    pub fn deleted_topic_retention_ms(&self) -> i64 {
+        self.values().get("ottla.deleted.topic.retention.ms")
+    }
+
     /// Whether this node's settings turn on a schema registry whose state is in `topic`.
     #[doc(hidden)]
     #[must_use]

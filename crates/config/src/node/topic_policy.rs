@@ -3,7 +3,7 @@
 use std::{cmp::Ordering, fmt};
 
 use ottla_types::{
-    system_topics::SystemTopic,
+    system_topics::{Protection, SystemTopic},
     text::{Escaped, Quoted},
 };
 use regex::Regex;
@@ -18,6 +18,7 @@ use crate::{
 
 const NAME: &str = "ottla.topic.policy.name.pattern";
 const EXEMPT: &str = "ottla.topic.policy.exempt.pattern";
+const PROTECTED: &str = "ottla.protected.topics.pattern";
 const PARTITIONS: &str = "ottla.topic.policy.partitions";
 const REPLICATION_FACTOR: &str = "ottla.topic.policy.replication.factor";
 const CONFIGS: &str = "ottla.topic.policy.configs";
@@ -32,6 +33,7 @@ pub struct TopicPolicy {
     /// The pattern as it was given, and as it is applied to a whole name.
     name: Option<(String, Regex)>,
     exempt: Option<(String, Regex)>,
+    protected: Option<(String, Regex)>,
     partitions: Option<Range>,
     replication_factor: Option<Range>,
     configs: Vec<(&'static Key, Allowed)>,
@@ -70,6 +72,7 @@ impl TopicPolicy {
         Ok(Self {
             name: setting(values, NAME, pattern)?,
             exempt: setting(values, EXEMPT, pattern)?,
+            protected: setting(values, PROTECTED, pattern)?,
             partitions: setting(values, PARTITIONS, counts)?,
             replication_factor: setting(values, REPLICATION_FACTOR, counts)?,
             configs: rules.collect::<Result<_, _>>()?,
@@ -135,6 +138,22 @@ impl TopicPolicy {
             ),
             None => Ok(()),
         }
+    }
+
+    /// The message for the client if `ottla.protected.topics.pattern` forbids the deletion of a topic.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn deletion_refusal(&self, topic: &str) -> Option<String> {
+        let (text, regex) = self.protected.as_ref()?;
+        let is_disposable =
+            SystemTopic::named(topic).is_some_and(|it| it.protection == Protection::Disposable);
+        (regex.is_match(topic) && !is_disposable).then(|| {
+            format!(
+                "Topic '{}' is protected by {PROTECTED}={}. To delete it, first set a pattern that does not match it: \
+                 ottla configs --alter --entity-type brokers --entity-default --add-config '{PROTECTED}=[PATTERN]'",
+                Escaped(topic), Escaped(text)
+            )
+        })
     }
 
     fn refuse(

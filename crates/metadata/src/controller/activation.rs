@@ -37,6 +37,14 @@ impl Command for Activate {
         if is_empty {
             controller.write_bootstrap(draft);
         }
+        if crate::deleted::stored_notes(&controller.image)
+            .next()
+            .is_some()
+        {
+            controller
+                .tasks
+                .review_notes_by(draft.mono() + super::deleted_notes::MIN_PAUSE);
+        }
     }
 }
 
@@ -64,6 +72,9 @@ impl Command for Tick {
             && controller.remove_expired_tokens(MAX_TOKENS_PER_TICK, draft)
         {
             controller.tasks.token_check = Some(now);
+        }
+        if take_due(&mut controller.tasks.notes_review, now, None) {
+            controller.tasks.notes_review = controller.review_notes(draft).map(|pause| now + pause);
         }
         // One broker per tick, since each decision must be based on the records of the one before (I2).
         if controller.fence_one_stale_broker(draft) {
@@ -157,6 +168,7 @@ pub(super) struct PeriodicTasks {
     unclean_check: Option<Mono>,
     balance: Option<Mono>,
     token_check: Option<Mono>,
+    notes_review: Option<Mono>,
 }
 
 impl PeriodicTasks {
@@ -166,6 +178,7 @@ impl PeriodicTasks {
             unclean_check: Some(now + config.unclean_check_interval()),
             balance: config.balance_interval().map(|interval| now + interval),
             token_check: config.token_check_interval().map(|interval| now + interval),
+            notes_review: None,
         }
     }
 
@@ -174,12 +187,18 @@ impl PeriodicTasks {
         self.balance = self.balance.map(|due| due.min(at));
     }
 
+    /// Schedules a review of the notes about deleted topics for `at` or earlier.
+    pub(super) fn review_notes_by(&mut self, at: Mono) {
+        self.notes_review = Some(self.notes_review.map_or(at, |due| due.min(at)));
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         let all = [
             self.no_op,
             self.unclean_check,
             self.balance,
             self.token_check,
+            self.notes_review,
         ];
         all.into_iter().flatten().min()
     }

@@ -207,7 +207,7 @@ impl Controller {
             .try_for_each(|(key, value)| policy.check_config(name, key, value))
     }
 
-    fn check_new_name(&self, name: &str) -> Result<(), Refusal> {
+    pub(super) fn check_new_name(&self, name: &str) -> Result<(), Refusal> {
         if name == "__cluster_metadata" {
             let message = format!("Creation of internal topic {name} is prohibited.");
             return Err(Refusal::new(ErrorCode::INVALID_REQUEST, message));
@@ -445,7 +445,7 @@ impl Controller {
     }
 
     /// The initial state of a partition on `replicas`; `None` if none of them is active.
-    fn new_partition(&self, replicas: Vec<BrokerId>) -> Option<Partition> {
+    pub(super) fn new_partition(&self, replicas: Vec<BrokerId>) -> Option<Partition> {
         let cluster = self.image.cluster();
         let is_active = |id: &BrokerId| cluster.is_active(*id);
         let isr: Vec<BrokerId> = replicas.iter().copied().filter(is_active).collect();

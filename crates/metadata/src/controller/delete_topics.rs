@@ -57,6 +57,10 @@ impl Command for DeleteTopics {
             let outcome = controller.delete_topic(selector, *count, &selected, draft);
             outcomes.push(outcome);
         }
+        if draft.records.len() > super::MAX_ATOMIC_RECORDS {
+            // Each note precedes the removal of its topic, and does not count without it.
+            draft.allow_splitting();
+        }
         outcomes
     }
 }
@@ -108,6 +112,7 @@ impl Controller {
         if deleted.outcome.is_err() {
             return deleted;
         }
+        self.note_deletion(topic, draft);
         let record = RemoveTopicRecord {
             topic_id: topic.id,
             ..RemoveTopicRecord::default()

@@ -37,7 +37,7 @@ const REPORT_LIFETIME: Duration = Duration::from_secs(3);
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogReports {
     partitions: BTreeMap<Id, BTreeMap<BrokerId, Received>>,
-    voters: Vec<BrokerId>,
+    pub(super) voters: Vec<BrokerId>,
     /// The elections of the last decision, each with whether it may have lost records.
     elected: BTreeMap<Id, bool>,
 }

@@ -117,6 +117,9 @@ impl Controller {
         if let Some(row) = find(&self.image, name).filter(|it| it.is_protected()) {
             return Err(refusal(row, name, "it cannot be deleted"));
         }
+        if let Some(message) = self.effective.topic_policy().deletion_refusal(name) {
+            return Err(Refusal::new(ErrorCode::TOPIC_DELETION_DISABLED, message));
+        }
         let configs = self.image.configs();
         let Some(id) = configs.value(ConfigKind::TOPIC, name, HIGHEST_SCHEMA_ID) else {
             return Ok(None);

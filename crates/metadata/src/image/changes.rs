@@ -9,7 +9,7 @@ use super::{ConfigResource, Image, Topic};
 /// Deleted topics, and new or changed partitions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicChanges {
-    /// Topics of the old image whose id is not in the new one.
+    /// Topics of the old image whose id is not in the new one, or has another name there after an undelete.
     pub removed: Vec<Arc<Topic>>,
     /// Partitions of the new image that are not in the old one, or have another state there.
     pub changed: Vec<(Arc<Topic>, PartitionIndex)>,
@@ -22,11 +22,14 @@ pub fn topic_changes(old: &Image, new: &Image) -> TopicChanges {
     if Arc::ptr_eq(&old.topics, &new.topics) {
         return changes;
     }
-    let is_gone = |topic: &&Arc<Topic>| new.topics.by_id(topic.id).is_none();
+    let is_gone = |topic: &&Arc<Topic>| new.topics.id_of(&topic.name) != Some(topic.id);
     let replaced = old.topics.unshared(&new.topics).into_iter();
     changes.removed = replaced.filter(is_gone).cloned().collect();
     for topic in new.topics.unshared(&old.topics) {
-        let before = old.topics.by_id(topic.id);
+        let before = old
+            .topics
+            .by_id(topic.id)
+            .filter(|it| it.name == topic.name);
         let differing = topic.partitions.iter().filter(|(index, partition)| {
             before.and_then(|before| before.partition(*index)) != Some(*partition)
         });

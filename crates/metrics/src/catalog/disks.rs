@@ -19,6 +19,15 @@ declare! {
     /// Partitions of a commit whose log was synced directly, because the journal was full or the append too large.
     BYPASSES: Counter ["log_dir"] = Ottla "ottla_journal_bypasses_total";
 
+    /// Replicas of deleted topics that are kept for an undelete.
+    KEPT_REPLICAS: Gauge ["log_dir"] = Ottla "ottla_deleted_topic_replicas";
+
+    /// Bytes of the segments of these replicas.
+    KEPT_BYTES: Gauge ["log_dir"] = Ottla "ottla_deleted_topic_bytes";
+
+    /// Replicas of deleted topics that were erased before their expiry, to free space.
+    RECLAIMED_REPLICAS: Counter ["log_dir"] = Ottla "ottla_deleted_topic_reclaimed_replicas_total";
+
     /// Bytes of journal space that commits have taken, including padding.
     WRITTEN_BYTES: Counter ["log_dir"] = Ottla "ottla_journal_written_bytes_total";
 

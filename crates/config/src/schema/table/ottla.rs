@@ -21,6 +21,10 @@ rows! {
         "Size of each log directory's journal, which makes writes to all its partitions durable with one sync. 0 disables the journal; -1 means 64 KiB per partition, at least 64 and at most 256 MiB.";
     Long "ottla.scrub.interval.ms" = "604800000", AtLeast(-1), Medium ClusterWide hidden,
         "Time from the end of one background scan of a log directory's segments for damaged records to the start of the next. -1 turns the periodic scan off; 0 is not allowed.";
+    Long "ottla.deleted.topic.retention.ms" = "86400000", AtLeast(0), High ClusterWide hidden,
+        "Time for which a deleted topic stays on disk and in remote storage, so that it can be undeleted. 0 erases it at once. A change also applies to earlier deletions. If a broker and the active controller differ, the shorter time applies.";
+    String "ottla.protected.topics.pattern" = null, Unchecked, Medium ClusterWide hidden,
+        "A regular expression for the whole names of topics that cannot be deleted.";
     Boolean "ottla.storage.auto.format" = "true", Unchecked, Medium ReadOnly hidden,
         "Whether a start may format empty log directories. With `false`, only `ottla storage format` does, as in Apache Kafka, so a node whose disks are all unmounted cannot begin a new cluster.";
     String "ottla.ssl.crl.location" = null, Unchecked, Medium PerBroker hidden,

@@ -1,0 +1,307 @@
+//! The undelete, opening and purge of a deleted topic.
+//!
+//! - U1 The topic keeps its id, and its epochs continue above all that it has had.
+//! - U2 A partition's first leader has its best copy, and is alone in the ISR.
+//! - U3 A partition whose best copy may lack committed records comes back only with the caller's consent.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_protocol::{
+    deleted_topics::{Action, Change, KeptCopy, PartitionPlan, Undelete},
+    metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
+};
+use ottla_types::{
+    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, system_topics::SystemTopic, text::joined,
+};
+
+use super::{Command, Controller, Draft, MAX_ATOMIC_RECORDS};
+use crate::{
+    ConfigKind, ConfigMap, ConfigResource, Consent, Partition, PartitionEpoch, Refusal,
+    VersionedRecord,
+    deleted::{
+        self, Note, Source, State,
+        fields::{self, Placement},
+    },
+    image::config_record,
+};
+
+impl Command for Change {
+    type Reply = Result<Vec<PartitionPlan>, Refusal>;
+
+    fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
+        let Some(note) = deleted::note(&controller.image, self.topic) else {
+            let message = format!("No deleted topic has the id {}.", self.topic);
+            return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
+        };
+        let current = controller.image.topics().by_id(note.id);
+        let current = current.map(|it| it.name.to_string()).unwrap_or_default();
+        match (self.action, note.state) {
+            (Action::Undelete(terms), State::Kept) => {
+                return controller.undelete(note, &terms, draft);
+            }
+            (Action::Purge, State::Kept) => controller.advance_note(note, State::Purged, draft),
+            (Action::Open, State::Closed) => controller.advance_note(note, State::Opened, draft),
+            (Action::Purge, State::Purged) | (Action::Open, State::Opened) => {}
+            (Action::Undelete(terms), State::Closed | State::Opened) if terms.name == current => {}
+            (Action::Undelete(_) | Action::Purge, State::Closed | State::Opened) => {
+                let message = format!("The topic was undeleted, and has the name '{current}'.");
+                return Err(Refusal::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));
+            }
+            (Action::Open, State::Kept) => {
+                let message = format!("The topic '{}' is deleted. Undelete it first.", note.name);
+                return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
+            }
+            (Action::Undelete(_) | Action::Open, State::Purged) => {
+                let message = format!(
+                    "The deleted topic '{}' has expired, or was purged.",
+                    note.name
+                );
+                return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
+            }
+        }
+        Ok(Vec::new())
+    }
+}
+
+impl Controller {
+    fn undelete(
+        &self,
+        note: Note,
+        terms: &Undelete,
+        draft: &mut Draft,
+    ) -> Result<Vec<PartitionPlan>, Refusal> {
+        self.check_nodes_undelete()?;
+        self.check_undeleted_name(&note, &terms.name)?;
+        let settings = self.undeleted_settings(&note, terms)?;
+        let placements = fields::placements(&self.image, note.id);
+        let Some(placements) =
+            placements.filter(|it| i32::try_from(it.len()) == Ok(note.partitions))
+        else {
+            let message = "The metadata of the deleted topic is malformed.";
+            return Err(Refusal::new(ErrorCode::UNKNOWN_SERVER_ERROR, message));
+        };
+        let mut copies = BTreeMap::<_, Vec<_>>::new();
+        for copy in &terms.copies {
+            copies.entry(copy.partition).or_default().push(*copy);
+        }
+        let (mut plans, mut partitions) = (Vec::new(), Vec::new());
+        for (index, placement) in note.indexes().zip(&placements) {
+            let plan =
+                self.plan_partition(index, placement, &copies.remove(&index).unwrap_or_default());
+            partitions.push(self.undeleted_partition(&note, placement, plan.source)?);
+            plans.push(plan);
+        }
+        if terms.validate_only {
+            return Ok(plans);
+        }
+        check_consent(&plans, terms)?;
+        self.write_undeleted(&note, &terms.name, settings, &partitions, draft);
+        draft.extend(fields::save_sources(note.id, plans.iter().map(source_of)));
+        self.advance_note(note, State::Closed, draft);
+        draft.push(deleted::last_undelete_record(draft.next_offset()));
+        self.fit_into_batches(draft).map(|()| plans)
+    }
+
+    /// Refuses other nodes, which lose a topic whose removal and return reach them in one update.
+    fn check_nodes_undelete(&self) -> Result<(), Refusal> {
+        let cluster = self.image.cluster();
+        let voters = self.reports.voters.iter();
+        let voters = voters.filter_map(|id| Some((*id, cluster.controller(*id)?.incarnation_id)));
+        let nodes = cluster
+            .brokers()
+            .map(|it| (it.id, it.incarnation_id))
+            .chain(voters);
+        let others = nodes.filter(|(_, it)| !Consent::of(*it).keeps_deleted_topics());
+        let others = BTreeSet::from_iter(others.map(|(id, _)| id));
+        if others.is_empty() {
+            return Ok(());
+        }
+        let message = format!(
+            "Node(s) {} run Apache Kafka or an Ottla without undelete. Upgrade them, or unregister those that are \
+             gone for good.",
+            joined(&others)
+        );
+        Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
+    }
+
+    fn check_undeleted_name(&self, note: &Note, name: &str) -> Result<(), Refusal> {
+        self.check_new_name(name)?;
+        let message = if name == note.name {
+            return Ok(());
+        } else if note.is_tiered {
+            "A tiered topic cannot get another name, since its objects are stored under the old one. Delete the \
+             topic that has taken the name, or use `ottla restore`."
+        } else if SystemTopic::named(name).is_some() || self.effective.serves_registry_on(name) {
+            "The new name is that of a system topic."
+        } else {
+            return Ok(self.effective.topic_policy().check_name(name)?);
+        };
+        Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
+    }
+
+    fn undeleted_settings(&self, note: &Note, terms: &Undelete) -> Result<ConfigMap, Refusal> {
+        let saved = deleted::settings(&self.image, note.id);
+        let mut settings = saved.clone();
+        settings.extend(terms.settings.iter().cloned());
+        if settings != saved {
+            let scope = ottla_config::Scope::Topic;
+            let entries =
+                ottla_config::entries_to_validate(&self.effective, scope, &saved, &settings);
+            self.check_configs(&ConfigResource::topic(&terms.name), &entries)?;
+            ottla_config::validate_topic_change(&saved, &settings)
+                .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
+        }
+        Ok(settings)
+    }
+
+    /// Chooses the best copy (U2). Among equal ones, that of the preferred leader wins.
+    fn plan_partition(
+        &self,
+        partition: PartitionIndex,
+        placement: &Placement,
+        copies: &[KeptCopy],
+    ) -> PartitionPlan {
+        let in_sync = || {
+            copies
+                .iter()
+                .filter(|it| placement.in_sync.contains(&it.broker))
+        };
+        let committed = in_sync().map(|it| it.high_watermark).max();
+        let is_complete = |it: &KeptCopy| {
+            it.is_intact && placement.in_sync.contains(&it.broker) && Some(it.end) >= committed
+        };
+        let usable = copies
+            .iter()
+            .filter(|it| self.image.cluster().is_active(it.broker));
+        let source = usable.copied().max_by_key(|it| {
+            let is_preferred = placement.replicas.first() == Some(&it.broker);
+            (
+                is_complete(it),
+                it.last_epoch,
+                it.end,
+                it.start,
+                is_preferred,
+            )
+        });
+        PartitionPlan {
+            partition,
+            source,
+            is_complete: source.as_ref().is_some_and(is_complete),
+            in_sync: placement.in_sync.clone(),
+        }
+    }
+
+    /// The first state of an undeleted partition. Other brokers replace those that are unregistered.
+    fn undeleted_partition(
+        &self,
+        note: &Note,
+        placement: &Placement,
+        source: Option<KeptCopy>,
+    ) -> Result<Partition, Refusal> {
+        let cluster = self.image.cluster();
+        let former = placement
+            .replicas
+            .iter()
+            .copied()
+            .filter(|id| cluster.broker(*id).is_some());
+        let is_spare = |id: &BrokerId| {
+            cluster.is_active(*id)
+                && !placement.replicas.contains(id)
+                && self.check_not_cordoned([id]).is_ok()
+        };
+        let mut replicas =
+            Vec::from_iter(former.chain(cluster.brokers().map(|it| it.id).filter(is_spare)));
+        let nobody = || {
+            Refusal::new(
+                ErrorCode::BROKER_NOT_AVAILABLE,
+                "No broker can lead the topic.",
+            )
+        };
+        let any_active = || replicas.iter().copied().find(|id| cluster.is_active(*id));
+        let leader = source
+            .map(|it| it.broker)
+            .or_else(any_active)
+            .ok_or_else(nobody)?;
+        replicas.truncate(placement.replicas.len());
+        if !replicas.contains(&leader) {
+            replicas.insert(0, leader);
+            replicas.truncate(placement.replicas.len().max(1));
+        }
+        Ok(Partition {
+            leader: Some(leader),
+            isr: vec![leader],
+            leader_epoch: LeaderEpoch(note.leader_epoch.0.saturating_add(1)),
+            partition_epoch: PartitionEpoch(note.partition_epoch.0.saturating_add(1)),
+            ..self.new_partition(replicas).ok_or_else(nobody)?
+        })
+    }
+
+    fn write_undeleted(
+        &self,
+        note: &Note,
+        name: &str,
+        mut settings: ConfigMap,
+        partitions: &[Partition],
+        draft: &mut Draft,
+    ) {
+        let record = TopicRecord {
+            name: name.to_owned().into(),
+            topic_id: note.id,
+            ..TopicRecord::default()
+        };
+        draft.push(VersionedRecord::new(MetadataRecord::TopicRecord(record), 0));
+        draft.extend(self.inherit_highest_id(name, &mut settings));
+        for (key, value) in &settings {
+            draft.push(config_record(ConfigKind::TOPIC, name, key, Some(value)));
+        }
+        let version = self.image.features().metadata_version();
+        for (index, partition) in note.indexes().zip(partitions) {
+            draft.push(partition.to_record(note.id, index, version));
+        }
+    }
+
+    /// Turns a large decision into a metadata transaction. A topic can have grown beyond the size of a batch.
+    fn fit_into_batches(&self, draft: &mut Draft) -> Result<(), Refusal> {
+        if draft.records.len() <= MAX_ATOMIC_RECORDS
+            || !self.image.features().metadata_version().has_transactions()
+        {
+            return draft.discard_if_excessive();
+        }
+        let begin = MetadataRecord::BeginTransactionRecord(BeginTransactionRecord::default());
+        let end = MetadataRecord::EndTransactionRecord(EndTransactionRecord::default());
+        draft.records.insert(0, VersionedRecord::new(begin, 0));
+        draft.push(VersionedRecord::new(end, 0));
+        draft.allow_splitting();
+        Ok(())
+    }
+}
+
+/// Checks U3.
+fn check_consent(plans: &[PartitionPlan], terms: &Undelete) -> Result<(), Refusal> {
+    let accepted = BTreeSet::from_iter(&terms.accept_loss);
+    let mut lossy = plans
+        .iter()
+        .filter(|it| !it.is_complete && !accepted.contains(&it.partition));
+    let Some(first) = lossy.next() else {
+        return Ok(());
+    };
+    let message = format!(
+        "{} partition(s) have no complete copy on a running broker, such as partition {}, which was in sync on \
+         the brokers [{}]. Start these brokers, or accept the loss.",
+        lossy.count() + 1,
+        first.partition,
+        joined(&first.in_sync)
+    );
+    Err(Refusal::new(
+        ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE,
+        message,
+    ))
+}
+
+const fn source_of(plan: &PartitionPlan) -> Source {
+    match plan.source {
+        Some(_) if plan.is_complete => Source::Complete,
+        Some(_) => Source::Partial,
+        None => Source::Empty,
+    }
+}

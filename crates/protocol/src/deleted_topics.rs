@@ -1,0 +1,156 @@
+//! The messages with which Ottla's tools list, undelete and purge deleted topics.
+//!
+//! All travel in the tagged field [`TAG`]. A response without it is from a node that keeps no deleted topics.
+//!
+//! | API | request | response | right on the cluster |
+//! |---|---|---|---|
+//! | DescribeLogDirs v2+, to each broker | [`Question`] | [`Report`] | DESCRIBE, and ALTER to pin |
+//! | DeleteTopics v4+ without topics | [`Change`] | [`Outcome`] | ALTER |
+//!
+//! A message starts with a version byte. Within a version, each struct may grow at its end.
+
+mod codec;
+
+use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs};
+
+pub use codec::{Message, MessageError};
+
+/// The tag in requests and responses.
+pub const TAG: u32 = 0x4f60;
+/// The client id whose transaction markers take effect in a closed topic.
+pub const CLIENT_ID: &str = "__ottla_undelete";
+/// The most topics in one [`Report`].
+pub const PAGE_TOPICS: usize = 2000;
+
+/// A request for the deleted topics that one broker knows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Question {
+    /// The topic to report with its settings and copies. Zero lists all topics without these.
+    pub topic: TopicId,
+    /// The id after which the list starts.
+    pub after: TopicId,
+    /// Whether the broker holds its copies of `topic` for five minutes. On a full disk they then go last.
+    pub pin: bool,
+}
+
+/// One broker's answer to a [`Question`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The error of the whole question.
+    pub error: ErrorCode,
+    /// The topics that the client may describe, in the order of their ids.
+    pub topics: Vec<KeptTopic>,
+    /// Whether more topics follow the last one.
+    pub has_more: bool,
+}
+
+/// A deleted topic, or one whose undelete is not finished.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeptTopic {
+    /// Its id.
+    pub id: TopicId,
+    /// Its name at the deletion.
+    pub name: String,
+    /// The time of the deletion.
+    pub deleted_at: WallMs,
+    /// The time at which this broker erases its copies.
+    pub expires_at: WallMs,
+    /// The number of partitions.
+    pub partitions: i32,
+    /// Whether it may have remote segments.
+    pub is_tiered: bool,
+    /// Whether a broker that keeps no deleted topics was registered at the deletion.
+    pub had_other_brokers: bool,
+    /// Its current name, if it is undeleted and still closed.
+    pub undeleted_as: Option<String>,
+    /// Whether it is purged or expired. It is reported only until this broker has erased its copies.
+    pub is_purged: bool,
+    /// Whether this broker is still closing replicas of it. Ask again.
+    pub is_pending: bool,
+    /// The number of copies on this broker.
+    pub copy_count: i32,
+    /// Their size.
+    pub bytes: i64,
+    /// Its own settings, if the client may describe them.
+    pub settings: Vec<(String, String)>,
+    /// The readable copies on this broker.
+    pub copies: Vec<KeptCopy>,
+}
+
+/// One replica of a deleted topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeptCopy {
+    /// The broker that has it.
+    pub broker: BrokerId,
+    /// The partition.
+    pub partition: PartitionIndex,
+    /// The log start offset.
+    pub start: Offset,
+    /// The log end offset.
+    pub end: Offset,
+    /// The high watermark that the replica knew.
+    pub high_watermark: Offset,
+    /// The leader epoch of its last records.
+    pub last_epoch: LeaderEpoch,
+    /// Whether the broker knows of no damaged or missing records.
+    pub is_intact: bool,
+}
+
+/// A request to the controller about one deleted topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// The topic.
+    pub topic: TopicId,
+    /// The action. Each can be repeated.
+    pub action: Action,
+}
+
+/// The action of a [`Change`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Brings the topic back, closed to producers and without retention.
+    Undelete(Undelete),
+    /// Opens an undeleted topic.
+    Open,
+    /// Erases the topic's copies and remote segments.
+    Purge,
+}
+
+/// The terms of an undelete.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Undelete {
+    /// The name that the topic gets.
+    pub name: String,
+    /// Settings that replace the saved ones, such as an unlimited retention.
+    pub settings: Vec<(String, String)>,
+    /// The copies in the reports of all brokers.
+    pub copies: Vec<KeptCopy>,
+    /// The partitions that may come back with records missing.
+    pub accept_loss: Vec<PartitionIndex>,
+    /// Whether only the plan is wanted. It needs no consent to a loss.
+    pub validate_only: bool,
+}
+
+/// The controller's answer to a [`Change`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Outcome {
+    /// The error.
+    pub error: ErrorCode,
+    /// The reason for the error, with the remedy.
+    pub message: Option<String>,
+    /// The plan of an undelete. Empty if the topic was undeleted before.
+    pub partitions: Vec<PartitionPlan>,
+}
+
+/// The source of one partition in an undelete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartitionPlan {
+    /// The partition.
+    pub partition: PartitionIndex,
+    /// The copy that leads. Without one, the partition starts empty.
+    pub source: Option<KeptCopy>,
+    /// Whether the source has every committed record.
+    pub is_complete: bool,
+    /// The brokers that had every committed record at the deletion.
+    pub in_sync: Vec<BrokerId>,
+}

@@ -1,0 +1,254 @@
+//! A file system that erases kept replicas, oldest first, instead of refusing a write for lack of space.
+//!
+//! Writes are positional, so a refused one can be repeated. A failed sync cannot, since it may have dropped its bytes.
+
+use std::{
+    io::{self, IoSlice},
+    os::fd::BorrowedFd,
+    path::Path,
+    sync::{Arc, atomic::Ordering},
+};
+
+use tracing::warn;
+
+use super::{KeptReplica, KeptReplicas, Root};
+use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
+
+/// Two directories count as one volume if their sizes are equal, and their free space differs by at most this.
+const SAME_VOLUME_BYTES: u64 = 16 << 20;
+
+pub(super) fn is_no_space(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    )
+}
+
+impl KeptReplicas {
+    /// The file system for all other writes of the node.
+    #[must_use]
+    pub fn file_system(self: &Arc<Self>) -> Arc<dyn FileSystem> {
+        Arc::new(Reclaiming(Arc::clone(self)))
+    }
+
+    /// Erases the oldest replica on the volume of a directory. Returns whether one is gone.
+    pub fn reclaim(&self, full: usize) -> bool {
+        let pins = self.pins.lock().clone();
+        let age = |it: &KeptReplica| (pins.contains_key(&it.file.topic), it.file.metadata_offset);
+        let candidates = self.roots.iter().enumerate().filter_map(|(index, root)| {
+            let oldest = root
+                .replicas
+                .lock()
+                .values()
+                .min_by_key(|it| age(it))
+                .cloned()?;
+            (index == full || self.is_same_volume(root, self.roots.get(full)?))
+                .then_some((index, root, oldest))
+        });
+        let mut candidates = Vec::from_iter(candidates);
+        candidates.sort_by_key(|(.., it)| age(it));
+        candidates.into_iter().any(|(index, root, replica)| {
+            let (erased, path) = (self.erase(index, &replica), replica.directory.path.display());
+            match &erased {
+                Ok(true) => {
+                    root.reclaimed.fetch_add(1, Ordering::Relaxed);
+                    warn!(
+                        "Erased {path} ({} bytes) before its expiry, because the disk is running out of space. \
+                         An undelete of its topic now needs another broker's copy.",
+                        replica.file.bytes
+                    );
+                }
+                Ok(false) => {}
+                Err(error) => warn!("The disk is running out of space, and a deleted topic stays: {error}"),
+            }
+            erased.is_ok()
+        })
+    }
+
+    fn is_same_volume(&self, one: &Root, other: &Root) -> bool {
+        match [one, other].map(|it| self.fs.space(&it.path)) {
+            [Ok(Some(one)), Ok(Some(other))] => {
+                one.0 == other.0 && one.1.abs_diff(other.1) <= SAME_VOLUME_BYTES
+            }
+            [Ok(None), Ok(None)] => true,
+            _ => false,
+        }
+    }
+
+    fn root_of(&self, path: &Path) -> Option<usize> {
+        let holders = self
+            .roots
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| path.starts_with(&it.path));
+        // The directory of the metadata log comes last, and may be a log directory too.
+        holders
+            .rev()
+            .max_by_key(|(_, it)| it.path.as_os_str().len())
+            .map(|(index, _)| index)
+    }
+
+    /// Repeats `write` for as long as it lacks space, and this thread or another one frees some.
+    fn with_space<T>(
+        &self,
+        root: Option<usize>,
+        write: impl Fn() -> io::Result<T>,
+    ) -> io::Result<T> {
+        loop {
+            let before = self.erased.load(Ordering::Acquire);
+            let is_freed = || self.erased.load(Ordering::Acquire) != before;
+            match (write(), root) {
+                (Err(error), Some(root)) if is_no_space(&error) => {
+                    let has_erased = !is_freed() && self.reclaim(root);
+                    if !has_erased && !is_freed() {
+                        return Err(error);
+                    }
+                }
+                (outcome, _) => return outcome,
+            }
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Reclaiming(Arc<KeptReplicas>);
+
+impl Reclaiming {
+    fn write<T>(
+        &self,
+        path: &Path,
+        write: impl Fn(&dyn FileSystem) -> io::Result<T>,
+    ) -> io::Result<T> {
+        self.0
+            .with_space(self.0.root_of(path), || write(&*self.0.fs))
+    }
+}
+
+impl FileSystem for Reclaiming {
+    fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
+        if access == Access::Read {
+            return self.0.fs.open(path, access);
+        }
+        let (kept, root) = (Arc::clone(&self.0), self.0.root_of(path));
+        let file = kept.with_space(root, || kept.fs.open(path, access))?;
+        Ok(Arc::new(ReclaimingFile { file, kept, root }))
+    }
+
+    fn open_durable(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        let (kept, root) = (Arc::clone(&self.0), self.0.root_of(path));
+        let file = kept.fs.open_durable(path)?;
+        Ok(Arc::new(ReclaimingFile { file, kept, root }))
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.write(path, |fs| fs.create_dir_all(path))
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.write(to, |fs| fs.rename(from, to))
+    }
+
+    fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        self.write(path, |fs| fs.replace(path, bytes))
+    }
+
+    fn open_uncached(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.0.fs.open_uncached(path)
+    }
+
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        self.0.fs.read(path)
+    }
+
+    fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
+        self.0.fs.read_dir(path)
+    }
+
+    fn metadata(&self, path: &Path) -> io::Result<Metadata> {
+        self.0.fs.metadata(path)
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        self.0.fs.remove_file(path)
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.0.fs.remove_dir_all(path)
+    }
+
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        self.0.fs.sync_dir(path)
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
+        self.0.fs.lock(path)
+    }
+
+    fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
+        self.0.fs.space(path)
+    }
+
+    fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
+        self.0.fs.sync_volumes(paths)
+    }
+
+    fn open_files(&self) -> &OpenFiles {
+        self.0.fs.open_files()
+    }
+}
+
+#[derive(Debug)]
+struct ReclaimingFile {
+    file: Arc<dyn File>,
+    kept: Arc<KeptReplicas>,
+    root: Option<usize>,
+}
+
+impl File for ReclaimingFile {
+    fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
+        self.kept
+            .with_space(self.root, || self.file.write_at(parts, offset))
+    }
+
+    fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.kept
+            .with_space(self.root, || self.file.write_durably(bytes, offset))
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.kept.with_space(self.root, || self.file.set_len(len))
+    }
+
+    fn allocate(&self, offset: u64, len: u64) -> io::Result<()> {
+        self.kept
+            .with_space(self.root, || self.file.allocate(offset, len))
+    }
+
+    fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
+        self.file.read_at(to, max, offset)
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+
+    fn set_modified(&self, ms: i64) -> io::Result<()> {
+        self.file.set_modified(ms)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.file.sync_data()
+    }
+
+    fn advise_unneeded(&self, offset: u64, len: u64) {
+        self.file.advise_unneeded(offset, len);
+    }
+
+    fn begin_writing(&self, offset: u64, len: u64) {
+        self.file.begin_writing(offset, len);
+    }
+
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        self.file.descriptor()
+    }
+}
