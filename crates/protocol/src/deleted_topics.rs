@@ -7,6 +7,8 @@
 //! | DescribeLogDirs v2+, to each broker | [`Question`] | [`Report`] | DESCRIBE, and ALTER to pin |
 //! | DeleteTopics v4+ without topics | [`Change`] | [`Outcome`] | ALTER |
 //!
+//! In WriteTxnMarkers, the tag marks the only markers that take effect in a closed topic. Its value is ignored.
+//!
 //! A message starts with a version byte. Within a version, each struct may grow at its end.
 
 mod codec;
@@ -17,8 +19,6 @@ pub use codec::{Message, MessageError};
 
 /// The tag in requests and responses.
 pub const TAG: u32 = 0x4f60;
-/// The client id whose transaction markers take effect in a closed topic.
-pub const CLIENT_ID: &str = "__ottla_undelete";
 /// The most topics in one [`Report`].
 pub const PAGE_TOPICS: usize = 2000;
 

@@ -18,9 +18,12 @@
 mod coordinators;
 mod hanging;
 pub(super) mod producers;
+mod undeleted;
 
 pub use coordinators::{
     TransactionDescription, TransactionFilter, TransactionListing, TransactionState,
 };
 pub use hanging::{HangingSearch, HangingTransaction, SearchError};
 pub use producers::{AbortSpec, ProducerState};
+#[doc(hidden)]
+pub use undeleted::{EndedTransaction, TransactionOutcome};

@@ -1,8 +1,13 @@
 //! The functions that the fuzz targets of this crate run, one for each target.
 
 use ottla_protocol::{
-    ApiKey, FrameSplitter, group::GroupKey, metadata::MetadataRecord, parse_request, quorum_state,
-    recode, share::ShareKey, transaction::TransactionKey,
+    ApiKey, FrameSplitter,
+    deleted_topics::{Change, Message, Outcome, Question, Report},
+    group::GroupKey,
+    metadata::MetadataRecord,
+    parse_request, quorum_state, recode,
+    share::ShareKey,
+    transaction::TransactionKey,
 };
 
 /// Splits a stream twice: in chunks, whose size is the first byte of `data`, and in one piece. The
@@ -34,6 +39,10 @@ fn split<'s>(chunks: impl Iterator<Item = &'s [u8]>) -> (Vec<Vec<u8>>, bool) {
 
 /// Decodes a request and encodes it. Doing so again must give the same bytes.
 pub(crate) fn request(data: &[u8]) {
+    extension::<Question>(data);
+    extension::<Report>(data);
+    extension::<Change>(data);
+    extension::<Outcome>(data);
     let Ok((header, body)) = parse_request(data) else {
         return;
     };
@@ -74,5 +83,12 @@ fn file(data: &[u8]) {
     if let Ok((state, version)) = quorum_state::parse(&text) {
         let again = quorum_state::parse(&quorum_state::to_text(&state, version));
         assert_eq!(again, Ok((state, version)));
+    }
+}
+
+/// The value of a tagged field about deleted topics.
+fn extension<M: Message + PartialEq + std::fmt::Debug>(data: &[u8]) {
+    if let Ok(message) = M::decode(data) {
+        assert_eq!(M::decode(&message.encode()), Ok(message));
     }
 }

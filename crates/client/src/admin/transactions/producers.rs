@@ -10,6 +10,7 @@ use ottla_protocol::messages::{
     write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
 use ottla_types::{ErrorCode, TopicPartition};
+use ottla_wire::UnknownTags;
 
 use crate::{
     Admin, ClientError, Connection,
@@ -163,9 +164,20 @@ impl Admin {
     /// # Errors
     /// [`ClientError::Api`] if one of the epochs is outdated; otherwise as [`Admin::brokers`].
     pub async fn abort_transaction(&self, spec: &AbortSpec) -> Result<(), ClientError> {
+        self.end_transaction(spec, false, &UnknownTags::default())
+            .await
+    }
+
+    /// Writes a marker to a partition, in a request with these tagged fields.
+    pub(super) async fn end_transaction(
+        &self,
+        spec: &AbortSpec,
+        commits: bool,
+        tags: &UnknownTags<'_>,
+    ) -> Result<(), ClientError> {
         let pending = BTreeMap::from([(spec.partition.clone(), ())]);
         let results = self.ask_partition_leaders(ABORT, pending, |connection, _| async move {
-            let code = write_marker(&connection, spec).await?;
+            let code = write_marker(&connection, spec, commits, tags).await?;
             if code.is_retriable() {
                 return Err(ClientError::api(code));
             }
@@ -206,12 +218,17 @@ impl Admin {
     }
 }
 
-async fn write_marker(connection: &Connection, spec: &AbortSpec) -> Result<ErrorCode, ClientError> {
+async fn write_marker(
+    connection: &Connection,
+    spec: &AbortSpec,
+    commits: bool,
+    tags: &UnknownTags<'_>,
+) -> Result<ErrorCode, ClientError> {
     let request = WriteTxnMarkersRequest {
         markers: vec![WritableTxnMarker {
             producer_id: spec.producer_id,
             producer_epoch: spec.producer_epoch,
-            transaction_result: false,
+            transaction_result: commits,
             coordinator_epoch: spec.coordinator_epoch,
             topics: vec![WritableTxnMarkerTopic {
                 name: spec.partition.topic.as_ref().into(),
@@ -220,7 +237,7 @@ async fn write_marker(connection: &Connection, spec: &AbortSpec) -> Result<Error
             }],
             ..WritableTxnMarker::default()
         }],
-        ..WriteTxnMarkersRequest::default()
+        unknown_tags: tags.clone(),
     };
     let reply = connection.call(&request).await?;
     let response = reply.decode(WriteTxnMarkersResponse::decode)?;
