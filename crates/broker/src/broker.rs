@@ -540,7 +540,7 @@ pub(crate) fn open_node(
         );
     }
     let directories = Directories::new(
-        Arc::clone(&fs),
+        fs,
         directories,
         unusable.into_iter().map(|(path, _)| path).collect(),
         config,
@@ -561,7 +561,7 @@ pub(crate) fn open_node(
     let roles = &config.identity.roles;
     let mut quorum = Quorum::open(
         QuorumStart {
-            fs,
+            fs: directories.file_system(),
             directory: Path::new(&config.metadata_log.dir).to_owned(),
             directory_id: metadata_id,
             cluster_id: identity.cluster_id.clone(),

@@ -146,6 +146,13 @@ pub fn note(image: &Image, id: TopicId) -> Option<Note> {
     Note::parse(id, shard(image, id)?.get(&key(id))?).filter(|it| it.agrees_with(image))
 }
 
+/// Whether the topic has a note that counts, or one of an unknown version.
+#[must_use]
+pub fn has_note(image: &Image, id: TopicId) -> bool {
+    let text = shard(image, id).and_then(|it| it.get(&key(id)));
+    text.is_some_and(|text| Note::parse(id, text).is_none_or(|it| it.agrees_with(image)))
+}
+
 /// All notes, in no useful order.
 pub fn notes(image: &Image) -> impl Iterator<Item = Note> {
     stored_notes(image).filter(|it| it.agrees_with(image))

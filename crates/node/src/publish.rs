@@ -4,6 +4,7 @@
 //! hangs (N3).
 
 mod configs;
+mod deleted_notes;
 mod log_messages;
 
 use std::sync::Arc;
@@ -38,12 +39,13 @@ impl Node {
     /// [`Self::directories_with_creations`]. The thread waits for those whose disks do not hang (N3).
     pub fn prepare(&self, now: Now, image: Image, out: &mut Vec<Output>) -> Publication {
         let mut changes = topic_changes(&self.image(), &image);
-        let changed_configs = config_changes(&self.image(), &image);
+        let mut changed_configs = config_changes(&self.image(), &image);
         self.partitions()
             .follow_tiering(&image, &changed_configs, &mut changes);
         self.directories().begin_image(&image);
         // First, so that no new log starts with the retention of the static configuration.
         self.apply_broker_config(&image, &changed_configs);
+        self.follow_deleted_notes(&image, &mut changed_configs, out);
         self.for_reconfigured_topics(&image, &changed_configs, |partitions| {
             self.partitions().raise_min_isr(&image, partitions, out);
         });

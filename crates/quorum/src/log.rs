@@ -156,6 +156,8 @@ pub(crate) struct MetadataLog {
     /// The offset of the last downgrade of a feature that no snapshot covers yet. A release that lacks the former level
     /// can start only from a later snapshot.
     downgraded_at: Option<Offset>,
+    /// The offset of the latest undelete for which a snapshot was considered.
+    undeleted_at: Option<Offset>,
     snapshot_due_from: WallMs,
     retention_checked_at: WallMs,
     /// The snapshot that expires next, and the time of its last record if it is readable.
@@ -243,6 +245,7 @@ impl MetadataLog {
             bytes_since_snapshot: 0,
             levels: FinalizedFeatures::default(),
             downgraded_at: None,
+            undeleted_at: None,
             snapshot_due_from: now.wall,
             retention_checked_at: now.wall,
             expiring: None,
@@ -571,7 +574,8 @@ impl MetadataLog {
         let follows_downgrade =
             !image.in_transaction() && self.downgraded_at.take_if(|at| *at <= offset).is_some();
         let age = now.wall.0.saturating_sub(self.snapshot_due_from.0);
-        let is_due = follows_downgrade
+        let is_due = self.take_undelete(image)
+            || follows_downgrade
             || self.bytes_since_snapshot >= self.limits.max_record_bytes_between_snapshots
             || (self.limits.max_snapshot_interval_ms > 0
                 && self.bytes_since_snapshot > 0
@@ -593,6 +597,15 @@ impl MetadataLog {
             outcome => outcome?,
         }
         Ok(true)
+    }
+
+    /// Whether `image` has a new undelete that no snapshot covers. At its start, Apache Kafka would replay the removal
+    /// and the return of the topic in one update, and lose it.
+    fn take_undelete(&mut self, image: &Image) -> bool {
+        let latest = ottla_metadata::deleted::last_undelete(image);
+        !image.in_transaction()
+            && std::mem::replace(&mut self.undeleted_at, latest) != latest
+            && self.snapshots.last().map(|it| it.end_offset) <= latest
     }
 
     fn snapshot(&mut self, now: Now, image: &Image) -> Result<(), MetadataLogError> {

@@ -28,8 +28,8 @@ const MANAGED: [&str; 14] = [
     "security.inter.broker.protocol",
 ];
 
-/// Shorter waits than Apache Kafka's.
-const DEFAULTS: [(&str, &str); 10] = [
+/// Shorter waits than Apache Kafka's, and no copies of deleted topics.
+const DEFAULTS: [(&str, &str); 11] = [
     ("broker.heartbeat.interval.ms", "500"),
     ("group.consumer.heartbeat.interval.ms", "500"),
     ("group.consumer.min.heartbeat.interval.ms", "1"),
@@ -39,6 +39,7 @@ const DEFAULTS: [(&str, &str); 10] = [
     ("group.streams.heartbeat.interval.ms", "500"),
     ("group.streams.initial.rebalance.delay.ms", "0"),
     ("group.streams.min.heartbeat.interval.ms", "1"),
+    ("ottla.deleted.topic.retention.ms", "0"),
     ("replica.fetch.backoff.ms", "50"),
 ];
 

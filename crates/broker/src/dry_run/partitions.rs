@@ -28,6 +28,7 @@ pub(super) fn check(node: &Node, image: &Image) -> Result<(), StartError> {
     if image.features().iter().next().is_none() {
         return Ok(());
     }
+    directories.use_notes(image, node.config());
     let strays = directories.mark_strays(image, node.node_id())?;
     let (only, copied): (Vec<_>, Vec<_>) = directories
         .find_lost(image)

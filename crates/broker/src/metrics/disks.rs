@@ -52,7 +52,12 @@ pub(super) fn collect(out: &mut Collector<'_>, node: &Node, by_id: &DiskMetricsB
         + directories.mount_points().count();
     scrape.set(&logs::OFFLINE_DIRECTORIES, offline);
     let (mut strays, mut stray_bytes) = (0, 0);
-    for directory in directories.online() {
+    for (root, directory) in directories
+        .all()
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.is_online())
+    {
         let (path, state) = (directory.path().to_string_lossy(), directory.metrics());
         strays += state.strays;
         stray_bytes += state.stray_bytes;
@@ -63,6 +68,15 @@ pub(super) fn collect(out: &mut Collector<'_>, node: &Node, by_id: &DiskMetricsB
         scrape.add(&disks::WRITTEN_BYTES, &labels, state.journal_written);
         scrape.add(&disks::WRITTEN_BACK_BYTES, &labels, state.written_back);
         scrape.add(&disks::BYPASSES, &labels, state.journal_bypasses);
+        let kept = directories.kept().all(root);
+        let kept_bytes: u64 = kept.iter().map(|it| it.file.bytes).sum();
+        scrape.add(&disks::KEPT_REPLICAS, &labels, kept.len());
+        scrape.add(&disks::KEPT_BYTES, &labels, kept_bytes);
+        scrape.add(
+            &disks::RECLAIMED_REPLICAS,
+            &labels,
+            directories.kept().reclaimed(root),
+        );
         let Some(measured) = by_id.get(&directory.id()) else {
             continue;
         };

@@ -149,9 +149,9 @@ impl TopicPolicy {
             SystemTopic::named(topic).is_some_and(|it| it.protection == Protection::Disposable);
         (regex.is_match(topic) && !is_disposable).then(|| {
             format!(
-                "Topic '{}' is protected by {PROTECTED}={}. To delete it, first set a pattern that does not match it: \
+                "The topic is protected by {PROTECTED}={}. To delete it, first set a pattern that does not match it: \
                  ottla configs --alter --entity-type brokers --entity-default --add-config '{PROTECTED}=[PATTERN]'",
-                Escaped(topic), Escaped(text)
+                Escaped(text)
             )
         })
     }

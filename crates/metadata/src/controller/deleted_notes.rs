@@ -3,12 +3,12 @@
 use std::{cmp::Reverse, time::Duration};
 
 use ottla_protocol::metadata::MetadataRecord;
-use ottla_types::{LeaderEpoch, Saturate, WallMs, system_topics::SystemTopic};
+use ottla_types::{LeaderEpoch, Saturate, TopicId, WallMs, system_topics::SystemTopic};
 
 use super::{Controller, Draft};
 use crate::{
     ConfigKind, Consent, PartitionEpoch, Topic,
-    deleted::{Note, State, fields, stored_notes},
+    deleted::{Note, State, fields, has_note, stored_notes},
 };
 
 /// The most kept topics, and the most partitions in them. Beyond that the oldest are purged.
@@ -71,6 +71,31 @@ impl Controller {
         if is_kept {
             draft.extend(fields::save(&self.image, topic));
         }
+    }
+
+    /// Notes the purge of an id that has neither a topic nor a note, so that its remote segments are deleted. Returns
+    /// whether it is such an id.
+    pub(super) fn purge_unknown(&self, id: TopicId, draft: &mut Draft) -> bool {
+        if id.is_reserved() || has_note(&self.image, id) || self.image.topics().by_id(id).is_some()
+        {
+            return false;
+        }
+        let now = draft.moment.now.wall;
+        let note = Note {
+            id,
+            name: id.to_string(),
+            state: State::Purged,
+            deleted_at: now,
+            expires_at: now,
+            offset: draft.next_offset(),
+            partitions: 0,
+            leader_epoch: LeaderEpoch(i32::MAX),
+            partition_epoch: PartitionEpoch(i32::MAX),
+            is_tiered: true,
+            had_other_brokers: true,
+        };
+        self.advance_note(note, State::Purged, draft);
+        true
     }
 
     /// Moves a note to a later state, and removes its fields.

@@ -29,6 +29,9 @@ impl Command for Change {
     type Reply = Result<Vec<PartitionPlan>, Refusal>;
 
     fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
+        if self.action == Action::Purge && controller.purge_unknown(self.topic, draft) {
+            return Ok(Vec::new());
+        }
         let Some(note) = deleted::note(&controller.image, self.topic) else {
             let message = format!("No deleted topic has the id {}.", self.topic);
             return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
@@ -90,6 +93,21 @@ impl Controller {
                 self.plan_partition(index, placement, &copies.remove(&index).unwrap_or_default());
             partitions.push(self.undeleted_partition(&note, placement, plan.source)?);
             plans.push(plan);
+        }
+        if let Some(empty) = plans
+            .iter()
+            .find(|it| note.is_tiered && it.source.is_none())
+        {
+            let message = format!(
+                "No running broker has a copy of partition {}, and an empty one would discard its remote segments. \
+                 Start the brokers [{}], or use `ottla restore`.",
+                empty.partition,
+                joined(&empty.in_sync)
+            );
+            return Err(Refusal::new(
+                ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE,
+                message,
+            ));
         }
         if terms.validate_only {
             return Ok(plans);

@@ -23,6 +23,10 @@ use crate::support::{World, registration};
 ///
 /// The first byte chooses the metadata version. Each step takes three bytes: what happens, to whom, and how.
 pub(crate) fn controller(data: &[u8]) {
+    drop(ottla_metadata::deleted::Note::parse(
+        ottla_types::Uuid::ZERO,
+        &String::from_utf8_lossy(data),
+    ));
     let decode =
         |bytes: &[u8]| ottla_metadata::ReportLogs::decode(BrokerId(1), BrokerEpoch(1), bytes);
     if let Some(report) = decode(data) {

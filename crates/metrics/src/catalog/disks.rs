@@ -22,7 +22,7 @@ declare! {
     /// Replicas of deleted topics that are kept for an undelete.
     KEPT_REPLICAS: Gauge ["log_dir"] = Ottla "ottla_deleted_topic_replicas";
 
-    /// Bytes of the segments of these replicas.
+    /// Bytes of the segments of the kept replicas of deleted topics.
     KEPT_BYTES: Gauge ["log_dir"] = Ottla "ottla_deleted_topic_bytes";
 
     /// Replicas of deleted topics that were erased before their expiry, to free space.

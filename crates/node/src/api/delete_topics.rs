@@ -3,9 +3,12 @@
 //! KIPs: 516 (by id). `delete.topic.enable=false` answers `TOPIC_DELETION_DISABLED` (v3+), or
 //! `INVALID_REQUEST` to older clients.
 
+mod deleted;
+
 use std::borrow::Cow;
 
 use ottla_metadata::{DeleteTopics, DeletedTopic, Image, Refusal, TopicSelector};
+use ottla_protocol::deleted_topics::{Change, Message};
 use ottla_protocol::messages::{
     DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_request::DeleteTopicState,
     delete_topics_response::DeletableTopicResult,
@@ -24,6 +27,9 @@ const WITH_IDS: i16 = 6;
 const STRICT_QUOTA: i16 = 5;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> Reply {
+    if let Some(change) = Change::find(&request.unknown_tags) {
+        return deleted::handle(call, &request, change);
+    }
     let topics: Vec<TopicSelector> = if call.version() >= WITH_IDS {
         request
             .topics
@@ -50,7 +56,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
     let image = call.node.image();
     let (mut admitted, mut refused) = (Vec::new(), Vec::new());
     for topic in topics {
-        match admit(call, &image, &topic) {
+        match admit(call, &image, &topic)
+            .and_then(|right| check_protection(call, &image, &topic).map(|()| right))
+        {
             Ok(right) => admitted.push(right.with(topic)),
             Err(outcome) => refused.push(outcome),
         }
@@ -82,6 +90,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
             .filter_map(|it| Some((it.name.as_deref()?, it.error_code)));
         let throttle = mutations.settle(call, response.throttle_time_ms, results);
         response.responses.extend(refused.into_iter().map(result));
+        for it in &mut response.responses {
+            if it.error_code == ErrorCode::TOPIC_DELETION_DISABLED {
+                it.error_code = disabled_code(call.version());
+            }
+        }
         call.respond_throttled(response, throttle)
     })
 }
@@ -144,6 +157,24 @@ fn admit(
     }
 }
 
+/// Applies this node's `ottla.protected.topics.pattern`, which the controller's file may lack.
+fn check_protection(
+    call: &Call<'_>,
+    image: &Image,
+    topic: &TopicSelector,
+) -> Result<(), DeletedTopic> {
+    let config = call.node.config();
+    let refusal =
+        cost(image, topic).and_then(|(name, _)| config.topic_policy().deletion_refusal(&name));
+    refusal.map_or(Ok(()), |message| {
+        Err(DeletedTopic {
+            name: topic.name.clone(),
+            id: topic.id,
+            outcome: Err(Refusal::new(ErrorCode::TOPIC_DELETION_DISABLED, message)),
+        })
+    })
+}
+
 fn request_for(
     version: i16,
     topics: Vec<TopicSelector>,
@@ -168,12 +199,16 @@ fn request_for(
     request
 }
 
-fn disabled(version: i16, topics: Vec<TopicSelector>) -> DeleteTopicsResponse<'static> {
-    let error_code = if version < 3 {
+const fn disabled_code(version: i16) -> ErrorCode {
+    if version < 3 {
         ErrorCode::INVALID_REQUEST
     } else {
         ErrorCode::TOPIC_DELETION_DISABLED
-    };
+    }
+}
+
+fn disabled(version: i16, topics: Vec<TopicSelector>) -> DeleteTopicsResponse<'static> {
+    let error_code = disabled_code(version);
     DeleteTopicsResponse {
         responses: topics
             .into_iter()

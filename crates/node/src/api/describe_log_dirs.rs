@@ -5,6 +5,7 @@
 //! Unlike in Kafka, a directory whose disk hangs has the error `REQUEST_TIMED_OUT`, in addition to its replicas.
 //! Ottla's tools also get the reports on tiered storage, damaged records and health here.
 
+mod deleted;
 mod health;
 mod scrub;
 mod tiering;
@@ -124,10 +125,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         })
         .chain(lost)
         .collect();
-    // Tags must ascend, so the order of these three matters.
+    // Tags must ascend, so the order of these calls matters.
     let mut unknown_tags = tiering::answer(call, &request.unknown_tags, asked.as_ref());
     scrub::answer(call, &request.unknown_tags, &mut unknown_tags);
     health::answer(call, &request.unknown_tags, &mut unknown_tags);
+    deleted::answer(call, &request.unknown_tags, &mut unknown_tags);
     let response = DescribeLogDirsResponse {
         results,
         unknown_tags,

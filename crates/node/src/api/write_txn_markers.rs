@@ -38,12 +38,20 @@ type Place = (i64, TopicPartition);
 /// The outcomes of a request, and the markers that are not committed yet.
 #[derive(Debug, Default)]
 struct MarkerState {
+    /// Whether the request ends the transactions of an undeleted topic.
+    is_of_undelete: bool,
     outcomes: BTreeMap<Place, ErrorCode>,
     waits: Vec<(Place, Arc<Partition>, CommitWait)>,
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<WriteTxnMarkersRequest<'_>>) -> Reply {
-    let mut state = MarkerState::default();
+    let mut state = MarkerState {
+        is_of_undelete: request
+            .unknown_tags
+            .iter()
+            .any(|(tag, _)| tag == ottla_protocol::deleted_topics::TAG),
+        ..MarkerState::default()
+    };
     let mut of_groups = Vec::new();
     let mut calls = Vec::new();
     for marker in &request.markers {
@@ -151,6 +159,26 @@ impl MarkerState {
         marker: ProducerMarker,
     ) {
         let found = call.node.partitions().leader(topic, index);
+        if let Ok(partition) = &found
+            && partition.config().is_being_undeleted()
+            && call.node.directories().is_closed(partition.topic_id())
+        {
+            if !self.is_of_undelete {
+                // The marker may be of a later transaction than the one that was open at the deletion.
+                self.outcomes.insert(place, ErrorCode::NONE);
+                return;
+            }
+            let verb = if marker.marker.committed {
+                "commits"
+            } else {
+                "aborts"
+            };
+            tracing::info!(
+                "The undelete of {} {verb} the open transaction of producer {}.",
+                place.1,
+                place.0
+            );
+        }
         let written = found
             .map_err(|error| error.error_code)
             .and_then(|partition| {

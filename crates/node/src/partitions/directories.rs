@@ -15,6 +15,8 @@ mod condition;
 mod cordoned;
 mod cuts;
 mod history;
+mod keeping;
+mod kept_review;
 mod lost;
 mod metrics;
 mod moving;
@@ -47,6 +49,7 @@ use ottla_storage::{
         DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets,
         inventory::{DirectoryHistory, ReplicaList, is_unconfirmed},
+        kept::KeptReplicas,
         scrub_state::ScrubState,
     },
     fs::FileSystem,
@@ -102,6 +105,11 @@ pub enum DirectoryError {
     NoneConfirmed,
     #[error("the log has had records, and its files are gone")]
     Lost,
+    #[error(
+        "its kept copy has lost records since the undelete was planned, so it stays offline. Delete the topic and \
+         undelete it again, to use another copy"
+    )]
+    KeptCopyLost,
 }
 
 impl DirectoryError {
@@ -125,6 +133,7 @@ impl DirectoryError {
             | Self::Duplicate(_)
             | Self::NoneUsable(_)
             | Self::NoneConfirmed
+            | Self::KeptCopyLost
             | Self::Lost => None,
         }
     }
@@ -160,6 +169,8 @@ pub struct Directory {
     retired: Mutex<Vec<Arc<Partition>>>,
     /// Held while these directories are renamed.
     removing: Mutex<()>,
+    /// Whether it has kept replicas of a topic that was just purged.
+    has_purged: AtomicBool,
     space: Arc<DirectorySpace>,
     responsiveness: Responsiveness,
     /// Number of partition directories found at the start.
@@ -341,6 +352,8 @@ pub struct Directories {
     /// Log directories that clients have chosen (AlterReplicaLogDirs) for partitions that do not exist here yet.
     preferred: Mutex<BTreeMap<TopicPartition, usize>>,
     deleted: Mutex<Vec<(usize, PartitionDirectory)>>,
+    kept: Arc<KeptReplicas>,
+    latest: Mutex<Option<Arc<keeping::Latest>>>,
     placing: Mutex<()>,
     unique: Random,
     previous_epoch: Option<BrokerEpoch>,
@@ -360,25 +373,24 @@ impl Directories {
         config: &BrokerConfig,
         seed: u64,
     ) -> Result<Self, DirectoryError> {
-        let (bytes_min, bytes_max) = match config.logs.journal_bytes {
-            ..0 => (JOURNAL_MIN, JOURNAL_MAX),
-            bytes => (bytes.saturate(), bytes.saturate()),
-        };
-        let journal = JournalConfig {
-            bytes_min,
-            bytes_max,
-            log_bytes_max: JOURNALED_MAX,
-        };
+        let journal = journal_config(config);
         let metadata_path = Path::new(&config.metadata_log.dir);
         let mut lost = LostReplicas::default();
         let mut all = Vec::new();
         let mut unclaimed = UnclaimedReplicas::default();
         let mut epochs = vec![None; unopened.len()];
-        for handle in handles {
+        let roots = handles
+            .iter()
+            .map(LogDirectory::path)
+            .chain([metadata_path]);
+        let kept = KeptReplicas::new(fs, roots.map(Path::to_owned));
+        let fs = kept.file_system();
+        for mut handle in handles {
+            handle.use_file_system(Arc::clone(&fs));
             let fault = OnceLock::new();
             let DirectoryContents {
                 clean_shutdown_epoch,
-                partitions,
+                mut partitions,
                 checkpoints,
                 first_dirty,
                 is_unconfirmed,
@@ -397,6 +409,7 @@ impl Directories {
             epochs.push(clean_shutdown_epoch);
             let was_clean = clean_shutdown_epoch.is_some();
             let dir_index = all.len();
+            kept.load(dir_index, &mut partitions);
             let found_here = partitions.len();
             let counters = DirectoryCounters::new(&partitions);
             unclaimed.list(dir_index, partitions);
@@ -425,6 +438,7 @@ impl Directories {
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),
+                has_purged: AtomicBool::new(false),
                 space: Arc::new(DirectorySpace::new(handle.path().to_owned())),
                 responsiveness: Responsiveness::default(),
                 logs_found: found_here,
@@ -448,6 +462,8 @@ impl Directories {
             is_abandoned: OnceLock::new(),
             preferred: Mutex::default(),
             deleted: Mutex::new(Vec::new()),
+            kept,
+            latest: Mutex::default(),
             placing: Mutex::new(()),
             unique: Random::new(seed),
             previous_epoch: clean_shutdown::common_epoch(&epochs),
@@ -460,7 +476,7 @@ impl Directories {
     /// Whether a directory had partitions at the start. The cluster of such a node has had a metadata log.
     #[must_use]
     pub fn had_partitions(&self) -> bool {
-        self.all.iter().any(|it| it.logs_found > 0)
+        self.all.iter().any(|it| it.logs_found > 0) || !self.kept.is_empty()
     }
 
     /// Whether a directory has failed, or could not be opened.
@@ -660,6 +676,18 @@ impl Directories {
             None
         })?;
         Some((total.saturate(), free.saturate()))
+    }
+}
+
+fn journal_config(config: &BrokerConfig) -> JournalConfig {
+    let (bytes_min, bytes_max) = match config.logs.journal_bytes {
+        ..0 => (JOURNAL_MIN, JOURNAL_MAX),
+        bytes => (bytes.saturate(), bytes.saturate()),
+    };
+    JournalConfig {
+        bytes_min,
+        bytes_max,
+        log_bytes_max: JOURNALED_MAX,
     }
 }
 

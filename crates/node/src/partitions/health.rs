@@ -9,6 +9,8 @@ use crate::health::{HealthSource, LASTING, Problem, Severity, Subject};
 
 impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
+        problems.extend(self.directories.kept_notice());
+        self.report_closed(problems);
         let all = self.all_partitions();
         let waits = all
             .iter()
@@ -30,6 +32,21 @@ impl HealthSource for HostedPartitions {
 }
 
 impl HostedPartitions {
+    /// Adds a problem for each topic whose undelete is not finished.
+    fn report_closed(&self, problems: &mut Vec<Problem>) {
+        let hosted = self.map.load();
+        let firsts = hosted.topics().filter_map(|it| it.first().copied());
+        for partition in firsts.filter(|it| it.config().is_being_undeleted()) {
+            let text = format!(
+                "The topic {} refuses producers until its undelete has finished. If `ottla topics --undelete` has \
+                 stopped, run it again.",
+                partition.topic()
+            );
+            let problem = Problem::new(Severity::Degraded, "an undelete is not finished", text);
+            problems.push(problem.naming([Subject::Topic(partition.topic().into())]));
+        }
+    }
+
     /// Adds a problem if the metadata names this broker as the leader of partitions that it does not serve.
     pub(crate) fn report_unserved(&self, problems: &mut Vec<Problem>) {
         let (image, hosted) = (self.context.image(), self.map.load());

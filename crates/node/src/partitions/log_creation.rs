@@ -88,7 +88,7 @@ struct State {
     /// Creations that have succeeded or failed. A vector, since many small allocations, made and freed between
     /// those of the partitions, would fragment the memory.
     finished: Vec<Finished>,
-    /// Partitions whose creation failed for lack of space.
+    /// Partitions whose creation is to be repeated, usually because it lacked space.
     lacking_space: BTreeSet<Id>,
 }
 
@@ -262,6 +262,16 @@ impl HostedPartitions {
     pub(crate) fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
         let pending = &self.pending_creations;
         let creations = pending.take_queued(directory);
+        for Creation {
+            image, index, plan, ..
+        } in &creations
+        {
+            let name = TopicPartition {
+                topic: Arc::clone(&image.topic.name),
+                partition: *index,
+            };
+            self.directories.keep_renamed(image.topic.id, &name, *plan);
+        }
         let outcomes = self.in_parallel(&creations, |creation| {
             let outcome = self.open(now, creation);
             pending.finished_count.fetch_add(1, Ordering::AcqRel);
@@ -270,7 +280,12 @@ impl HostedPartitions {
         let finished = creations.into_iter().zip(outcomes);
         let finished = finished.map(|(creation, outcome)| Finished { creation, outcome });
         for partition in pending.finish(finished) {
+            let id = partition.id();
             self.retire_created(partition, out);
+            // The undelete has found this creation pending, and has queued none.
+            if self.directories.is_undeleted(id.0) {
+                pending.state.lock().lacking_space.insert(id);
+            }
         }
         self.process_disk_failures(out);
     }
@@ -337,7 +352,7 @@ impl HostedPartitions {
                 };
                 let assigned = record.directory_of(self.context.node_id());
                 let assigned = assigned.unwrap_or(Uuid::UNASSIGNED_DIR);
-                let plan = self.directories.plan(&name, assigned);
+                let plan = self.directories.plan(topic.id, &name, assigned);
                 // Once this broker serves, `LOST` means that the log could not be created earlier.
                 let is_starting = || {
                     self.context

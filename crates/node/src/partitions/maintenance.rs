@@ -79,7 +79,9 @@ impl HostedPartitions {
     ) -> Result<(), DirectoryError> {
         self.delete_cancelled_copies(directory);
         self.in_directory(directory, out, |directory| {
-            self.directories.remove_retired(directory)
+            let removed = self.directories.remove_retired(directory);
+            let reviewed = self.directories.review_kept(directory, None);
+            removed.and(reviewed)
         })
     }
 
@@ -280,6 +282,9 @@ impl HostedPartitions {
             let checkpointed = self.checkpoint_log(now, &partition, out);
             outcome = outcome.and(checkpointed);
         }
+        let reviewed = self.in_directory(directory, out, |it| {
+            self.directories.review_kept(it, Some(now))
+        });
         // Load the partitions again, since one may have been moved here meanwhile.
         let written = self.in_directory(directory, out, |directory| {
             let hosted = self.map.load_full();
@@ -293,7 +298,7 @@ impl HostedPartitions {
         if log_dir.is_some_and(|log_dir| log_dir.journal().is_half_full()) {
             out.push(Output::KeepJournal(directory));
         }
-        outcome.and(written)
+        outcome.and(written).and(reviewed)
     }
 
     /// Stores the log start offset of a partition, unless another checkpoint has. Returns whether that has worked.

@@ -522,13 +522,17 @@ impl Partition {
     }
 
     /// Closes the log of a retired partition, so that it no longer accesses its files: a new topic may
-    /// soon use the same directory. Waits for the disk.
+    /// soon use the same directory. `save` runs first, after the last append. Waits for the disk.
     ///
     /// # Errors
     /// When the log cannot be closed. Its directory must not be removed then.
-    pub(crate) fn abandon_log(&self) -> Result<CurrentLog, StorageError> {
+    pub(crate) fn abandon_log(
+        &self,
+        save: impl FnOnce(&Log) -> Result<(), StorageError>,
+    ) -> Result<CurrentLog, StorageError> {
         let _appending = self.append_lock.lock();
         let log = self.log();
+        save(&log)?;
         log.abandon()?;
         Ok(log)
     }

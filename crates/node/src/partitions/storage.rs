@@ -26,6 +26,7 @@ use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
         inventory::mark_unconfirmed,
+        kept::KeptReplicas,
         meta_properties::{Expected, Identity, agree},
     },
     fs::FileSystem,
@@ -366,7 +367,14 @@ fn write_journals_back(
     let (mut usable, mut journals) = (Vec::new(), Vec::new());
     for handle in handles {
         let path = handle.path().to_owned();
-        match journal::recover(fs, &path, metadata_path, config.identity.node_id) {
+        let recover = |fs| journal::recover(&fs, &path, metadata_path, config.identity.node_id);
+        let recovered = match recover(Arc::clone(fs)) {
+            Err(error) if error.fault().is_some_and(|it| it.is_no_space()) => {
+                reclaiming(fs, &handle).ok_or(error).and_then(recover)
+            }
+            recovered => recovered,
+        };
+        match recovered {
             Ok(recovered) => {
                 journals.extend(recovered.map(|recovered| (path, recovered)));
                 usable.push(handle);
@@ -389,6 +397,13 @@ fn write_journals_back(
         Err(error) => error!("Cannot review the journals that were set aside: {}", with_causes(&error)),
     }
     Ok((usable, journals))
+}
+
+/// A file system that frees space by erasing the kept replicas of a log directory; `None` if it finds none.
+fn reclaiming(fs: &Arc<dyn FileSystem>, handle: &LogDirectory) -> Option<Arc<dyn FileSystem>> {
+    let kept = KeptReplicas::new(Arc::clone(fs), [handle.path().to_owned()]);
+    kept.load(0, &mut handle.scan().ok()?.partitions);
+    (!kept.is_empty()).then(|| kept.file_system())
 }
 
 /// The error for a metadata log directory that cannot be used.

@@ -3,7 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_config::TopicConfig;
-use ottla_metadata::{ConfigKind, Image, Partition as PartitionRecord, Topic, TopicChanges};
+use ottla_metadata::{
+    ConfigKind, Image, Partition as PartitionRecord, Topic, TopicChanges, deleted,
+};
 use ottla_replication::LeaderUpdate;
 use ottla_storage::LogConfig;
 use ottla_types::{BrokerId, Now, PartitionIndex, TopicPartition, Uuid};
@@ -157,10 +159,17 @@ impl HostedPartitions {
 
     /// The configuration of a topic. Skipped keys are logged when the configuration changes.
     pub(super) fn topic_configs(&self, image: &Image, topic: &str) -> TopicConfigs {
-        let (config, _) = TopicConfig::resolve_lenient(
+        let (mut config, _) = TopicConfig::resolve_lenient(
             &self.context.config(),
             stored_config(image, ConfigKind::TOPIC, topic),
         );
+        if image
+            .topics()
+            .id_of(topic)
+            .is_some_and(|id| deleted::is_closed(image, id))
+        {
+            config.close_for_undelete();
+        }
         let log_config = self.directories.log_config(&config);
         (Arc::new(config), log_config)
     }

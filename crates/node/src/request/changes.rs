@@ -6,7 +6,10 @@
 use std::fmt::Display;
 
 use ottla_metadata::{ConfigKind, ConfigOperation, Image};
-use ottla_protocol::messages as m;
+use ottla_protocol::{
+    deleted_topics::{Action, Change, Message},
+    messages as m,
+};
 use ottla_security::{
     acl::{Acl, AclOperation, PatternType, Permission, ResourceType},
     sasl::scram::Hash,
@@ -36,6 +39,16 @@ impl Audited for m::CreateTopicsRequest<'_> {
 
 impl Audited for m::DeleteTopicsRequest<'_> {
     fn changes(&self, image: &Image) -> Vec<String> {
+        if let Some(Ok(Change { topic, action })) = Change::find(&self.unknown_tags) {
+            let name = ottla_metadata::deleted::note(image, topic).map(|it| it.name + " ");
+            let topic = format!("topic {}with id {topic}", name.unwrap_or_default());
+            return match action {
+                Action::Undelete(it) if it.validate_only => Vec::new(),
+                Action::Undelete(it) => vec![format!("undelete {topic} as {}", it.name)],
+                Action::Open => vec![format!("open the undeleted {topic}")],
+                Action::Purge => vec![format!("purge the deleted {topic}")],
+            };
+        }
         let selected =
             self.topics
                 .iter()

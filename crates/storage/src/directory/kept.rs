@@ -174,6 +174,14 @@ impl KeptReplicas {
         let Some(taken) = taken else {
             return Ok(None);
         };
+        // An operator may have removed it, which is no failure of the disk.
+        if self
+            .fs
+            .metadata(&replica.directory.path)
+            .is_err_and(|it| it.kind() == io::ErrorKind::NotFound)
+        {
+            return Ok(None);
+        }
         let stray = PartitionDirectory {
             partition: name.clone(),
             ..replica.directory.clone()
@@ -199,6 +207,12 @@ impl KeptReplicas {
                 .is_some_and(|it| it == "log")
         });
         Ok(segments.map(|it| it.metadata.len).sum())
+    }
+
+    /// Whether no replica is kept.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.roots.iter().all(|it| it.replicas.lock().is_empty())
     }
 
     /// The replicas in one directory, by topic id.

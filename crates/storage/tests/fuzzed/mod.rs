@@ -8,6 +8,7 @@ use ottla_storage::{
     directory::{
         incomplete::Incomplete,
         inventory::{DirectoryHistory, ReplicaList},
+        kept::KeptFile,
         scrub_state::ScrubState,
     },
     fs::{Access, FileSystem, MemoryFileSystem},
@@ -196,6 +197,10 @@ pub(crate) fn inventory(data: &[u8]) {
             ScrubState::parse(path, state.encode().as_bytes()).unwrap(),
             state
         );
+    }
+    let checksum = format!("crc32c {}", ottla_records::crc32c(data));
+    if let Some(file) = KeptFile::parse(&[data, checksum.as_bytes()].concat()) {
+        assert_eq!(KeptFile::parse(file.encode().as_bytes()), Some(file));
     }
     if let Ok(known) = Incomplete::parse(path, data) {
         assert_eq!(

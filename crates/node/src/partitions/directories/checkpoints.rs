@@ -126,6 +126,22 @@ impl Directory {
         self.change_first_dirty(|offsets| offsets.remove(partition).is_some())
     }
 
+    /// Like [`Self::clear_offsets`], for a kept log. Its start is stored, so that no crash brings deleted records back.
+    pub(super) fn reset_offsets(
+        &self,
+        partition: &TopicPartition,
+        start: Offset,
+    ) -> Result<(), StorageDirectoryError> {
+        self.clear_offsets(partition)?;
+        if start == Offset(0) {
+            return Ok(());
+        }
+        let mut checkpoints = self.checkpoints.lock();
+        let mut with_start = checkpoints.clone();
+        with_start.log_starts.insert(partition.clone(), start);
+        self.replace_checkpoints(&mut checkpoints, with_start)
+    }
+
     /// Drops the offsets of a partition whose directory has left this log directory. The next checkpoint writes
     /// the files.
     pub(super) fn drop_offsets(&self, partition: &TopicPartition) {

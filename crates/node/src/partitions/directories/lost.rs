@@ -99,7 +99,7 @@ impl Directories {
             self.lost.lock().held.remove(&id);
             return false;
         }
-        if self.unclaimed.has_current(name) {
+        if self.unclaimed.has_current(name) || self.index_of_copy(topic, name).is_some() {
             return true;
         }
         let assigned_at = self.all.iter().position(|it| it.id == assigned);

@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use ottla_metadata::Topic;
+use ottla_metadata::{Topic, deleted::Source};
 use ottla_storage::{
     Log, LogConfig, OpenState, ReplicaState,
-    directory::{PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId},
+    directory::{PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId, kept::KeptFile},
 };
 use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
@@ -18,6 +18,16 @@ pub(crate) struct OpenedLog {
     pub(crate) log: PartitionLog,
     pub(crate) high_watermark: Offset,
     pub(crate) has_crashed: bool,
+}
+
+/// The origin of a partition directory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    New,
+    /// It was found at the start.
+    Found,
+    /// It was kept since the deletion of its topic. The controller may rely on it as a source.
+    Kept(KeptFile, Source),
 }
 
 impl Directories {
@@ -46,16 +56,25 @@ impl Directories {
             .is_some_and(|it| it.replicas.len() > 1);
         let kind = (&config, replica, is_replicated);
         if let Some(existing) = self.claim(&name, topic, plan.assigned)?
-            && let Some(opened) = self.open_in(now, topic.id, existing, kind, false)?
+            && let Some(opened) = self.open_in(now, topic.id, existing, kind, Origin::Found)?
         {
             return Ok(opened);
+        }
+        let kept = self
+            .bring_back(&name, topic, plan)
+            .inspect_err(|_| self.release_plan(plan))?;
+        if let Some((dir_index, directory, file)) = kept {
+            self.release_plan(plan);
+            let origin = Origin::Kept(file, self.promised_source((topic.id, index), plan));
+            let opened = self.open_in(now, topic.id, (dir_index, directory), kind, origin)?;
+            return opened.ok_or(DirectoryError::Lost);
         }
         let may_create = |record| self.may_create(&name, topic.id, record);
         if !plan.is_new() && !topic.partition(index).is_some_and(may_create) {
             return Err(DirectoryError::Lost);
         }
         let created = self.make(&name, topic, plan)?;
-        let opened = self.open_in(now, topic.id, created, kind, true)?;
+        let opened = self.open_in(now, topic.id, created, kind, Origin::New)?;
         let opened = opened.ok_or(DirectoryError::Lost)?;
         if is_replicated
             && (plan.assigned == Uuid::LOST_DIR || self.was_in_lost_directory(plan.assigned))
@@ -74,10 +93,14 @@ impl Directories {
         topic: TopicId,
         (dir_index, found): (usize, PartitionDirectory),
         (config, replica, is_replicated): (&Arc<LogConfig>, ReplicaState, bool),
-        is_new: bool,
+        origin: Origin,
     ) -> Result<Option<OpenedLog>, DirectoryError> {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
-        let (start, high_watermark) = directory.open_state(name, is_new, now);
+        let is_new = origin == Origin::New;
+        let (start, high_watermark) = match origin {
+            Origin::New | Origin::Found => directory.open_state(name, is_new, now),
+            Origin::Kept(file, _) => (kept_state(&file, now), file.high_watermark),
+        };
         let open = || {
             let id = (topic, name.partition);
             // A small log has no recovery point after a crash.
@@ -138,6 +161,12 @@ impl Directories {
         match opened {
             Ok(None) => Ok(None),
             Ok(Some((log, recovered))) => {
+                if let Origin::Kept(file, Source::Complete) = origin
+                    && log.log_end_offset() < file.end
+                {
+                    self.keep_damaged(dir_index, &found, &log, file)?;
+                    return Err(DirectoryError::KeptCopyLost);
+                }
                 self.cuts.add(found.path, recovered.cut);
                 if !is_new {
                     directory.partitions.fetch_add(1, Ordering::Relaxed);
@@ -174,5 +203,15 @@ impl Directories {
             stray.path.display()
         );
         Ok(())
+    }
+}
+
+/// The state for opening a kept log. It never counts as clean, since Apache Kafka opens strays without closing them.
+const fn kept_state(file: &KeptFile, now: Now) -> OpenState {
+    OpenState {
+        clean: false,
+        recovery_point: file.recovery_point,
+        log_start_offset: file.start,
+        now,
     }
 }

@@ -30,8 +30,10 @@ impl Directories {
     /// Chooses the log directory of a partition, without disk access. An existing log stays where it is. A new
     /// one goes to the directory that a client has chosen, else to the `assigned` one, else to the one with the
     /// fewest partitions.
-    pub(crate) fn plan(&self, name: &TopicPartition, assigned: Uuid) -> Plan {
-        let found = self.unclaimed.index_of(name);
+    pub(crate) fn plan(&self, topic: TopicId, name: &TopicPartition, assigned: Uuid) -> Plan {
+        let found = self
+            .index_of_copy(topic, name)
+            .or_else(|| self.unclaimed.index_of(name));
         let reserved = match found {
             Some(_) => None,
             None => self.choose(self.take_preferred(name, assigned)),
@@ -104,7 +106,9 @@ impl Directories {
         name: &TopicPartition,
         topic: TopicId,
     ) -> Result<PartitionDirectory, DirectoryError> {
-        self.remove_retired(directory)?;
+        self.remove_retired_if(directory, |it| {
+            it.index() == name.partition && *it.topic() == *name.topic
+        })?;
         self.report_error(directory, directory.clear_offsets(name))?;
         self.report_error(directory, directory.handle.create_partition(name, topic))
     }

@@ -3,12 +3,13 @@
 //! The thread that applies the metadata must not wait for a disk: it only retires the partitions. The threads of
 //! their log directory rename and delete the files.
 
-use std::{path::Path, sync::Arc};
+use std::sync::Arc;
 
 use ottla_storage::directory::{PartitionDirectory, Role};
 use ottla_types::Uuid;
+use parking_lot::MutexGuard;
 
-use super::{Directories, Directory, DirectoryError};
+use super::{Directories, Directory, DirectoryError, keeping::close_to_keep};
 use crate::partitions::partition::Partition;
 
 impl Directories {
@@ -27,41 +28,91 @@ impl Directories {
         !directory.retired.lock().is_empty()
     }
 
-    /// Renames the directories of retired partitions to `-delete` ones, which [`Self::remove_deleted`] deletes.
-    /// Directories on a failed disk become strays when the disk is back.
+    /// Keeps the directories of retired partitions for an undelete, or renames them to `-delete` ones, which
+    /// [`Self::remove_deleted`] deletes. Those on a failed disk are handled by the start after its return.
     pub(crate) fn remove_retired(&self, directory: &Directory) -> Result<(), DirectoryError> {
-        let _removing = directory.removing.lock();
-        let retired = std::mem::take(&mut *directory.retired.lock());
+        self.remove_retired_if(directory, |_| true)
+    }
+
+    /// Like [`Self::remove_retired`], for some partitions. It waits for at most one partition of another thread.
+    pub(super) fn remove_retired_if(
+        &self,
+        directory: &Directory,
+        is_wanted: impl Fn(&Partition) -> bool,
+    ) -> Result<(), DirectoryError> {
+        let wanted = Vec::from_iter(
+            directory
+                .retired
+                .lock()
+                .iter()
+                .filter(|it| is_wanted(it))
+                .cloned(),
+        );
         let mut outcome = Ok(());
-        for partition in retired {
-            let removed = match partition.abandon_log() {
-                Ok(log) => self.remove(&partition, log.dir()),
-                Err(_) if !directory.is_online() => Ok(()),
-                Err(error) => {
-                    directory.retired.lock().push(partition);
-                    Err(error.into())
+        for partition in wanted.into_iter().rev() {
+            let removing = directory.removing.lock();
+            // Only the holder of `removing` takes entries out, so the position stays valid.
+            let position = directory
+                .retired
+                .lock()
+                .iter()
+                .rposition(|it| Arc::ptr_eq(it, &partition));
+            if let Some(position) = position {
+                match self.remove(directory, &partition) {
+                    Err(error) if directory.is_online() => outcome = outcome.and(Err(error)),
+                    _ => {
+                        let _removed = directory.retired.lock().remove(position);
+                        let forgotten = self.forget_first_dirty(directory, &partition);
+                        outcome = outcome.and(forgotten);
+                    }
                 }
-            };
-            outcome = outcome.and(removed);
+            }
+            MutexGuard::unlock_fair(removing);
         }
         outcome
     }
 
-    fn remove(&self, partition: &Partition, path: &Path) -> Result<(), DirectoryError> {
-        let id = partition.directory();
-        let dir_index = self.all.iter().position(|directory| directory.id == id);
+    /// Closes the log and renames its directory. It can be repeated after an error.
+    fn remove(&self, log_dir: &Directory, partition: &Partition) -> Result<(), DirectoryError> {
+        let note = self
+            .reason_to_keep(partition.id())
+            .filter(|_| log_dir.is_online());
+        let closed =
+            partition.abandon_log(|log| note.as_ref().map_or(Ok(()), |_| close_to_keep(log)));
+        if let Some(fault) = partition.log().fault() {
+            self.report(log_dir.id, fault);
+        }
+        let log = closed?;
+        // A move that has just ended has changed the log directory.
+        let dir_index = self
+            .all
+            .iter()
+            .position(|it| it.id == partition.directory());
         let dir_index = dir_index.ok_or(DirectoryError::NoneOnline)?;
         let directory = PartitionDirectory {
             partition: partition.name(),
             role: Role::Current,
-            path: path.to_owned(),
+            path: log.dir().to_owned(),
         };
-        self.mark_deleted(dir_index, &directory)?;
-        let log_dir = self.at(dir_index)?;
+        match note {
+            Some(note) => self.keep(
+                dir_index,
+                &directory,
+                self.kept_file(&note, &log, partition.high_watermark()),
+            ),
+            None => self.mark_deleted(dir_index, &directory),
+        }
+    }
+
+    fn forget_first_dirty(
+        &self,
+        log_dir: &Directory,
+        partition: &Partition,
+    ) -> Result<(), DirectoryError> {
         if !log_dir.is_online() {
             return Ok(());
         }
-        let name = &directory.partition;
+        let name = &partition.name();
         let forgotten = log_dir.change_first_dirty(|offsets| offsets.remove(name).is_some());
         self.report_error(log_dir, forgotten)
     }

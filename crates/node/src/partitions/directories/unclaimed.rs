@@ -72,6 +72,14 @@ impl UnclaimedReplicas {
         self.current.lock().has_any_in(dir_index)
     }
 
+    /// Drops the entry of a current replica whose directory was renamed.
+    pub(super) fn forget(&self, name: &TopicPartition, dir_index: usize) {
+        let mut current = self.current.lock();
+        for other in current.take(name).into_iter().filter(|it| *it != dir_index) {
+            current.put_back(name.clone(), other);
+        }
+    }
+
     pub(super) fn add(&self, dir_index: usize, directory: PartitionDirectory) {
         match directory.role {
             Role::Current => self.current.lock().put_back(directory.partition, dir_index),
@@ -92,12 +100,15 @@ impl Directories {
         *self.unclaimed.removals.lock() = removals;
     }
 
-    /// Deletes a directory if a record has removed its replica. Returns whether it did.
+    /// Deletes a directory if a record has removed its replica, or keeps it for an undelete. Returns whether it did.
     fn delete_if_removed(
         &self,
         dir_index: usize,
         directory: &PartitionDirectory,
     ) -> Result<bool, DirectoryError> {
+        if let Some(is_done) = self.follow_note(dir_index, directory)? {
+            return Ok(is_done);
+        }
         let path = directory.path.display();
         let is_removed = self.is_removed(directory).unwrap_or_else(|error| {
             warn!(

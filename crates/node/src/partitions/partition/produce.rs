@@ -169,6 +169,16 @@ impl Partition {
             if config.is_being_restored() {
                 return Err(self.refusal_during_restore());
             }
+            if config.is_being_undeleted() {
+                // Producers retry this error, so they continue when the topic opens.
+                return Err(ProduceRefusal {
+                    message: Some(
+                        "The topic accepts records when `ottla topics --undelete` has finished."
+                            .to_owned(),
+                    ),
+                    ..ProduceRefusal::bare(ErrorCode::NOT_ENOUGH_REPLICAS)
+                });
+            }
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),

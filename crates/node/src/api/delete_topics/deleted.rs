@@ -1,0 +1,70 @@
+//! The undelete, opening and purge of a deleted topic, which Ottla's tools ask for in a tagged field.
+//!
+//! They need ALTER on the cluster, since another name escapes the ACLs of the topic.
+
+use ottla_metadata::Refusal;
+use ottla_protocol::{
+    deleted_topics::{Change, Message, MessageError, Outcome, PartitionPlan},
+    messages::{DeleteTopicsRequest, DeleteTopicsResponse},
+};
+use ottla_types::ErrorCode;
+
+use crate::{
+    admission::{Operation, Resource},
+    request::{Call, Reply},
+};
+
+pub(super) fn handle(
+    call: &mut Call<'_>,
+    request: &DeleteTopicsRequest<'_>,
+    change: Result<Change, MessageError>,
+) -> Reply {
+    let invalid =
+        |message: String| response(Err(Refusal::new(ErrorCode::INVALID_REQUEST, message)));
+    let access = call.access();
+    let (right, refused) = access.select([()], |()| {
+        access.allows(Operation::Alter, Resource::Cluster)
+    });
+    if !refused.is_empty() {
+        let message = "An undelete or a purge needs the right ALTER on the cluster.";
+        return call.respond(response(Err(Refusal::new(
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+            message,
+        ))));
+    }
+    let change = match change {
+        Ok(change) if request.topics.is_empty() && request.topic_names.is_empty() => change,
+        Ok(_) => {
+            return call.respond(invalid(
+                "The request also names topics to delete.".to_owned(),
+            ));
+        }
+        Err(error) => return call.respond(invalid(error.to_string())),
+    };
+    let request = DeleteTopicsRequest {
+        timeout_ms: request.timeout_ms,
+        unknown_tags: change.to_tags(),
+        ..DeleteTopicsRequest::default()
+    };
+    call.decide(right.with(request), change, |_, reply| {
+        response(reply.unwrap_or_else(|code| Err(Refusal::bare(code))))
+    })
+}
+
+fn response(decided: Result<Vec<PartitionPlan>, Refusal>) -> DeleteTopicsResponse<'static> {
+    let outcome = match decided {
+        Ok(partitions) => Outcome {
+            partitions,
+            ..Outcome::default()
+        },
+        Err(refusal) => Outcome {
+            error: refusal.code,
+            message: refusal.message,
+            partitions: Vec::new(),
+        },
+    };
+    DeleteTopicsResponse {
+        unknown_tags: outcome.to_tags(),
+        ..DeleteTopicsResponse::default()
+    }
+}

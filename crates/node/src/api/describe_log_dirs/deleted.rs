@@ -1,0 +1,107 @@
+//! The report on deleted topics that Ottla's tools ask for in a tagged field.
+//!
+//! The request needs DESCRIBE on the cluster, and ALTER to pin. A topic is named only to a client that may describe it.
+
+use std::time::Duration;
+
+use ottla_metadata::{
+    Image,
+    deleted::{self, Note, State},
+};
+use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report, TAG};
+use ottla_types::{ErrorCode, Saturate, WallMs};
+use ottla_wire::UnknownTags;
+
+use crate::{
+    admission::{Operation, Resource},
+    request::Call,
+};
+
+const PIN_TIME: Duration = Duration::from_secs(300);
+
+/// Adds the report to the tagged fields of the response, if those of the request ask for it.
+pub(super) fn answer(call: &Call<'_>, request: &UnknownTags<'_>, response: &mut UnknownTags<'_>) {
+    let refuse = |error| Report {
+        error,
+        ..Report::default()
+    };
+    let report = match Question::find(request) {
+        None => return,
+        Some(Err(_)) => refuse(ErrorCode::INVALID_REQUEST),
+        Some(Ok(it)) if it.pin && !call.access().allows(Operation::Alter, Resource::Cluster) => {
+            refuse(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
+        }
+        Some(Ok(question)) => report(call, &question),
+    };
+    response.push(TAG, &report.encode());
+}
+
+fn report(call: &Call<'_>, question: &Question) -> Report {
+    let (image, directories) = (call.node.image(), call.node.directories());
+    let (is_list, closing) = (question.topic.is_zero(), directories.closing_topics());
+    let mut notes = if is_list {
+        Vec::from_iter(
+            deleted::notes(&image).filter(|it| question.after.is_zero() || it.id > question.after),
+        )
+    } else {
+        Vec::from_iter(deleted::note(&image, question.topic))
+    };
+    notes.sort_unstable_by_key(|it| it.id);
+    let may = |operation, name: &str| {
+        call.access()
+            .probing()
+            .allows(operation, Resource::Topic(name))
+    };
+    let mut topics = notes
+        .iter()
+        .filter(|it| it.state != State::Opened)
+        .filter_map(|note| {
+            let mut topic = summary(call, &image, note, closing.contains(&note.id));
+            let is_erased = topic.is_purged && topic.copy_count == 0 && !topic.is_pending;
+            if is_erased || !may(Operation::Describe, &note.name) {
+                return None;
+            }
+            if !is_list && note.state == State::Kept {
+                if question.pin {
+                    directories.kept().pin(note.id, call.now.mono + PIN_TIME);
+                }
+                topic.copies = directories.describe_copies(note);
+                if may(Operation::DescribeConfigs, &note.name) {
+                    topic.settings.extend(deleted::settings(&image, note.id));
+                }
+            }
+            Some(topic)
+        });
+    Report {
+        error: ErrorCode::NONE,
+        topics: topics.by_ref().take(PAGE_TOPICS).collect(),
+        has_more: topics.next().is_some(),
+    }
+}
+
+fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> KeptTopic {
+    let replicas = call.node.directories().kept_of(note.id);
+    let retention_ms = call.node.config().deleted_topic_retention_ms();
+    KeptTopic {
+        id: note.id,
+        name: note.name.clone(),
+        deleted_at: note.deleted_at,
+        expires_at: note
+            .expires_at
+            .min(WallMs(note.deleted_at.0.saturating_add(retention_ms))),
+        partitions: note.partitions,
+        is_tiered: note.is_tiered,
+        had_other_brokers: note.had_other_brokers,
+        undeleted_as: image.topics().by_id(note.id).map(|it| it.name.to_string()),
+        is_purged: note.state == State::Purged,
+        is_pending,
+        copy_count: replicas.len().saturate(),
+        bytes: replicas
+            .iter()
+            .map(|it| it.file.bytes)
+            .sum::<u64>()
+            .saturate(),
+        settings: Vec::new(),
+        copies: Vec::new(),
+    }
+}
