@@ -53,6 +53,7 @@ mod quorum_scenario;
 mod record;
 mod state;
 mod tiered_scenario;
+mod undelete_scenario;
 
 use std::sync::Arc;
 
@@ -198,6 +199,7 @@ pub fn scenarios(seed: u64) -> Vec<Box<dyn Explore>> {
     for scenario in node_scenario::scenarios() {
         all.push(Box::new(scenario));
     }
+    all.push(Box::new(undelete_scenario::UndeleteScenario));
     all.push(Box::new(node_faults::FailingDirectory));
     for scenario in journal_scripts::interleaved() {
         all.push(Box::new(scenario));

@@ -2,6 +2,7 @@
 
 mod audit;
 mod coordinators;
+mod deleted_topics;
 mod disks;
 mod eligible_leaders;
 mod first_start;
@@ -13,6 +14,7 @@ mod missing_data;
 mod outages;
 mod silence;
 mod strays;
+mod undelete;
 mod voter_start;
 
 use lines::Lines;

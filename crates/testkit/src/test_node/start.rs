@@ -58,6 +58,7 @@ pub fn config(overrides: &[(&str, &str)]) -> BrokerConfig {
         ("group.initial.rebalance.delay.ms", "0"),
         ("metadata.max.idle.interval.ms", "0"),
         ("ottla.journal.bytes", "0"),
+        ("ottla.deleted.topic.retention.ms", "0"),
     ];
     let sources = Sources {
         overrides: defaults
@@ -127,7 +128,7 @@ impl TestNode {
         let start = start_number();
         let opened = open_storage(&fs, &config, Some(CLUSTER), now.wall, start)?;
         let directories = Directories::new(
-            Arc::clone(&fs),
+            fs,
             opened.directories,
             opened.unusable.into_iter().map(|(path, _)| path).collect(),
             &config,
@@ -143,7 +144,7 @@ impl TestNode {
         let roles = &config.identity.roles;
         let mut quorum = Quorum::open(
             QuorumStart {
-                fs,
+                fs: directories.file_system(),
                 directory: Path::new(&config.metadata_log.dir).to_owned(),
                 directory_id: opened.metadata_id,
                 cluster_id: CLUSTER.to_owned(),

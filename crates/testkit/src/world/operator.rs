@@ -4,6 +4,7 @@
 
 mod changes;
 mod drills;
+mod undelete;
 
 use std::time::Duration;
 
@@ -31,6 +32,11 @@ pub(super) async fn run(client: &Client) {
     client.sleep(Duration::from_secs(4)).await;
     while client.phase() == Phase::Trouble {
         client.pause(5_000).await;
+        // Runs with a planted bug keep their time for the procedures that find it.
+        let is_plain = client.world().bug.is_none();
+        if is_plain && client.world().defect.is_none() && client.one_in(4) {
+            undelete::delete_and_undelete(client).await;
+        }
         run_procedure(client).await;
     }
     expect_health(client).await;

@@ -1,7 +1,7 @@
 //! Administrative requests, with the error code of their response.
 
 use ottla_protocol::{Request, messages as m};
-use ottla_types::{BrokerId, ErrorCode};
+use ottla_types::{BrokerId, ErrorCode, TopicId};
 
 use super::{clients::check, tasks::Client};
 use crate::Response;
@@ -236,11 +236,20 @@ pub(super) fn delete_records(topic: &str, index: i32, before: i64) -> Change<imp
 }
 
 pub(super) fn delete_topic(name: &str) -> Change<impl Request + use<>> {
+    deletion(Some(name), TopicId::ZERO)
+}
+
+pub(super) fn delete_topic_by_id(id: TopicId) -> Change<impl Request + use<>> {
+    deletion(None, id)
+}
+
+fn deletion(name: Option<&str>, topic_id: TopicId) -> Change<impl Request + use<>> {
     Change {
         version: 6,
         request: m::DeleteTopicsRequest {
             topics: vec![m::delete_topics_request::DeleteTopicState {
-                name: Some(name.to_owned().into()),
+                name: name.map(|it| it.to_owned().into()),
+                topic_id,
                 ..Default::default()
             }],
             timeout_ms: TIMEOUT_MS,

@@ -210,6 +210,7 @@ impl World {
                 "replica.lag.time.max.ms",
                 if checks_lag { "4000" } else { "86400000" },
             ),
+            ("ottla.deleted.topic.retention.ms", "86400000"),
             // The smallest journal, or none.
             ("ottla.journal.bytes", &seeds.below(2).to_string()),
         ];

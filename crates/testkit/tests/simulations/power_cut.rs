@@ -84,3 +84,9 @@ fn partitions_that_share_journals() {
 fn starts_that_are_cut_short_themselves() {
     cut("node-starts-cut-short", 20);
 }
+
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn a_deleted_topic_comes_back() {
+    cut("node-undelete", NONE);
+}

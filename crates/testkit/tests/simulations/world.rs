@@ -39,6 +39,7 @@ fn no_invariant_is_violated_by_any_kind_of_operation() {
         "record deletions",
         "records accepted by share consumers",
         "replaced disks",
+        "undeleted topics",
         "unregistered brokers",
     ] {
         assert!(

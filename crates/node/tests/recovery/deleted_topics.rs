@@ -1,0 +1,227 @@
+//! The kept replicas of deleted topics on one node: undelete, expiry, purge, a full disk, and protection.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use ottla_metadata::deleted;
+use ottla_protocol::deleted_topics::Action;
+use ottla_storage::fs::{FileSystem as _, MemoryFileSystem};
+use ottla_testkit::{TestNode, batch, config, undelete};
+use ottla_types::{ErrorCode, PartitionIndex, TopicId};
+
+use crate::{OK, capture};
+
+pub(crate) const RETENTION: (&str, &str) = ("ottla.deleted.topic.retention.ms", "3600000");
+
+pub(crate) fn strays(disk: &MemoryFileSystem) -> Vec<PathBuf> {
+    let entries = disk.read_dir(Path::new("/data")).expect("a directory");
+    let strays = entries
+        .iter()
+        .filter(|it| it.name.to_string_lossy().ends_with("-stray"));
+    strays.map(|it| Path::new("/data").join(&it.name)).collect()
+}
+
+fn start(disk: &MemoryFileSystem) -> TestNode {
+    TestNode::start(Arc::new(disk.clone()), config(&[RETENTION])).expect("a start")
+}
+
+fn write(node: &mut TestNode, topic: &str, values: &[&str]) -> ErrorCode {
+    node.produce(topic, 0, batch(node.now().wall, values, None))
+        .error_code
+}
+
+fn deleted_topic(node: &mut TestNode, name: &str, value: &str) -> TopicId {
+    let id = node.create_topic(name, 1, &[]).topic_id;
+    assert_eq!(write(node, name, &[value]), OK);
+    assert_eq!(node.delete_topic(name), OK);
+    id
+}
+
+#[test]
+fn a_topic_comes_back_closed_with_its_start_and_settings() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let (mut node, name) = (start(&disk), &"t".repeat(249));
+    let id = node
+        .create_topic(name, 2, &[("retention.ms", "1000")])
+        .topic_id;
+    assert_eq!(write(&mut node, name, &["a", "b"]), OK);
+    assert_eq!(node.delete_records(name, 1), OK);
+    assert_eq!(node.delete_topic(name), OK);
+    node.create_topic(name, 1, &[]);
+    node.stop().expect("a clean stop");
+
+    let mut node = start(&disk);
+    assert_eq!(node.node().directories().all()[0].metrics().strays, 0);
+    assert!(
+        node.problems()
+            .concat()
+            .contains("2 replica(s) of deleted topics")
+    );
+    let copies = node.kept_copies(id);
+    for (name, code) in [
+        (&**name, ErrorCode::TOPIC_ALREADY_EXISTS),
+        ("u", OK),
+        ("u", OK),
+    ] {
+        assert_eq!(
+            node.change_deleted(id, undelete::lossless(name, copies.clone()))
+                .error,
+            code
+        );
+    }
+    let image = node.node().image();
+    assert!(
+        image
+            .topics()
+            .partition(id, PartitionIndex(0))
+            .expect("the old id")
+            .leader_epoch
+            .0
+            > 0
+    );
+    let snapshots = ottla_storage::snapshot::list(&disk, Path::new("/data/__cluster_metadata-0"))
+        .expect("a list");
+    assert!(snapshots.last().map(|it| it.end_offset) > deleted::last_undelete(&image));
+    assert_eq!(
+        write(&mut node, "u", &["c"]),
+        ErrorCode::NOT_ENOUGH_REPLICAS
+    );
+    assert!(
+        node.problems()
+            .concat()
+            .contains("an undelete is not finished")
+    );
+    drop(node);
+
+    let mut node = start(&disk);
+    node.advance_wall(Duration::from_secs(60));
+    node.in_each_directory(ottla_node::Node::apply_retention)
+        .expect("a disk");
+    assert_eq!(node.read_all("u", 0), (1, [(1, "b".to_owned())].into()));
+    assert_eq!(node.change_deleted(id, Action::Open).error, OK);
+    node.in_each_directory(ottla_node::Node::apply_retention)
+        .expect("a disk");
+    assert_eq!(write(&mut node, "u", &["c"]), OK);
+    assert_eq!(node.read_all("u", 0), (2, [(2, "c".to_owned())].into()));
+}
+
+#[test]
+fn expiry_purge_and_a_retention_of_zero_are_final() {
+    let _capture = capture();
+    let ends: [fn(&mut TestNode, TopicId); 3] = [
+        |node, _| node.advance_wall(Duration::from_secs(3600)),
+        |node, id| assert_eq!(node.change_deleted(id, Action::Purge).error, OK),
+        |node, _| assert_eq!(node.configure((4, ""), RETENTION.0, "0"), OK),
+    ];
+    for end in ends {
+        let disk = MemoryFileSystem::new();
+        let mut node = start(&disk);
+        let id = deleted_topic(&mut node, "t", "a");
+        let probe = deleted_topic(&mut node, "__ottla_probe", "a");
+        node.advance(Duration::from_secs(2));
+        node.checkpoint().expect("a disk");
+        assert_eq!(strays(&disk).len(), 1);
+        let copies = node.kept_copies(id);
+        end(&mut node, id);
+        node.advance(Duration::from_secs(61));
+        assert!(strays(&disk).is_empty());
+        assert!(
+            [id, probe]
+                .iter()
+                .all(|it| deleted::is_purged(&node.node().image(), *it))
+        );
+        assert_eq!(
+            node.change_deleted(id, undelete::lossless("t", copies))
+                .error,
+            ErrorCode::UNKNOWN_TOPIC_ID
+        );
+    }
+}
+
+#[test]
+fn the_oldest_copies_go_before_a_write_is_refused() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let (mut node, large) = (start(&disk), "x".repeat(500_000));
+    let ids = ["c", "b", "a"].map(|name| deleted_topic(&mut node, name, &large));
+    node.create_topic("t", 1, &[]);
+    disk.limit_space(Some(disk.space_used()));
+    assert_eq!(write(&mut node, "t", &[&large[..400_000]]), OK);
+    assert_eq!(ids.map(|id| node.kept_copies(id).len()), [0, 1, 1]);
+
+    // The metadata log outgrows the space that it has reserved.
+    disk.limit_space(Some(disk.space_used()));
+    while strays(&disk).len() == 2 {
+        assert_eq!(
+            node.configure((4, ""), "plugin.setting", &large[..32_000]),
+            OK
+        );
+    }
+    assert!(node.metadata_fault().is_none());
+}
+
+#[test]
+fn a_copy_that_shrinks_or_vanishes_after_the_plan_is_not_served() {
+    let _capture = capture();
+    let harms: [fn(&MemoryFileSystem, &Path) -> std::io::Result<()>; 2] = [
+        |disk, path| disk.remove_dir_all(path),
+        |disk, path| disk.replace(&path.join("00000000000000000000.log"), b"short"),
+    ];
+    for harm in harms {
+        let mut cluster = ottla_testkit::world::Cluster::combined(1, &[RETENTION]);
+        cluster.create_topic("t", &[1], &[]);
+        assert_eq!(cluster.produce("t", &["a"]), OK);
+        let id = crate::undelete::delete(&mut cluster, 1);
+        let planned = crate::undelete::copies(&mut cluster, id, &[1]);
+        harm(cluster.disk(1), &strays(cluster.disk(1))[0]).expect("a disk");
+        assert!(
+            crate::undelete::copies(&mut cluster, id, &[1])
+                .iter()
+                .all(|it| !it.is_intact)
+        );
+        cluster.ask(
+            1,
+            undelete::VERSION,
+            &undelete::change(id, undelete::lossless("t", planned)),
+        );
+        cluster.run_for(Duration::from_secs(2));
+        assert!(deleted::is_closed(cluster.image(), id));
+        assert!(cluster.node(1).node().all_partitions().is_empty());
+    }
+}
+
+#[test]
+fn a_copy_with_an_unknown_file_is_neither_used_nor_erased() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let mut node = start(&disk);
+    let id = deleted_topic(&mut node, "t", "a");
+    node.stop().expect("a clean stop");
+    disk.replace(&strays(&disk)[0].join("ottla.kept"), b"version 2\n")
+        .expect("a disk");
+    let mut node = start(&disk);
+    assert!(node.kept_copies(id).is_empty());
+    assert_eq!(node.change_deleted(id, Action::Purge).error, OK);
+    node.checkpoint().expect("a disk");
+    assert_eq!(strays(&disk).len(), 1);
+}
+
+#[test]
+fn a_pattern_protects_whole_names() {
+    let _capture = capture();
+    let mut node = start(&MemoryFileSystem::new());
+    let key = "ottla.protected.topics.pattern";
+    assert_ne!(node.configure((4, ""), key, "("), OK);
+    assert_eq!(node.configure((4, ""), key, "orders|_.*"), OK);
+    for (name, code) in [
+        ("orders", ErrorCode::TOPIC_DELETION_DISABLED),
+        ("orders2", OK),
+        ("__ottla_probe", OK),
+    ] {
+        node.create_topic(name, 1, &[]);
+        assert_eq!(node.delete_topic(name), code);
+    }
+    assert_eq!(node.configure((4, ""), key, ""), OK);
+    assert_eq!(node.delete_topic("orders"), OK);
+}
