@@ -105,6 +105,9 @@ pub enum ReportError {
 impl TieringReport {
     /// The tag in the request and in the response: "OT" in ASCII, far above the tags that Apache Kafka assigns.
     pub const TAG: u32 = 0x4f54;
+    /// The beginning of the `store_failure` of a broker that refuses its location. Older tools show it as an outage.
+    #[doc(hidden)]
+    pub const WRONG_BUCKET: &str = "The location is not this cluster's bucket.";
     /// The value of the tag in a request.
     pub const QUESTION: &[u8] = &[VERSION];
     /// The most partitions in a report. A client that needs more asks several times.

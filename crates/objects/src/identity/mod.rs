@@ -12,7 +12,7 @@ mod guard;
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use ottla_tiering::{RemoteSegment, StoreCause, StoreError};
+use ottla_tiering::{RemoteSegment, StoreCause, StoreError, TieringReport};
 use ottla_types::{TopicId, Uuid, text::Escaped};
 use parking_lot::Mutex;
 
@@ -110,8 +110,9 @@ pub fn is_id(setting: &str) -> bool {
 /// The remedy comes before the details, since a report of the health cuts a long text.
 fn wrong_bucket(bucket: &Bucket, lacks: impl fmt::Display) -> StoreError {
     let message = format_args!(
-        "The location is not this cluster's bucket. Mount the bucket, or correct its URL and prefix. Only if it is lost \
+        "{} Mount the bucket, or correct its URL and prefix. Only if it is lost \
          for good or was never used, set the cluster-wide broker setting {SETTING}={NEW}. {} lacks {lacks}",
+        TieringReport::WRONG_BUCKET,
         bucket.location()
     );
     StoreError::because(StoreCause::WrongBucket, message)

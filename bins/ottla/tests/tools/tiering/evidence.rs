@@ -5,6 +5,7 @@ use std::fs;
 use super::{RECORD_BYTES, audit, await_offset, create, expect, files, until};
 use crate::{
     harness::{Cluster, command, finish},
+    health::verdict,
     replicas::{produce, tool},
 };
 
@@ -80,4 +81,11 @@ fn segments_of_adopted_unknown_and_kept_topics_stay_until_they_are_purged() {
             "{ran:?}"
         );
     }
+    let markers = cluster.directory().join("bucket/ottla/identity");
+    fs::remove_dir_all(markers).unwrap();
+    verdict(
+        cluster.bootstrap(),
+        "",
+        "Degraded: broker 1 cannot find the cluster's bucket.",
+    );
 }

@@ -37,6 +37,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     }
     skip_unreported(&mut report, seen, states);
     check_off(&mut report, seen, &off);
+    check_bucket(&mut report, &reports);
     check_store(&mut report, &reports);
     check_catalogue(&mut report, &reports);
     check_uploads(&mut report, seen, &reports);
@@ -137,7 +138,28 @@ fn sentence(text: &str) -> String {
 
 fn failure(report: &TieringReport) -> Option<&(Duration, String)> {
     let failure = report.store_failure.as_ref();
-    failure.filter(|(time, _)| *time >= FAILURE_LIMIT)
+    failure.filter(|(time, _)| *time >= FAILURE_LIMIT && wrong_bucket(report).is_none())
+}
+
+fn wrong_bucket(report: &TieringReport) -> Option<&str> {
+    let (_, error) = report.store_failure.as_ref()?;
+    error
+        .starts_with(TieringReport::WRONG_BUCKET)
+        .then_some(error.as_str())
+}
+
+/// A wrong location counts at once, since retries do not help.
+fn check_bucket(report: &mut Report, reports: &Reports<'_>) {
+    if let Some((ids, error)) = affected(reports, wrong_bucket) {
+        let brief = format!("{} cannot find the cluster's bucket", named("broker", &ids));
+        let text = format!(
+            "{}. {} Meanwhile uploads, remote reads and the backup wait, and the disks fill.",
+            capitalized(&brief),
+            sentence(error)
+        );
+        let finding = Finding::new(Cause::StoreFailing, text).about(ids);
+        report.add(Status::Degraded, brief, finding);
+    }
 }
 
 fn check_store<'a>(report: &mut Report, reports: &Reports<'a>) {
