@@ -92,6 +92,17 @@ class Cluster:
     def kill(self, id: int) -> None:
         process.end(self._running.pop(id), signal.SIGKILL)
 
+    def switch_to(self, ottla: Path | None) -> None:
+        """Stops all nodes cleanly, and starts Ottla or Apache Kafka on their directories."""
+        for id in self._running:
+            self.send_signal(id, signal.SIGTERM)
+        process.wait_until(lambda: all(it.poll() is not None for it in self._running.values()), 2 * PATIENCE_S, "all nodes have stopped")
+        self.close()
+        self._ottla = ottla
+        for id in IDS:
+            self.start(id)
+        self.wait_until_whole(PATIENCE_S)
+
     def close(self) -> None:
         for id in list(self._running):
             self.kill(id)

@@ -6,6 +6,7 @@ pub mod cluster;
 mod configs;
 mod coordinator_topics;
 pub mod credentials;
+mod deleted;
 pub mod groups;
 pub mod health;
 mod offsets;

@@ -166,7 +166,7 @@ impl Coordinator {
     }
 
     /// Whether a group has no members; `None` if there is no such group.
-    fn is_empty(&self, id: &str) -> Option<bool> {
+    pub(crate) fn is_empty(&self, id: &str) -> Option<bool> {
         match self.kind(id) {
             GroupKind::Missing => None,
             GroupKind::Classic => self.groups.get(id).map(Group::is_empty),

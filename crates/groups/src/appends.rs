@@ -28,6 +28,7 @@ impl Coordinator {
     }
 
     fn confirm(&mut self, now: Now, id: WriteId, pending: Pending) {
+        self.saved.confirm(&pending.effects.released);
         for key in &pending.effects.offsets {
             self.offsets.confirm(key, id);
         }
@@ -116,6 +117,8 @@ impl Coordinator {
     }
 
     fn revert(&mut self, now: Now, write: WriteId, effects: Effects, code: ErrorCode) {
+        self.saved.revert(now.mono, &effects.saved);
+        self.saved.revert(now.mono, &effects.released);
         for key in &effects.offsets {
             self.offsets.revert(key, write);
         }

@@ -273,6 +273,7 @@ impl Coordinator {
             ..Effects::default()
         };
         for (key, value) in accepted {
+            self.saved.note_commit(&key, value.topic_id);
             match transaction {
                 None => self.offsets.put(&key, write, Some(value)),
                 Some(of) => {
@@ -421,9 +422,9 @@ impl Coordinator {
         }
         let effects = Effects {
             offsets: keys,
-            created: None,
             removed: removed.classic,
             changed_groups: removed.others,
+            ..Effects::default()
         };
         let (_, mut cx) = self.split(now);
         cx.append(Write {
@@ -451,7 +452,7 @@ impl Removal {
 }
 
 impl OffsetKey {
-    fn borrowed(&self) -> OffsetKeyRef<'_> {
+    pub(crate) fn borrowed(&self) -> OffsetKeyRef<'_> {
         OffsetKeyRef {
             group: &self.group,
             topic: &self.topic,

@@ -22,6 +22,7 @@ use crate::{
     offsets::Offsets,
     refusals::{heartbeat, join_refused, sync_refused},
     request::{Call, CallDetails, GroupReply, GroupRequest},
+    saved::SavedOffsets,
     share::{self, FinalEpochs, GroupDeletion, ShareGroups},
     streams::{self, StreamsGroups},
     timers::{TimerKey, Timers},
@@ -86,6 +87,7 @@ pub struct Coordinator {
     pub(crate) group_deletions: BTreeMap<RequestToken, GroupDeletion>,
     pub(crate) streams_groups: StreamsGroups,
     pub(crate) offsets: Offsets,
+    pub(crate) saved: SavedOffsets,
     pub(crate) timers: Timers,
     pub(crate) journal: Journal,
     pub(crate) member_ids: MemberIds,
@@ -117,6 +119,7 @@ impl Coordinator {
             group_deletions: BTreeMap::new(),
             streams_groups: StreamsGroups::default(),
             offsets: Offsets::default(),
+            saved: SavedOffsets::default(),
             timers: Timers::default(),
             journal: Journal::default(),
             member_ids: MemberIds::new(seed),
@@ -161,6 +164,7 @@ impl Coordinator {
     /// valid, or are dropped if it was aborted. Also called for markers that are read while loading.
     pub fn transaction_completed(&mut self, producer: ProducerId, is_commit: bool) {
         self.offsets.complete(producer, is_commit);
+        self.saved.complete(producer, is_commit);
     }
 
     /// Handles a request. [`poll_output`](Self::poll_output) returns the answer, now or later.
@@ -423,6 +427,7 @@ impl Coordinator {
         self.share_groups.clear();
         self.streams_groups.clear();
         self.offsets = Offsets::default();
+        self.saved = SavedOffsets::default();
         self.timers.clear();
     }
 

@@ -13,6 +13,7 @@ use crate::{
     offsets::OffsetKey,
     record::KeyValue,
     request::GroupReply,
+    saved::SavedKey,
     share::ShareStateCall,
     timers::{TimerKey, Timers},
 };
@@ -106,6 +107,10 @@ pub(crate) struct Rejoin {
 pub(crate) struct Effects {
     /// Offsets that it writes or deletes.
     pub(crate) offsets: Vec<OffsetKey>,
+    /// Saved offsets whose records it writes.
+    pub(crate) saved: Vec<SavedKey>,
+    /// Saved offsets whose records it deletes.
+    pub(crate) released: Vec<SavedKey>,
     /// The group that it creates.
     pub(crate) created: Option<Arc<str>>,
     /// Classic groups that it deletes, as they were.

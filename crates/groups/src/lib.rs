@@ -65,6 +65,7 @@ mod record;
 mod recorded;
 mod refusals;
 mod request;
+mod saved;
 mod share;
 mod streams;
 mod timeline;
@@ -85,6 +86,8 @@ pub use coordinator::Coordinator;
 pub use journal::{Output, Transaction, WriteId};
 pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
 pub use request::{Call, CallDetails, GroupReply, GroupRequest};
+#[doc(hidden)]
+pub use saved::{TopicState, is_saved_offset};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
 pub use topics::{Topic, Topics};
 

@@ -9,6 +9,7 @@ use crate::{
     coordinator::Coordinator,
     offsets::{CommittedOffset, OffsetKey},
     record::{GroupRecord, RecordFault},
+    saved::is_saved_offset,
     timers::TimerKey,
 };
 
@@ -48,6 +49,9 @@ impl Coordinator {
         offset: Offset,
         producer: Option<ProducerId>,
     ) -> Result<(), RecordFault> {
+        if is_saved_offset(key) {
+            return self.load_saved(key, value, offset);
+        }
         match GroupRecord::decode(key, value, offset)? {
             None => {}
             Some(GroupRecord::Consumer { group, change }) => {

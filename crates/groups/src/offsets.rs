@@ -110,6 +110,17 @@ impl Entry {
         !self.transactional.is_empty()
     }
 
+    /// The values of open transactions that would replace the latest one, oldest first.
+    pub(crate) fn undecided(&self) -> impl Iterator<Item = (ProducerId, &CommittedOffset)> {
+        let pending = self.pending.last().map(|it| it.sequence);
+        let latest = pending.or(self.committed.as_ref().map(|it| it.0));
+        let newer = self
+            .transactional
+            .iter()
+            .filter(move |it| Some(it.sequence) > latest);
+        newer.map(|it| (it.producer, &it.value))
+    }
+
     /// Whether it can end up with a value, given that each pending append may be committed or fail.
     pub(crate) fn may_have_value(&self) -> bool {
         let mut pending = self.pending.iter();

@@ -73,6 +73,8 @@ impl Topic {
 pub struct Topics {
     by_name: SharedMap<Arc<str>, Topic>,
     names: SharedMap<TopicId, Arc<str>>,
+    /// The partition counts of the deleted topics that can be undeleted.
+    kept: SharedMap<TopicId, i32>,
     version: Offset,
     last_creation: Offset,
 }
@@ -82,6 +84,7 @@ impl Default for Topics {
         Self {
             by_name: SharedMap::default(),
             names: SharedMap::default(),
+            kept: SharedMap::default(),
             version: Offset::NONE,
             last_creation: Offset::NONE,
         }
@@ -107,6 +110,26 @@ impl Topics {
         if let Some(removed) = self.by_name.remove(name) {
             self.names.remove(&removed.id);
         }
+    }
+
+    /// Sets the partition count of a deleted topic that can be undeleted, or `None` if the id is no such topic.
+    #[doc(hidden)]
+    pub fn set_kept(&mut self, id: TopicId, partition_count: Option<i32>) {
+        match partition_count {
+            Some(count) => _ = self.kept.insert(id, count),
+            None => _ = self.kept.remove(&id),
+        }
+    }
+
+    /// The partition count of a topic that exists or can be undeleted. Share groups have a state only in these.
+    pub(crate) fn retained_partitions(&self, id: TopicId) -> Option<i32> {
+        let live = self.name_of(id).and_then(|name| self.get(name));
+        live.map(Topic::partition_count)
+            .or_else(|| self.kept.get(&id).copied())
+    }
+
+    pub(crate) fn is_kept(&self, id: TopicId) -> bool {
+        self.kept.get(&id).is_some()
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Topic> {

@@ -8,8 +8,8 @@ mod log_messages;
 
 use std::sync::Arc;
 
-use ottla_metadata::{ConfigResource, Image, Topic, TopicChanges, config_changes, topic_changes};
-use ottla_types::{Now, PartitionIndex, TopicPartition};
+use ottla_metadata::{ConfigResource, Image, TopicChanges, config_changes, deleted, topic_changes};
+use ottla_types::Now;
 
 use crate::{
     context::has_metadata,
@@ -92,6 +92,14 @@ impl Node {
             .transactions
             .settings()
             .set_version(version);
+        let mut deletions = deleted::changes(&old, &image);
+        deletions.extend(changes.removed.iter().map(|it| it.id));
+        if !deletions.is_empty() {
+            self.coordinators()
+                .groups
+                .settings()
+                .note_deletion_change(&image);
+        }
         let image = Arc::new(image);
         self.context().image_cell().store(Arc::clone(&image));
         self.partitions()
@@ -101,27 +109,18 @@ impl Node {
         self.log_topic_changes(&old, &changes);
         self.partitions().review_changed(now.mono, &changes, out);
         self.partitions().report_changed(now.mono, &changes, out);
-        if !changes.removed.is_empty() {
-            let deleted = GroupEvent::PartitionsDeleted(deleted(&changes.removed).into());
-            self.coordinators().groups.tell_all(&deleted, out);
-            let topics = changes.removed.iter().map(|topic| topic.id);
-            self.coordinators().shares.tell_all(&topics.collect(), out);
+        if !deletions.is_empty() {
+            let removed = changes
+                .removed
+                .iter()
+                .map(|it| (Arc::clone(&it.name), it.id));
+            let event = GroupEvent::DeletionsChanged(removed.collect());
+            self.coordinators().groups.tell_all(&event, out);
+            self.coordinators().shares.tell_all(&deletions.into(), out);
         }
         if has_changes {
             self.remote().notify(Event::MetadataChanged, out);
         }
         faults
     }
-}
-
-fn deleted(topics: &[Arc<Topic>]) -> Vec<TopicPartition> {
-    let partitions = |topic: &Arc<Topic>| {
-        let name = Arc::clone(&topic.name);
-        let of_topic = move |partition: PartitionIndex| TopicPartition {
-            topic: Arc::clone(&name),
-            partition,
-        };
-        topic.partitions.indexes().map(of_topic).collect::<Vec<_>>()
-    };
-    topics.iter().flat_map(partitions).collect()
 }

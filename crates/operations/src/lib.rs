@@ -1,6 +1,8 @@
 //! The operator's logic that Ottla's console and command-line tools share. It reaches the cluster
 //! through `ottla-client`, so it also works with Apache Kafka.
 
+#[doc(hidden)]
+pub mod deleted;
 pub mod records;
 pub mod schemas;
 pub mod units;

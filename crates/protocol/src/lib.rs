@@ -183,6 +183,8 @@ mod prelude;
 pub mod quorum_state;
 mod recode;
 mod records;
+#[doc(hidden)]
+pub mod saved_offsets;
 pub mod scrub_report;
 mod splitter;
 

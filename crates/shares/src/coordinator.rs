@@ -418,6 +418,19 @@ impl Coordinator {
         self.entries.keys().map(|key| key.topic_id).collect()
     }
 
+    /// The share partitions with a state.
+    #[doc(hidden)]
+    pub fn keys(&self) -> impl Iterator<Item = &SharePartitionKey> {
+        self.entries.keys()
+    }
+
+    /// Whether a share partition has a state.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_state(&self, key: &SharePartitionKey) -> bool {
+        self.entries.contains_key(key)
+    }
+
     /// Deletes the state of the share partitions of deleted topics.
     pub fn topics_deleted(&mut self, now: Now, topics: &[TopicId]) {
         if self.phase != Phase::Active {

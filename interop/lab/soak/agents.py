@@ -62,7 +62,7 @@ class Agent:
             "sasl.mechanism": login.mechanism, "sasl.username": login.user, "sasl.password": login.password,
             "socket.timeout.ms": 6000, "topic.metadata.refresh.interval.ms": 10000,
         }
-        merged = {key: str(value) for key, value in {**COMMON, **own, **BY_KIND.get(kind, {}), **settings}.items()}
+        merged = {key: str(value) for key, value in {**COMMON, **own, **BY_KIND.get(kind, {}), **settings}.items() if value != ""}
         self.call(id, "open", kind=kind, settings=merged, properties=str(properties))
         properties.unlink()
         return id

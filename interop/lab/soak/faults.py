@@ -14,6 +14,7 @@ from . import batches, machine
 from .context import Context, Partition
 from .load import PREFIX, Load
 from .nodes import IDS, VOTERS
+from .undelete import DeletedTopic
 from .verdicts import STALL_S, Verdicts
 
 # A leak shows only in a process that lives long. So one node is not restarted in the later rounds of each cycle.
@@ -36,7 +37,7 @@ class Planned(NamedTuple):
     node: int
 
     def __str__(self) -> str:
-        return self.fault if self.fault in ("blackout", "settings", "outage", "transaction-log") else f"{self.fault} {self.node}"
+        return self.fault if self.fault in ("blackout", "settings", "outage", "transaction-log", "undelete") else f"{self.fault} {self.node}"
 
 
 class Round:
@@ -50,6 +51,8 @@ class Round:
         self._full: set[int] = set()
         self._damaged: set[tuple[Partition, int]] = set()
         self._has_silence = self._is_sync_off = self._refuses_transactions = False
+        self._doomed = [DeletedTopic(context, 2 * number + at) for at, it in enumerate(pair) if it.fault == "undelete"]
+        self._deleted: list[DeletedTopic] = []
 
     def run(self, verdicts: Verdicts) -> None:
         lead_s, gap_s, hold_s = self._random.uniform(3, 6), self._random.choice((0, 0, 1, 4)), self._random.choice((2, 5, 10, 20))
@@ -69,6 +72,8 @@ class Round:
             self._require_service()
         verdicts.has_faults = False
         self._end()
+        for topic in self._deleted:
+            topic.undelete()
 
     def kill(self, id: int) -> None:
         self._impaired.add(id)
@@ -133,6 +138,10 @@ class Round:
         """Stops transactions in a way that leaves all nodes, leaders and ISRs as they are."""
         self._refuses_transactions = True
         self._context.configure("TOPIC", "__transaction_state", {"max.message.bytes": "1"})
+
+    def undelete(self, _: int) -> None:
+        self._deleted.append(self._doomed.pop())
+        self._deleted[-1].delete()
 
     def _cut_power(self, ids: Sequence[int]) -> None:
         # All stop first, so that no node sees the failure of its disk or of a peer.
@@ -205,6 +214,7 @@ FAULTS = {
     "settings": Fault(Round.settings),
     "outage": Fault(Round.outage, rank=2, stops_clients=True),
     "transaction-log": Fault(Round.transaction_log, stops_clients=True),
+    "undelete": Fault(Round.undelete),
 }
 
 

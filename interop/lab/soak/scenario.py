@@ -12,7 +12,7 @@ from pathlib import Path
 from .. import clients
 from ..apache import HERE, Apache, cache_folder
 from ..process import Failure, Skipped
-from . import faults, machine, replicas
+from . import faults, machine, replicas, undelete
 from .agents import JAVA, LIBRDKAFKA, Agent
 from .context import Context, Partition
 from .growth import Growth
@@ -116,6 +116,7 @@ class Soak:
         for workload in self._workloads:
             workload.check()
         self._timeline.eventually("a healthy cluster", self._context.cluster.require_healthy)
+        undelete.purge_all(self._context)
         usage = self._growth.check()
         self._load.guard()
         self._load.resume()

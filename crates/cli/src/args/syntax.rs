@@ -24,7 +24,7 @@ pub(crate) enum Syntax {
 }
 
 /// The flags that select what a tool does. The help lists them first.
-pub(crate) const ACTIONS: [&str; 19] = [
+pub(crate) const ACTIONS: [&str; 22] = [
     "add",
     "alter",
     "cancel",
@@ -44,6 +44,9 @@ pub(crate) const ACTIONS: [&str; 19] = [
     "verify",
     "delete-all-internal-topics",
     "export",
+    "list-deleted",
+    "undelete",
+    "purge",
 ];
 
 /// The name of the option that selects a profile, and of the variable with its default.

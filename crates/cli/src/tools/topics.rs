@@ -1,6 +1,7 @@
 //! `kafka-topics`: creates, alters, lists, describes and deletes topics.
 
 mod commands;
+mod deleted;
 mod describe;
 mod options;
 
@@ -19,7 +20,7 @@ use crate::{
     },
     shared::{connect, runtime},
 };
-use options::{Action, USAGE};
+use options::{Action, Command, USAGE};
 
 const LOGGER: &str = "org.apache.kafka.tools.TopicCommand";
 
@@ -32,7 +33,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Ok(parsed) => parsed,
         Err(error) => return report::trace(&io, &error.into()),
     };
-    let action = match options::check(&parsed, &io.out, &io.err) {
+    let command = match options::check(&parsed, &io.out, &io.err) {
         Ok(action) => action,
         Err(code) => return code,
     };
@@ -41,6 +42,13 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Err(exception) => return report::trace(&io, &exception),
     };
     runtime::run(&io, async {
+        let action = match command {
+            Command::Kafka(action) => action,
+            Command::Deleted(action) => {
+                let result = Box::pin(deleted::run(action, &parsed, &admin, &io)).await;
+                return result.unwrap_or_else(|exception| report::plain(&io, &exception));
+            }
+        };
         let Err(exception) = execute(action, &parsed, &admin, &io).await else {
             return 0;
         };

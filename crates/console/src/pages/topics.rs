@@ -4,6 +4,7 @@ mod clients;
 mod contents;
 mod create;
 mod delete_unused;
+mod deleted;
 mod describe;
 mod list;
 mod manage;
@@ -21,7 +22,7 @@ use crate::links::{self, Name};
 
 pub(super) fn routes() -> Router {
     let open = async |Name(name): Name| Redirect::to(&(links::topic(name) + "/records"));
-    // The first three are not below `/topics`, where any word may be the name of a topic.
+    // The first routes are not below `/topics`, where any word may be the name of a topic.
     Router::new()
         .route(
             "/create-topic",
@@ -29,6 +30,9 @@ pub(super) fn routes() -> Router {
         )
         .route("/unused", get(unused::page))
         .route("/unused/delete", post(delete_unused::delete))
+        .route("/deleted-topics", get(deleted::page))
+        .route("/deleted-topics/undelete", post(deleted::undelete))
+        .route("/deleted-topics/purge", post(deleted::purge))
         .route("/topics", get(list::page))
         .route("/topics/{name}", get(open))
         .route("/topics/{name}/summary", get(summary::figures))

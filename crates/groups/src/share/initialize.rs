@@ -192,11 +192,12 @@ impl SharePartitions {
     }
 
     fn has_deleted(&self, topics: &Topics) -> bool {
-        self.topic_ids().any(|id| topics.name_of(id).is_none())
+        self.topic_ids()
+            .any(|id| topics.retained_partitions(id).is_none())
     }
 
     fn retain_existing(&mut self, topics: &Topics) {
-        let exists = |id| topics.name_of(id).is_some();
+        let exists = |id| topics.retained_partitions(id).is_some();
         self.initializing.0.retain(|id, _| exists(*id));
         self.initialized.0.retain(|id, _| exists(*id));
         self.deleting.retain(|id, _| exists(*id));
@@ -204,14 +205,9 @@ impl SharePartitions {
 
     /// The partitions that may have a state: all partitions of the listed topics.
     pub(super) fn all(&self, topics: &Topics) -> BTreeSet<TopicIdPartition> {
-        let names = self.topic_ids().filter_map(|id| topics.name_of(id));
-        let listed = names.filter_map(|name| topics.get(name));
-        let partitions = listed.flat_map(|topic| {
-            let indexes = 0..topic.partition_count();
-            indexes.map(|partition| TopicIdPartition {
-                topic: topic.id(),
-                partition,
-            })
+        let partitions = self.topic_ids().flat_map(|topic| {
+            let indexes = 0..topics.retained_partitions(topic).unwrap_or(0);
+            indexes.map(move |partition| TopicIdPartition { topic, partition })
         });
         partitions.collect()
     }

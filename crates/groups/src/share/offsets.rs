@@ -59,7 +59,11 @@ impl Coordinator {
                 let topics = group.map(|group| group.partitions.initialized.0.iter());
                 let topics = topics.into_iter().flatten();
                 topics
-                    .map(|(id, (name, indexes))| described_topic(name, *id, indexes))
+                    .filter(|(id, _)| !self.topics.is_kept(**id))
+                    .map(|(id, (name, indexes))| {
+                        // An undeleted topic may have another name.
+                        described_topic(self.topics.name_of(*id).unwrap_or(name), *id, indexes)
+                    })
                     .collect()
             }
         };

@@ -109,6 +109,13 @@ pub(crate) fn delete(call: &mut Call<'_>, request: v4_4::DeleteGroupsRequest<'_>
 }
 
 pub(crate) fn list(call: &mut Call<'_>, request: ListGroupsRequest<'_>) -> Reply {
+    if let Some((_, question)) = request
+        .unknown_tags
+        .iter()
+        .find(|it| it.0 == ottla_protocol::deleted_topics::TAG)
+    {
+        return super::saved_offsets::handle(call, question);
+    }
     let request = GroupRequest::ListGroups(request.into_owned());
     let coordinators = call.node.coordinators().groups.all();
     let calls = coordinators
@@ -199,7 +206,7 @@ pub(crate) fn call_coordinator(
 pub(crate) fn replies_of(answers: Vec<GroupAnswer>) -> Vec<GroupReply> {
     let replies = answers.into_iter().filter_map(|answer| match answer {
         GroupAnswer::Reply(reply) => Some(*reply),
-        GroupAnswer::Marked(_) => None,
+        GroupAnswer::Marked(_) | GroupAnswer::SavedGroups(..) => None,
     });
     replies.collect()
 }

@@ -72,7 +72,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<WriteTxnMarkersReque
     answer_when_complete(call, calls, move |call, answers| {
         let codes = answers.into_iter().map(|answer| match answer {
             GroupAnswer::Marked(code) => code,
-            GroupAnswer::Reply(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+            GroupAnswer::Reply(_) | GroupAnswer::SavedGroups(..) => ErrorCode::UNKNOWN_SERVER_ERROR,
         });
         state.outcomes.extend(of_groups.into_iter().zip(codes));
         state.finish_or_park(call, deadline)

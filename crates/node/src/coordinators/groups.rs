@@ -3,6 +3,7 @@
 //! A marker commits or aborts the offsets that a transaction has written. So it is appended in sequence with the
 //! records of the coordinator, and the coordinator applies it once the marker is committed.
 
+mod deleted;
 mod settings;
 
 use std::{
@@ -18,13 +19,16 @@ use ottla_groups::{
 };
 use ottla_metadata::CreateTopics;
 use ottla_protocol::{
-    RecordError, group::GroupKey, messages::create_topics_request::CreatableTopic,
+    RecordError,
+    group::GroupKey,
+    messages::create_topics_request::CreatableTopic,
+    saved_offsets::{GroupsQuestion, SavedGroup},
 };
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_shares::{Request, SharePartitionKey};
 use ottla_storage::Verification;
 use ottla_transactions::Producer;
-use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, TopicPartition};
+use ottla_types::{ErrorCode, Mono, Now, Offset, PartitionIndex, RequestToken, TopicId};
 
 use super::{CoordinatorPlace, Job, Loaded, Machine, MachineOutput, Unreadable};
 use crate::{
@@ -49,6 +53,7 @@ pub(crate) struct Groups {
     creations: BTreeMap<String, Arc<str>>,
     /// Whether it is loaded, and the node leads the partition.
     is_active: bool,
+    reviews: deleted::Reviews,
 }
 
 /// A request to a group coordinator.
@@ -58,6 +63,8 @@ pub(crate) enum GroupCall {
     Request(Box<ClientRequest>),
     /// Write a transaction marker to the partition.
     Marker(ProducerMarker),
+    /// List the groups of a deleted topic.
+    SavedGroups(GroupsQuestion),
 }
 
 /// A request of a client to a group coordinator.
@@ -78,7 +85,7 @@ pub(crate) struct RequestDetails {
     /// For offsets that are committed in a transaction: the proof that it is open.
     pub(crate) verification: Verification,
     /// For these offsets too: the id of each topic in the request.
-    pub(crate) topic_ids: Vec<ottla_types::TopicId>,
+    pub(crate) topic_ids: Vec<TopicId>,
     /// For the heartbeat of a streams group: its `streams.rack.aware.assignment.tags`.
     pub(crate) rack_aware_tags: Vec<String>,
 }
@@ -128,8 +135,8 @@ impl fmt::Debug for TopicRights {
 /// Events that group coordinators react to.
 #[derive(Clone, Debug)]
 pub(crate) enum GroupEvent {
-    /// These partitions were deleted, and so are the offsets that were committed for them.
-    PartitionsDeleted(Arc<[TopicPartition]>),
+    /// Topics were deleted, undeleted or purged. The list has the deleted ones.
+    DeletionsChanged(Arc<[(Arc<str>, TopicId)]>),
     /// The settings of a group have changed; `None` for the defaults.
     SettingsChanged(Arc<str>, Option<OwnSettings>),
     /// The controller has created these topics, or has refused them. A refused topic has the reason.
@@ -146,6 +153,8 @@ pub(crate) enum GroupAnswer {
     Reply(Box<GroupReply>),
     /// The outcome for a marker.
     Marked(ErrorCode),
+    /// The coordinator's partition, and the groups of a deleted topic unless it is loading.
+    SavedGroups(PartitionIndex, Option<Vec<SavedGroup>>),
 }
 
 /// An append of a group coordinator.
@@ -264,6 +273,7 @@ impl Machine for Groups {
             outputs: VecDeque::new(),
             creations: BTreeMap::new(),
             is_active: false,
+            reviews: deleted::Reviews::default(),
         }
     }
 
@@ -290,6 +300,7 @@ impl Machine for Groups {
 
     fn is_unknown_type(key: &[u8]) -> bool {
         matches!(GroupKey::decode(key), Err(RecordError::UnknownType(_)))
+            && !ottla_groups::is_saved_offset(key)
     }
 
     fn is_read(call: &GroupCall) -> bool {
@@ -310,10 +321,25 @@ impl Machine for Groups {
         self.is_active = true;
         self.follow_topics(false);
         self.coordinator.loaded(now);
+        self.review(now);
     }
 
     fn handle(&mut self, now: Now, token: RequestToken, call: GroupCall) {
+        self.review_if_due(now);
         match call {
+            GroupCall::Request(client) if self.awaits_saved_offsets(now.mono, &client.request) => {
+                let code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+                let reply = Box::new(client.request.refused(client.api_version, code));
+                self.outputs
+                    .push_back(MachineOutput::Reply(token, GroupAnswer::Reply(reply)));
+            }
+            GroupCall::SavedGroups(question) => {
+                let answer = GroupAnswer::SavedGroups(
+                    self.place.index,
+                    self.saved_groups(now.mono, question),
+                );
+                self.outputs.push_back(MachineOutput::Reply(token, answer));
+            }
             GroupCall::Request(client) => {
                 let call = Call {
                     token,
@@ -348,9 +374,12 @@ impl Machine for Groups {
 
     fn on_event(&mut self, now: Now, event: GroupEvent) {
         match event {
-            GroupEvent::PartitionsDeleted(deleted) => {
+            GroupEvent::DeletionsChanged(removed) => {
+                self.reviews.removed.extend(removed.iter().cloned());
+                self.review(now);
                 self.follow_topics(false);
-                self.coordinator.partitions_deleted(now, &deleted);
+                // Only the share groups are left to update.
+                self.coordinator.partitions_deleted(now, &[]);
             }
             GroupEvent::SettingsChanged(group, settings) => {
                 self.coordinator.group_settings_changed(&group, settings);
@@ -397,11 +426,13 @@ impl Machine for Groups {
     }
 
     fn tick(&mut self, now: Now) {
+        self.review_if_due(now);
         self.coordinator.tick(now);
     }
 
     fn next_deadline(&self) -> Option<Mono> {
-        self.coordinator.next_deadline()
+        let deadlines = [self.coordinator.next_deadline(), self.next_review()];
+        deadlines.into_iter().flatten().min()
     }
 
     fn poll_output(&mut self) -> Option<MachineOutput<Self>> {

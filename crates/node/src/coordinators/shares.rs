@@ -6,7 +6,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
 use ottla_config::BrokerConfig;
-use ottla_metadata::Image;
+use ottla_metadata::{Image, deleted};
 use ottla_protocol::{RecordError, share::ShareKey};
 use ottla_shares::{Call, Coordinator, CoordinatorConfig, Output, Reply, Request, WriteId};
 use ottla_types::{ErrorCode, Mono, Now, Offset, RequestToken, Saturate, TopicId};
@@ -46,9 +46,35 @@ impl Shares {
         // An image from before this leadership may lack topics that the previous coordinator knew.
         if own.is_some_and(|it| it.leader_epoch >= self.place.leader_epoch) {
             self.has_unchecked_topics = false;
-            let stored = self.coordinator.topics().into_iter();
-            let deleted: Vec<_> = stored.filter(|id| topics.by_id(*id).is_none()).collect();
-            self.coordinator.topics_deleted(now, &deleted);
+            self.delete_states(now, self.coordinator.topics());
+        }
+    }
+
+    /// Deletes the states in those of `topics` that neither exist nor can be undeleted.
+    fn delete_states(&mut self, now: Now, topics: impl IntoIterator<Item = TopicId>) {
+        let image = self.image.load();
+        let is_gone =
+            |id: &TopicId| image.topics().by_id(*id).is_none() && !deleted::is_kept(&image, *id);
+        let gone = Vec::from_iter(topics.into_iter().filter(is_gone));
+        self.coordinator.topics_deleted(now, &gone);
+    }
+
+    /// Initialises a missing state in an undeleted topic before it is read. Apache Kafka or an older release may have
+    /// deleted it with the topic, while the group still counts it as initialised.
+    fn replace_lost_state(&mut self, now: Now, call: Call, request: &Request) {
+        if let Request::Read { key, .. } = request
+            && !self.coordinator.has_state(key)
+            && deleted::note(&self.image.load(), key.topic_id).is_some()
+        {
+            let request = Request::Initialize {
+                key: key.clone(),
+                state_epoch: 0,
+                start_offset: Offset::NONE,
+            };
+            // No request waits for this token. The read gets the outcome.
+            let token = RequestToken(u64::MAX);
+            self.coordinator
+                .handle(now, Call { token, ..call }, &request);
         }
     }
 }
@@ -86,7 +112,7 @@ impl Machine for Shares {
     type Settings = ShareSettings;
     type Request = ShareRequest;
     type Reply = Reply;
-    /// These topics were deleted, and so is the state of their share partitions.
+    /// These topics were deleted, undeleted or purged.
     type Event = Arc<[TopicId]>;
     type Write = WriteId;
     /// The number of stored records that wait for a dead letter.
@@ -147,7 +173,9 @@ impl Machine for Shares {
         let topic = image.topics().by_id(key.topic_id);
         let call = Call {
             token,
-            partition_exists: topic.is_some_and(|it| it.partition(key.partition).is_some()),
+            partition_exists: topic.is_some_and(|it| it.partition(key.partition).is_some())
+                || matches!(request, Request::Delete { .. })
+                    && deleted::is_kept(&image, key.topic_id),
         };
         if matches!(request, Request::Initialize { .. } | Request::Delete { .. })
             && let count @ 1.. = self.coordinator.archiving_count(Some(key))
@@ -160,15 +188,22 @@ impl Machine for Shares {
                 key.partition.0
             );
         }
+        self.replace_lost_state(now, call, &request);
         self.coordinator.handle(now, call, &request);
     }
 
     fn summary(&self) -> u64 {
-        self.coordinator.archiving_count(None).saturate()
+        let image = self.image.load();
+        let live = self
+            .coordinator
+            .keys()
+            .filter(|it| image.topics().by_id(it.topic_id).is_some());
+        let counts = live.map(|it| self.coordinator.archiving_count(Some(it)));
+        counts.fold(0, i64::saturating_add).saturate()
     }
 
-    fn on_event(&mut self, now: Now, deleted: Arc<[TopicId]>) {
-        self.coordinator.topics_deleted(now, &deleted);
+    fn on_event(&mut self, now: Now, topics: Arc<[TopicId]>) {
+        self.delete_states(now, topics.iter().copied());
     }
 
     fn appended(&mut self, write: &WriteId, first: Offset) {

@@ -8,7 +8,10 @@ use ottla_wire::{DecodeError, Reader, UnknownTags, Writer};
 use super::{
     Action, Change, KeptCopy, KeptTopic, Outcome, PartitionPlan, Question, Report, TAG, Undelete,
 };
-use crate::scrub_report::put_block;
+use crate::{
+    saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup},
+    scrub_report::put_block,
+};
 
 const VERSION: u8 = 1;
 /// The most entries of a list.
@@ -77,6 +80,7 @@ macro_rules! messages {
 }
 
 messages!(Question, Report, Change, Outcome);
+messages!(GroupsQuestion, GroupsReport);
 
 trait Field: Sized {
     fn put(&self, w: &mut Writer);
@@ -151,6 +155,12 @@ structs! {
     Undelete { name, settings, copies, accept_loss, validate_only }
     Outcome { error, message, partitions }
     PartitionPlan { partition, source, is_complete, in_sync }
+}
+
+structs! {
+    GroupsQuestion { topic, returns_as }
+    GroupsReport { coordinators, answered, groups }
+    SavedGroup { id, is_share, has_members, partitions }
 }
 
 fn block<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], DecodeError> {

@@ -33,6 +33,12 @@ pub(super) fn list(node: &Node, stored: Option<&Stored>, report: &mut Report) {
             "After an unclean stop, run ottla storage recover before Apache Kafka gets the log directories back.",
         ),
         (
+            config.deleted_topic_retention_ms() > 0,
+            "The data of a deleted topic stays on disk and in remote storage for ottla.deleted.topic.retention.ms (24 \
+             hours by default), so that it can be undeleted. ottla topics --purge erases it sooner, and 0 turns that off. \
+             Backups keep it until they expire, or ottla backup erase removes it.",
+        ),
+        (
             failover.is_enabled && !is_sole_voter,
             "Silent nodes and stalled followers are replaced before Kafka's timeouts end; see operate/failover.md.",
         ),

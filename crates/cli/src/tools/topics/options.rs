@@ -1,11 +1,18 @@
 //! The options of `kafka-topics`, and the check of their combinations.
 
+use super::deleted;
 use crate::{
     args::options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, text},
     io::Sink,
 };
 
 /// The command that the options select.
+pub(super) enum Command {
+    Kafka(Action),
+    Deleted(deleted::Action),
+}
+
+/// An action of Apache Kafka's tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Create,
@@ -123,6 +130,14 @@ const OPTIONS: &[Opt] = &[
         "The maximum partition size to be included in one DescribeTopicPartitions response.",
     )
     .of(Kind::Int),
+    flag("list-deleted", "List the deleted topics that can be undeleted.").extension(),
+    flag("undelete", "Show the plan to bring back the deleted topic given as --topic NAME[:ID].").extension(),
+    flag("purge", "Erase the deleted topic given as --topic NAME[:ID] for good, at once.").extension(),
+    flag("execute", "Carry out the plan of --undelete.").extension(),
+    text("as", "name", "Undelete the topic under another name.").extension(),
+    flag("accept-loss", "Undelete even if a partition has no complete copy.").extension(),
+    flag("no-acls", "With --as, neither compare nor copy the ACLs of the old name.").extension(),
+    flag("keep-retention", "Leave the retention of an undeleted topic on, which may delete old records at once.").extension(),
     crate::args::options::OUTPUT,
     HELP,
     VERSION,
@@ -136,6 +151,12 @@ const ACTIONS: [(&str, Action); 5] = [
     ("delete", Action::Delete),
 ];
 
+const DELETED_ACTIONS: [(&str, deleted::Action); 3] = [
+    ("list-deleted", deleted::Action::List),
+    ("undelete", deleted::Action::Undelete),
+    ("purge", deleted::Action::Purge),
+];
+
 const REPLICA_FILTERS: [&str; 4] = [
     "under-min-isr-partitions",
     "at-min-isr-partitions",
@@ -144,12 +165,18 @@ const REPLICA_FILTERS: [&str; 4] = [
 ];
 
 /// The command; or the exit code, after an error message was printed.
-pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Action, i32> {
+pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Command, i32> {
     if parsed.is_bare() {
         return Err(USAGE.refuse(err, "Create, delete, describe, or change a topic."));
     }
     if let Some(code) = USAGE.answer(parsed, out, err) {
         return Err(code);
+    }
+    if let Some((name, action)) = DELETED_ACTIONS
+        .into_iter()
+        .find(|(name, _)| parsed.has(name))
+    {
+        return check_deleted(parsed, name, action, err).map(|()| Command::Deleted(action));
     }
     let mut actions = ACTIONS.iter().filter(|(name, _)| parsed.has(name));
     let (Some((_, action)), None) = (actions.next(), actions.next()) else {
@@ -163,7 +190,27 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Action, i
     if parsed.has("delete-config") {
         err.line("delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future releases.");
     }
-    Ok(*action)
+    Ok(Command::Kafka(*action))
+}
+
+fn check_deleted(
+    parsed: &Parsed,
+    name: &str,
+    action: deleted::Action,
+    err: &Sink,
+) -> Result<(), i32> {
+    let is_foreign = |option: &&str| {
+        !["bootstrap-server", "command-config"].contains(option)
+            && !action.options().contains(option)
+    };
+    let foreign = Vec::from_iter(OPTIONS.iter().map(|it| it.name).filter(is_foreign));
+    USAGE.exclude(parsed, name, &foreign, err)?;
+    match action {
+        deleted::Action::List => Ok(()),
+        deleted::Action::Undelete | deleted::Action::Purge => {
+            USAGE.require(parsed, &["topic"], err)
+        }
+    }
 }
 
 fn check_required(parsed: &Parsed, action: Action, err: &Sink) -> Result<(), i32> {
@@ -194,6 +241,9 @@ fn check_required(parsed: &Parsed, action: Action, err: &Sink) -> Result<(), i32
 
 fn check_combinations(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
     let not_with = |name: &str, others: &[&str]| USAGE.exclude(parsed, name, others, err);
+    for option in ["as", "execute", "accept-loss", "no-acls", "keep-retention"] {
+        not_with(option, &ACTIONS.map(|(name, _)| name))?;
+    }
     not_with("config", &["alter", "list", "describe", "delete"])?;
     not_with("delete-config", &["list", "describe", "delete"])?;
     not_with("partitions", &["describe", "list", "delete"])?;

@@ -9,7 +9,7 @@ use axum::response::Response;
 use ottla_client::admin::groups::{GroupListing, GroupState};
 use ottla_types::text::Quoted;
 
-use super::{contents::Contents, manage::literal_pattern};
+use super::{contents::Contents, deleted::with_consequences, manage::literal_pattern};
 use crate::{
     change::{Change, Done, settle},
     error::{Error, Result},
@@ -132,10 +132,9 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
     let count = format::plural(topics.len(), "topic");
     let names: Vec<_> = selection.keys().map(|it| (*it).to_owned()).collect();
     let pattern = Vec::from_iter(names.iter().map(|it| literal_pattern(it))).join("|");
-    let change = Change::new(Section::Topics, format!("Delete {count}"), back)
-        .destructive(
-            "These topics, their records and the offsets of their groups will be deleted for good.",
-        )
+    let change = Change::new(Section::Topics, format!("Delete {count}"), back);
+    let change = with_consequences(change, admin, &names)
+        .await
         .confirm_by_typing(match &*names {
             [only] => only.clone(),
             _ => format!("delete {count}"),

@@ -5,9 +5,13 @@ use std::collections::BTreeMap;
 use askama::Template;
 use axum::response::Response;
 use ottla_client::{Admin, NewPartitions};
+use ottla_operations::deleted::DeletionPolicy;
 use serde_json::json;
 
-use super::describe::{Described, all_succeeded};
+use super::{
+    deleted::with_consequences,
+    describe::{Described, all_succeeded},
+};
 use crate::{
     change::{Change, Done, settle},
     error::{Error, Result},
@@ -31,12 +35,16 @@ struct Page {
     replicas: usize,
     /// The reason why a system topic only gets other replicas here.
     protection: Option<String>,
+    /// The reason why the pattern of protected topics forbids a deletion.
+    deletion_refusal: Option<String>,
 }
 
 pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
     visit.check_writable()?;
     let topic = Described::load(visit.admin(), &name).await?;
     let protection = protection(visit.admin(), &name).await?;
+    // If the settings cannot be read, the preview says so.
+    let policy = DeletionPolicy::load(visit.admin()).await.ok();
     let (frame, header) = topic.heading(&visit, TopicTab::Manage);
     let replicas = topic.partitions.iter().map(|it| it.replicas.len());
     render(&Page {
@@ -44,6 +52,7 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
         header,
         path: links::topic(&name),
         protection,
+        deletion_refusal: policy.and_then(|it| it.refusal(&name)),
         name,
         partitions: topic.partitions.len(),
         replicas: replicas.min().unwrap_or(1),
@@ -269,13 +278,12 @@ pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Resu
         settle(|| async { Described::load(admin, &name).await.is_err() }).await;
         Ok(Done::new(format!("Deleted the topic {name}."), "/topics"))
     };
-    change_of(&topic, "Delete topic")
+    let change = change_of(&topic, "Delete topic");
+    with_consequences(change, admin, std::slice::from_ref(&name))
+        .await
         .fact("Partitions", topic.partitions.len())
         .fact("Records", format::count(records))
         .fact("Read by", format::list(readers))
-        .destructive(
-            "The topic, its records and the offsets of its groups will be deleted for good.",
-        )
         .confirm_by_typing(&name)
         .command(
             visit

@@ -1,6 +1,13 @@
 //! The state that all group coordinators of a node share: their settings, and the topics of the cluster.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::Duration,
+};
 
 use arc_swap::ArcSwap;
 use ottla_config::{BrokerConfig, ConfigMap, describe_group};
@@ -9,8 +16,8 @@ use ottla_groups::{
     OwnSettings, ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
     Topic, Topics,
 };
-use ottla_metadata::{Image, Topic as TopicRecord, topic_changes};
-use ottla_types::{BrokerId, Saturate};
+use ottla_metadata::{Image, Topic as TopicRecord, deleted, topic_changes};
+use ottla_types::{BrokerId, Offset, Saturate};
 use parking_lot::Mutex;
 
 /// The settings of the group coordinators.
@@ -23,6 +30,8 @@ pub(crate) struct GroupSettings {
     /// The published metadata image.
     image: Arc<ArcSwap<Image>>,
     topics: Mutex<KnownTopics>,
+    /// The position of the last image that has deleted, undeleted or purged a topic.
+    last_deletion_change: AtomicI64,
 }
 
 /// The topics of a metadata image. They are updated when a group needs them.
@@ -39,6 +48,7 @@ impl GroupSettings {
             defaults: ArcSwap::from_pointee(own_settings(config, &ConfigMap::new())),
             image,
             topics: Mutex::default(),
+            last_deletion_change: AtomicI64::new(Offset::NONE.0),
         }
     }
 
@@ -65,6 +75,20 @@ impl GroupSettings {
         }
     }
 
+    pub(super) fn image(&self) -> Arc<Image> {
+        self.image.load_full()
+    }
+
+    /// Notes that `image` deletes, undeletes or purges a topic. To be called before it is published.
+    pub(crate) fn note_deletion_change(&self, image: &Image) {
+        self.last_deletion_change
+            .store(image.position().offset.0, Ordering::Release);
+    }
+
+    pub(super) fn last_deletion_change(&self) -> Offset {
+        Offset(self.last_deletion_change.load(Ordering::Acquire))
+    }
+
     /// The topics of the published image.
     pub(super) fn topics(&self) -> Arc<Topics> {
         let image = self.image.load_full();
@@ -88,6 +112,10 @@ impl KnownTopics {
             self.image = Arc::clone(&image);
             Arc::default()
         };
+        for id in deleted::changes(&old, &image) {
+            let kept = deleted::note(&image, id).filter(|_| deleted::is_kept(&image, id));
+            Arc::make_mut(&mut self.topics).set_kept(id, kept.map(|it| it.partitions));
+        }
         let changes = topic_changes(&old, &image);
         if changes.removed.is_empty() && changes.changed.is_empty() {
             return;

@@ -1,0 +1,338 @@
+//! `--list-deleted`, `--undelete` and `--purge`, which Apache Kafka's tool does not have.
+
+use indicatif::HumanBytes;
+use ottla_client::{Admin, ClientError};
+use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
+use ottla_types::{
+    WallMs,
+    text::{Escaped, Quoted, joined, shell_word},
+};
+use serde_json::{Value, json};
+
+use crate::{
+    args::options::Parsed,
+    io::{Io, Sink},
+    java::exception::Exception,
+    print::{
+        output::{self, Format},
+        pretty_table,
+    },
+};
+
+const FAILED: i32 = 1;
+/// Records or offsets are missing or unknown. All else is back, or can be.
+const INCOMPLETE: i32 = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    List,
+    Undelete,
+    Purge,
+}
+
+impl Action {
+    /// The options that the action takes, beside those of the connection.
+    pub(super) const fn options(self) -> &'static [&'static str] {
+        match self {
+            Self::List => &["list-deleted", "topic", "output"],
+            Self::Undelete => &[
+                "undelete",
+                "topic",
+                "output",
+                "as",
+                "execute",
+                "accept-loss",
+                "no-acls",
+                "keep-retention",
+            ],
+            Self::Purge => &["purge", "topic", "execute"],
+        }
+    }
+}
+
+/// Runs the action; the result is the exit code.
+pub(super) async fn run(
+    action: Action,
+    parsed: &Parsed,
+    admin: &Admin,
+    io: &Io,
+) -> Result<i32, Exception> {
+    let format = Format::parse(parsed.value("output")?)?;
+    let selector = parsed
+        .value("topic")?
+        .unwrap_or_default()
+        .parse::<Selector>()
+        .map_err(failure)?;
+    match action {
+        Action::List => list(admin, &selector, format, io).await?,
+        Action::Undelete => return undelete(admin, &selector, parsed, format, io).await,
+        Action::Purge => print_all(
+            &io.out,
+            "",
+            &deleted::purge(admin, &selector).await.map_err(failure)?,
+        ),
+    }
+    Ok(0)
+}
+
+/// Keeps the text of an error that has its own remedy.
+fn failure(error: ClientError) -> Exception {
+    match error {
+        ClientError::Argument(_)
+        | ClientError::Api {
+            message: Some(_), ..
+        } => Exception::kafka(error.to_string()),
+        _ => error.into(),
+    }
+}
+
+async fn list(admin: &Admin, only: &Selector, format: Format, io: &Io) -> Result<(), Exception> {
+    let Listing {
+        mut topics,
+        unanswered,
+    } = Listing::load(admin).await.map_err(failure)?;
+    topics.retain(|it| {
+        (only.name.is_empty() || it.kept.name == only.name)
+            && only.id.is_none_or(|id| id == it.kept.id)
+    });
+    for broker in &unanswered {
+        io.err.line(format_args!(
+            "{} Its copies are not counted.",
+            Escaped(broker)
+        ));
+    }
+    if format == Format::Json {
+        let topics = Value::from_iter(topics.iter().map(topic_document));
+        output::json(
+            &io.out,
+            &json!({"topics": topics, "unanswered": unanswered}),
+        );
+    } else if topics.is_empty() {
+        io.err.line("No deleted topic was found.");
+    } else {
+        let headers = [
+            "Topic",
+            "TopicId",
+            "Deleted",
+            "Expires",
+            "Partitions",
+            "Copies",
+            "Size",
+            "State",
+        ];
+        pretty_table::print(&io.out, headers, topics.iter().map(row));
+    }
+    Ok(())
+}
+
+fn row(topic: &DeletedTopic) -> [String; 8] {
+    let kept = &topic.kept;
+    let remote = if kept.is_tiered { " + remote" } else { "" };
+    [
+        kept.name.clone(),
+        kept.id.to_string(),
+        utc(kept.deleted_at),
+        if kept.undeleted_as.is_some() {
+            "-".to_owned()
+        } else {
+            utc(kept.expires_at)
+        },
+        kept.partitions.to_string(),
+        kept.copy_count.to_string(),
+        format!("{}{remote}", HumanBytes(kept.bytes.unsigned_abs())),
+        topic.state().to_owned(),
+    ]
+}
+
+async fn undelete(
+    admin: &Admin,
+    selector: &Selector,
+    parsed: &Parsed,
+    format: Format,
+    io: &Io,
+) -> Result<i32, Exception> {
+    let options = Options {
+        new_name: parsed.value("as")?.map(str::to_owned),
+        skips_acls: parsed.has("no-acls"),
+        keeps_retention: parsed.has("keep-retention"),
+    };
+    let Some(mut plan) = Plan::make(admin, selector, &options)
+        .await
+        .map_err(failure)?
+    else {
+        let name = Escaped(options.new_name.as_ref().unwrap_or(&selector.name));
+        match format {
+            Format::Text => io.out.line(format_args!(
+                "{name} is an undeleted topic already. Nothing was changed."
+            )),
+            Format::Json => output::json(&io.out, &json!({"plan": null, "result": null})),
+        }
+        return Ok(0);
+    };
+    let lossy = plan.lossy_partitions();
+    if !lossy.is_empty() && !parsed.has("accept-loss") {
+        plan.obstacles
+            .push("Records may be lost. To undelete without them, add --accept-loss.".to_owned());
+    }
+    if format == Format::Text {
+        print_plan(&io.out, &plan);
+    }
+    let result = match parsed.has("execute") && plan.obstacles.is_empty() {
+        true => Some(plan.run(admin, &lossy).await.map_err(failure)?),
+        false => None,
+    };
+    match (format, &result) {
+        (Format::Json, _) => output::json(&io.out, &document(&plan, result.as_ref())),
+        (Format::Text, Some(result)) => print_result(&io.out, &plan, result, parsed)?,
+        (Format::Text, None) if plan.obstacles.is_empty() => io
+            .out
+            .line("Nothing was changed. Add --execute to undelete."),
+        (Format::Text, None) => {}
+    }
+    if !plan.obstacles.is_empty() {
+        print_all(&io.err, "error: ", &plan.obstacles);
+        io.err.line("Nothing was changed.");
+        return Ok(FAILED);
+    }
+    let unknown = result.as_ref().map_or(&plan.unknown, |it| &it.unknown);
+    Ok(if lossy.is_empty() && unknown.is_empty() {
+        0
+    } else {
+        INCOMPLETE
+    })
+}
+
+fn print_plan(out: &Sink, plan: &Plan) {
+    let (kept, name) = (&plan.topic.kept, Escaped(&plan.name));
+    out.line(format_args!(
+        "Undelete {}, deleted {}, as {name}",
+        plan.topic.selector(),
+        utc(kept.deleted_at)
+    ));
+    if !plan.partitions.is_empty() {
+        pretty_table::print(
+            out,
+            ["Partition", "Broker", "StartOffset", "EndOffset", "Copy"],
+            plan.partition_rows(),
+        );
+    }
+    if !kept.settings.is_empty() {
+        let settings = kept
+            .settings
+            .iter()
+            .map(|(key, value)| format!("{key}={value}"));
+        print_all(out, "Settings: ", &[joined(settings)]);
+    }
+    for group in &plan.groups {
+        let kind = if group.is_share {
+            "Share group"
+        } else {
+            "Group"
+        };
+        let members = if group.has_members {
+            ", has members"
+        } else {
+            ""
+        };
+        out.line(format_args!(
+            "{kind} {}: offsets in {} partition(s){members}",
+            Quoted(&group.id),
+            group.partitions
+        ));
+    }
+    print_all(out, "New ACL: ", &acls(plan));
+    print_all(out, "Note: ", &plan.notes);
+    print_all(out, "UNKNOWN: ", &plan.unknown);
+    print_all(out, "LOSS: ", plan.loss().as_slice());
+    // The plan must be visible while it runs. A closed output does not end the undelete.
+    out.flush().unwrap_or_default();
+}
+
+fn print_result(
+    out: &Sink,
+    plan: &Plan,
+    result: &Undeleted,
+    parsed: &Parsed,
+) -> Result<(), Exception> {
+    out.line(format_args!("\nUndeleted {}.", Escaped(&plan.name)));
+    print_all(out, "", &result.transactions);
+    print_all(out, "UNKNOWN: ", &result.unknown);
+    if result.is_retention_off {
+        let mut words = vec![format!("--topic={}", shell_word(&plan.name))];
+        for option in ["bootstrap-server", "command-config"] {
+            words.extend(
+                parsed
+                    .value(option)?
+                    .map(|it| format!("--{option}={}", shell_word(it))),
+            );
+        }
+        out.line(format_args!(
+            "Retention is off, so that it does not delete old records at once. When the consumers have caught up, run:\n  \
+             ottla restore --enable-retention --execute {}",
+            words.join(" ")
+        ));
+    }
+    Ok(())
+}
+
+fn print_all(sink: &Sink, label: &str, lines: &[String]) {
+    for line in lines {
+        sink.line(format_args!("{label}{}", Escaped(line)));
+    }
+}
+
+fn acls(plan: &Plan) -> Vec<String> {
+    plan.acls.iter().map(ToString::to_string).collect()
+}
+
+fn utc(time: WallMs) -> String {
+    jiff::Timestamp::from_millisecond(time.0)
+        .map_or_else(|_| "never".to_owned(), |it| format!("{it:.0}"))
+}
+
+fn topic_document(topic: &DeletedTopic) -> Value {
+    let kept = &topic.kept;
+    json!({
+        "name": kept.name,
+        "id": kept.id.to_string(),
+        "state": topic.state(),
+        "undeletedAs": kept.undeleted_as,
+        "deletedAtMs": kept.deleted_at.0,
+        "expiresAtMs": kept.undeleted_as.is_none().then_some(kept.expires_at.0),
+        "partitions": kept.partitions,
+        "tiered": kept.is_tiered,
+        "copies": kept.copy_count,
+        "brokers": topic.brokers,
+        "bytes": kept.bytes,
+    })
+}
+
+fn document(plan: &Plan, result: Option<&Undeleted>) -> Value {
+    let partitions = plan.partitions.iter().map(|it| {
+        json!({
+            "partition": it.partition.0,
+            "broker": it.source.map(|it| it.broker.0),
+            "startOffset": it.source.map(|it| it.start.0),
+            "endOffset": it.source.map(|it| it.end.0),
+            "complete": it.is_complete,
+        })
+    });
+    let groups = plan.groups.iter().map(|it| {
+        json!({"id": it.id, "share": it.is_share, "hasMembers": it.has_members, "partitions": it.partitions})
+    });
+    let plan = json!({
+        "topic": topic_document(&plan.topic),
+        "name": plan.name,
+        "configs": Value::from_iter(plan.topic.kept.settings.iter().cloned()),
+        "partitions": Value::from_iter(partitions),
+        "groups": Value::from_iter(groups),
+        "acls": acls(plan),
+        "notes": plan.notes,
+        "unknown": plan.unknown,
+        "obstacles": plan.obstacles,
+    });
+    let result = result.map(|it| {
+        json!({"transactions": it.transactions, "unknown": it.unknown, "retentionOff": it.is_retention_off})
+    });
+    json!({"plan": plan, "result": result})
+}

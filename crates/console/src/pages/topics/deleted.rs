@@ -1,0 +1,218 @@
+//! The deleted topics, their undelete and purge, and the consequences that the preview of a deletion shows.
+
+use askama::Template;
+use axum::response::Response;
+use ottla_client::{Admin, ErrorCode};
+use ottla_operations::deleted::{self, DeletedTopic, DeletionPolicy, Options, Plan, Selector};
+use ottla_types::text::joined;
+
+use crate::{
+    change::{Change, Done},
+    command::CommandLine,
+    error::{Error, Result},
+    form::Fields,
+    format, links,
+    ui::{Frame, Listing, Section, SortKey, render},
+    visit::Visit,
+};
+
+const PATH: &str = "/deleted-topics";
+
+#[derive(Template)]
+#[template(path = "topics/deleted.html")]
+struct Page {
+    frame: Frame,
+    list: Listing,
+    /// False if no broker keeps deleted topics, as with Apache Kafka.
+    is_supported: bool,
+    policy: Result<DeletionPolicy>,
+    unanswered: Vec<String>,
+    count: usize,
+    bytes: i64,
+    topics: Vec<DeletedTopic>,
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Response> {
+    let admin = visit.admin();
+    let (listing, policy) =
+        tokio::join!(deleted::Listing::load(admin), DeletionPolicy::load(admin));
+    let listing = match listing {
+        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => None,
+        listing => Some(listing?),
+    };
+    let is_supported = listing.is_some();
+    let (mut topics, unanswered) = listing
+        .map(|it| (it.topics, it.unanswered))
+        .unwrap_or_default();
+    let mut list = visit.listing("deleted");
+    topics.retain(|it| list.matches(&it.kept.name));
+    let mut rows = Vec::from_iter(&topics);
+    list.sort(&mut rows, |topic, column| match column {
+        "name" => SortKey::Text(&topic.kept.name),
+        "size" => SortKey::number(topic.kept.bytes),
+        _ => SortKey::number(topic.kept.deleted_at.0.saturating_neg()),
+    });
+    render(&Page {
+        frame: visit.frame(Section::Topics, "Deleted topics"),
+        is_supported,
+        policy: policy.map_err(Error::from),
+        unanswered,
+        count: topics.len(),
+        bytes: topics
+            .iter()
+            .map(|it| it.kept.bytes)
+            .fold(0, i64::saturating_add),
+        topics: list.page(rows).into_iter().cloned().collect(),
+        list,
+    })
+}
+
+pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
+    let (admin, selector) = (visit.admin(), form.required::<Selector>("topic")?);
+    let options = Options {
+        new_name: form.optional("name")?.filter(|it| *it != selector.name),
+        ..Options::default()
+    };
+    let plan = Plan::make(admin, &selector, &options).await?;
+    let plan = plan.ok_or_else(|| Error::invalid("The topic is undeleted already."))?;
+    let lossy = plan.lossy_partitions();
+    let loss = joined(lossy.iter().map(|it| it.0));
+    let action = async {
+        if !lossy.is_empty() && form.text("loss") != loss {
+            return Err(Error::invalid(
+                "Nothing was changed, since the available copies have changed. Review the plan again.",
+            ));
+        }
+        let result = plan.run(admin, &lossy).await?;
+        let mut sentences = vec![format!("Undeleted {}.", plan.name)];
+        sentences.extend(result.unknown);
+        if !result.transactions.is_empty() {
+            sentences.push(
+                "Open transactions with a known outcome were ended as in their other topics."
+                    .to_owned(),
+            );
+        }
+        if result.is_retention_off {
+            sentences.push(format!(
+                "Its retention is off. When the consumers have caught up, run: {}",
+                enable_retention(&visit, &plan).text()
+            ));
+        }
+        Ok(Done::new(
+            sentences.join(" "),
+            links::topic(&plan.name) + "/partitions",
+        ))
+    };
+    preview(&visit, &plan)
+        .pin("loss", &loss)
+        .run(&visit, &form, action)
+        .await
+}
+
+fn enable_retention(visit: &Visit, plan: &Plan) -> CommandLine {
+    let command = visit.command("restore").arg("--enable-retention");
+    command.option("--topic", &plan.name).arg("--execute")
+}
+
+fn change_of(title: &str, topic: &DeletedTopic) -> Change {
+    Change::new(Section::Topics, title, PATH)
+        .fact("Topic", &topic.kept.name)
+        .fact("Id", topic.kept.id)
+        .fact("Deleted", format::time(topic.kept.deleted_at.0))
+        .fact("On disk", format::bytes(topic.kept.bytes))
+        .pin("topic", topic.selector())
+}
+
+fn preview(visit: &Visit, plan: &Plan) -> Change {
+    let settings = plan.topic.kept.settings.iter();
+    let mut command = visit
+        .command("topics")
+        .arg("--undelete")
+        .option("--topic", plan.topic.selector());
+    let mut change = change_of("Undelete topic", &plan.topic)
+        .fact(
+            "Settings",
+            format::list(settings.map(|(key, value)| format!("{key}={value}"))),
+        )
+        .fact("Groups", format::list(plan.groups.iter().map(|it| &it.id)))
+        .fact(
+            "Retention",
+            "Off until you enable it, so that old records can be read first",
+        )
+        .table(
+            &["Partition", "Broker", "First offset", "End offset", "Copy"],
+            plan.partition_rows().map(Vec::from),
+        );
+    if plan.name != plan.topic.kept.name {
+        (change, command) = (
+            change.fact("New name", &plan.name),
+            command.option("--as", &plan.name),
+        );
+    }
+    change = plan
+        .acls
+        .iter()
+        .fold(change, |change, acl| change.fact("New ACL", acl));
+    change = plan.notes.iter().fold(change, Change::warning);
+    change = plan.unknown.iter().fold(change, Change::unchecked);
+    if !plan.obstacles.is_empty() {
+        return change.refused(Error::invalid(plan.obstacles.join(" ")));
+    }
+    if let Some(loss) = plan.loss() {
+        change = change.destructive(loss).confirm_by_typing("accept loss");
+        command = command.arg("--accept-loss");
+    }
+    change.command(command.arg("--execute"))
+}
+
+pub(super) async fn purge(visit: Visit, form: Fields) -> Result<Response> {
+    let admin = visit.admin();
+    let listing = deleted::Listing::load(admin).await?;
+    let topic = listing.find(&form.required("topic")?)?;
+    let selector = topic.selector();
+    let backups = deleted::backup_advice(admin, &selector).await;
+    let change = change_of("Purge topic", topic)
+        .destructive("The records and the saved offsets of the groups will be erased. The topic can then not be undeleted.")
+        .confirm_by_typing(&selector.name)
+        .command(visit.command("topics").arg("--purge").option("--topic", &selector));
+    let action = async {
+        Ok(Done::new(
+            deleted::purge(admin, &selector).await?.join(" "),
+            PATH,
+        ))
+    };
+    backups
+        .into_iter()
+        .fold(change, Change::warning)
+        .run(&visit, &form, action)
+        .await
+}
+
+/// Adds the consequences of deleting `topics` to a preview, or refuses it for a protected topic.
+pub(super) async fn with_consequences(change: Change, admin: &Admin, topics: &[String]) -> Change {
+    let subject = match topics {
+        [_] => "The topic, its records and the offsets of its groups",
+        _ => "These topics, their records and the offsets of their groups",
+    };
+    let policy = match DeletionPolicy::load(admin).await {
+        Ok(policy) => policy,
+        Err(error) => {
+            return change
+                .destructive(format!("{subject} will be deleted, perhaps for good."))
+                .unchecked(format!(
+                    "The brokers did not say whether they keep deleted topics: {error}"
+                ));
+        }
+    };
+    if let Some(reason) = topics.iter().find_map(|it| policy.refusal(it)) {
+        return change.refused(Error::invalid(reason));
+    }
+    if !policy.keeps(admin, topics).await {
+        return change.destructive(format!("{subject} will be deleted for good."));
+    }
+    change.destructive(format!(
+        "{subject} will be gone for clients at once. The data stays on disk for {}, or until a disk runs full. Until \
+         then, you can undelete or purge it under Deleted topics.",
+        format::duration(policy.retention_ms)
+    ))
+}

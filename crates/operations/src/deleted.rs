@@ -1,0 +1,27 @@
+//! Lists, undeletes and purges deleted topics.
+//!
+//! The cluster holds all progress, so every operation can be repeated after an interruption. A refusal by this module is
+//! a [`ClientError::Argument`] whose text has the remedy.
+
+mod brokers;
+mod groups;
+mod listing;
+mod plan;
+mod policy;
+mod purge;
+mod retention;
+mod run;
+
+use ottla_client::ClientError;
+
+pub use listing::{DeletedTopic, Listing, Selector};
+pub use plan::{Options, Plan};
+pub use policy::DeletionPolicy;
+pub use purge::{backup_advice, purge};
+pub use run::Undeleted;
+
+type Result<T> = std::result::Result<T, ClientError>;
+
+fn refusal(text: String) -> ClientError {
+    ClientError::Argument(text.into())
+}

@@ -1,0 +1,190 @@
+//! The deleted topics of a cluster, and the choice of one of them.
+
+use std::{cmp::Reverse, collections::BTreeMap, fmt, str::FromStr};
+
+use jiff::Timestamp;
+use ottla_client::{Admin, ClientError};
+use ottla_protocol::deleted_topics::{KeptTopic, Question};
+use ottla_types::{
+    TopicId,
+    text::{Escaped, Quoted, joined},
+};
+
+use super::{Result, brokers::ask_until, refusal};
+
+/// The most candidates that an error names.
+const MAX_CANDIDATES: usize = 10;
+
+/// A deleted topic, as `NAME` or `NAME:ID`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selector {
+    /// Its name at the deletion.
+    pub name: String,
+    /// Its id, which tells topics of one name apart.
+    pub id: Option<TopicId>,
+}
+
+impl FromStr for Selector {
+    type Err = ClientError;
+
+    fn from_str(text: &str) -> Result<Self> {
+        let Some((name, id)) = text.split_once(':') else {
+            return Ok(Self {
+                name: text.to_owned(),
+                id: None,
+            });
+        };
+        match id.parse::<TopicId>() {
+            Ok(id) if !id.is_zero() => Ok(Self {
+                name: name.to_owned(),
+                id: Some(id),
+            }),
+            _ => Err(refusal(format!(
+                "{} is not a topic id. --list-deleted shows the ids.",
+                Quoted(id)
+            ))),
+        }
+    }
+}
+
+impl fmt::Display for Selector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", Escaped(&self.name))?;
+        self.id.iter().try_for_each(|id| write!(f, ":{id}"))
+    }
+}
+
+/// A deleted topic, from the reports of all brokers.
+#[derive(Clone, Debug)]
+pub struct DeletedTopic {
+    /// The topic. Its size and copies are totals, and its expiry is the earliest one.
+    pub kept: KeptTopic,
+    /// The brokers with copies.
+    pub brokers: Vec<i32>,
+}
+
+impl DeletedTopic {
+    /// The selector that means only this topic.
+    #[must_use]
+    pub fn selector(&self) -> Selector {
+        Selector {
+            name: self.kept.name.clone(),
+            id: Some(self.kept.id),
+        }
+    }
+
+    /// The state in one word: `kept`, `undeleting` or `purging`.
+    #[must_use]
+    pub const fn state(&self) -> &'static str {
+        match self.kept.undeleted_as {
+            Some(_) => "undeleting",
+            None if self.kept.is_purged => "purging",
+            None => "kept",
+        }
+    }
+
+    /// Combines the reports about each topic.
+    pub(super) fn merge<T: IntoIterator<Item = KeptTopic>>(reports: Vec<(i32, T)>) -> Vec<Self> {
+        let mut topics = BTreeMap::<TopicId, Self>::new();
+        for (broker, reported) in reports {
+            for kept in reported {
+                let brokers = Vec::from_iter((kept.copy_count > 0).then_some(broker));
+                match topics.get_mut(&kept.id) {
+                    Some(topic) => topic.add(kept, brokers),
+                    None => _ = topics.insert(kept.id, Self { kept, brokers }),
+                }
+            }
+        }
+        topics.into_values().collect()
+    }
+
+    fn add(&mut self, other: KeptTopic, brokers: Vec<i32>) {
+        let kept = &mut self.kept;
+        kept.expires_at = kept.expires_at.min(other.expires_at);
+        kept.undeleted_as = kept.undeleted_as.take().or(other.undeleted_as);
+        kept.is_purged &= other.is_purged;
+        kept.is_pending |= other.is_pending;
+        kept.copy_count = kept.copy_count.saturating_add(other.copy_count);
+        kept.bytes = kept.bytes.saturating_add(other.bytes);
+        kept.copies.extend(other.copies);
+        self.brokers.extend(brokers);
+    }
+}
+
+/// The deleted topics that the user may describe.
+#[derive(Debug)]
+pub struct Listing {
+    /// The topics, the latest deletion first.
+    pub topics: Vec<DeletedTopic>,
+    /// A sentence for each broker whose copies are not counted.
+    pub unanswered: Vec<String>,
+}
+
+impl Listing {
+    /// Asks all brokers.
+    ///
+    /// # Errors
+    /// If none of them answers, as in a cluster of Apache Kafka.
+    pub async fn load(admin: &Admin) -> Result<Self> {
+        let ask = |broker| admin.deleted_topics(broker, Question::default());
+        let answers = ask_until(admin, ask, |all| {
+            all.iter().flat_map(|it| &it.1).all(|it| !it.is_pending)
+        })
+        .await?;
+        let mut topics = DeletedTopic::merge(answers.given);
+        topics.sort_by_key(|it| Reverse(it.kept.deleted_at));
+        Ok(Self {
+            topics,
+            unanswered: answers.missing,
+        })
+    }
+
+    /// The topics that `selector` may mean.
+    pub(super) fn matching(&self, selector: &Selector) -> Vec<&DeletedTopic> {
+        let named = self
+            .topics
+            .iter()
+            .filter(|it| it.kept.name == selector.name);
+        named
+            .filter(|it| {
+                selector
+                    .id
+                    .map_or(!it.kept.is_purged, |id| id == it.kept.id)
+            })
+            .collect()
+    }
+
+    /// The topic that `selector` means.
+    ///
+    /// # Errors
+    /// Unless there is exactly one.
+    pub fn find(&self, selector: &Selector) -> Result<&DeletedTopic> {
+        match self.matching(selector)[..] {
+            [only] => Ok(only),
+            [] => Err(not_kept(selector)),
+            ref several => {
+                let candidates = several.iter().take(MAX_CANDIDATES).map(|it| {
+                    let time =
+                        Timestamp::from_millisecond(it.kept.deleted_at.0).unwrap_or_default();
+                    format!(
+                        "{} (deleted {time:.0}, {} bytes)",
+                        it.selector(),
+                        it.kept.bytes
+                    )
+                });
+                Err(refusal(format!(
+                    "{} deleted topics had the name {selector}. Choose one with --topic NAME:ID: {}.",
+                    several.len(),
+                    joined(candidates)
+                )))
+            }
+        }
+    }
+}
+
+pub(super) fn not_kept(selector: &Selector) -> ClientError {
+    refusal(format!(
+        "No deleted topic {selector} is kept; --list-deleted shows those that are. If it has expired or was purged, a \
+         backup may still have it."
+    ))
+}

@@ -1,0 +1,251 @@
+//! [`Plan`]: the effects of an undelete, and the reasons against it.
+
+use std::collections::BTreeSet;
+
+use ottla_client::{
+    Admin, ClientError, ErrorCode,
+    admin::acls::{Acl, AclFilter, renaming},
+};
+use ottla_protocol::{
+    deleted_topics::{Action, Change, PartitionPlan, Undelete},
+    saved_offsets::SavedGroup,
+};
+use ottla_types::{
+    PartitionIndex,
+    text::{Escaped, joined},
+};
+
+use super::{
+    DeletedTopic, Listing, Result, Selector, brokers, groups::SavedGroups, listing::not_kept,
+    retention,
+};
+
+/// The choices of an undelete.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// Another name for the topic.
+    pub new_name: Option<String>,
+    /// Whether the ACLs of the old name are neither compared nor copied.
+    pub skips_acls: bool,
+    /// Whether the topic's retention applies at once.
+    pub keeps_retention: bool,
+}
+
+/// The plan of an undelete. Its texts are complete sentences.
+#[derive(Debug)]
+pub struct Plan {
+    /// The deleted topic.
+    pub topic: DeletedTopic,
+    /// The name that it gets.
+    pub name: String,
+    /// The source of each partition. Empty if the controller refuses the undelete, or an earlier run has begun it.
+    pub partitions: Vec<PartitionPlan>,
+    /// The groups whose offsets return.
+    pub groups: Vec<SavedGroup>,
+    /// The ACLs that give a new name the rules of the old one.
+    pub acls: Vec<Acl>,
+    /// Facts to know before the run.
+    pub notes: Vec<String>,
+    /// The parts that may not return, apart from records.
+    pub unknown: Vec<String>,
+    /// The reasons why the plan cannot run.
+    pub obstacles: Vec<String>,
+    pub(super) keeps_retention: bool,
+}
+
+impl Plan {
+    /// Plans an undelete, and pins the topic's copies for a few minutes. `None` if the undelete is already complete.
+    ///
+    /// # Errors
+    /// If `selector` does not mean one kept topic, or the cluster cannot be asked.
+    pub async fn make(
+        admin: &Admin,
+        selector: &Selector,
+        options: &Options,
+    ) -> Result<Option<Self>> {
+        let name = options.new_name.as_ref().unwrap_or(&selector.name);
+        let listing = Listing::load(admin).await?;
+        let matching = listing.matching(selector);
+        if matching.is_empty() && is_back(admin, selector, options).await? {
+            return Ok(None);
+        }
+        let begun = matching
+            .into_iter()
+            .find(|it| it.kept.undeleted_as.as_ref() == Some(name));
+        let id = begun.map_or_else(|| listing.find(selector), Ok)?.kept.id;
+        let reports =
+            brokers::reports(admin, id, true, |it| it.is_some_and(|it| !it.is_pending)).await?;
+        let topic = DeletedTopic::merge(reports.given).pop();
+        let mut plan = Self {
+            topic: topic.ok_or_else(|| not_kept(selector))?,
+            name: name.clone(),
+            partitions: Vec::new(),
+            groups: Vec::new(),
+            acls: Vec::new(),
+            notes: reports.missing,
+            unknown: Vec::new(),
+            obstacles: Vec::new(),
+            keeps_retention: options.keeps_retention,
+        };
+        plan.add_partitions(admin).await?;
+        plan.add_groups(admin).await?;
+        if plan.topic.kept.undeleted_as.is_none() && !options.skips_acls {
+            plan.add_acls(admin).await?;
+        }
+        Ok(Some(plan))
+    }
+
+    /// The partitions that may come back without some of their records.
+    #[must_use]
+    pub fn lossy_partitions(&self) -> Vec<PartitionIndex> {
+        let lossy = self.partitions.iter().filter(|it| !it.is_complete);
+        lossy.map(|it| it.partition).collect()
+    }
+
+    /// The description of the loss, if there is one.
+    #[must_use]
+    pub fn loss(&self) -> Option<String> {
+        let lossy = self.partitions.iter().filter(|it| !it.is_complete);
+        let brokers = BTreeSet::from_iter(lossy.clone().flat_map(|it| &it.in_sync));
+        let count = lossy.count();
+        (count > 0).then(|| {
+            format!(
+                "{count} partition(s) have no complete copy on a running broker, and may lose records for good. They were \
+                 in sync on broker(s) {}; start those that are down first.",
+                joined(brokers)
+            )
+        })
+    }
+
+    /// The index, source broker, first offset, end offset and condition of each partition.
+    pub fn partition_rows(&self) -> impl Iterator<Item = [String; 5]> {
+        self.partitions.iter().map(|it| {
+            let [broker, start, end] = match it.source {
+                Some(copy) => {
+                    [copy.broker.0.into(), copy.start.0, copy.end.0].map(|it: i64| it.to_string())
+                }
+                None => ["-"; 3].map(str::to_owned),
+            };
+            let condition = match it.source {
+                Some(_) if it.is_complete => "complete",
+                Some(_) => "may lack records",
+                None => "none: starts empty",
+            };
+            [
+                it.partition.0.to_string(),
+                broker,
+                start,
+                end,
+                condition.to_owned(),
+            ]
+        })
+    }
+
+    pub(super) fn change(&self, accept_loss: &[PartitionIndex], validate_only: bool) -> Change {
+        let terms = Undelete {
+            name: self.name.clone(),
+            copies: self.topic.kept.copies.clone(),
+            accept_loss: accept_loss.to_vec(),
+            validate_only,
+            ..Undelete::default()
+        };
+        Change {
+            topic: self.topic.kept.id,
+            action: Action::Undelete(terms),
+        }
+    }
+
+    async fn add_partitions(&mut self, admin: &Admin) -> Result<()> {
+        match &self.topic.kept.undeleted_as {
+            Some(name) if *name == self.name => {
+                let text = "An earlier undelete was interrupted. The topic takes no records until this one finishes it.";
+                self.notes.push(text.to_owned());
+            }
+            Some(name) => self.obstacles.push(format!(
+                "An interrupted undelete has given the topic another name. Finish it with --as {}.",
+                Escaped(name)
+            )),
+            None => match admin.change_deleted_topic(&self.change(&[], true)).await {
+                Ok(partitions) => self.partitions = partitions,
+                Err(error) if error.code().is_some() => {
+                    self.obstacles.push(self.explain(error).to_string())
+                }
+                Err(error) => return Err(error),
+            },
+        }
+        Ok(())
+    }
+
+    /// Adds the ways out to the refusal of a taken name.
+    pub(super) fn explain(&self, error: ClientError) -> ClientError {
+        if error.code() != Some(ErrorCode::TOPIC_ALREADY_EXISTS) {
+            return error;
+        }
+        let (name, selector) = (Escaped(&self.name), self.topic.selector());
+        let rename = match self.topic.kept.is_tiered {
+            true => "To get the records under another name, use ottla restore --as.",
+            false => "To keep both, choose another name with --as.",
+        };
+        let text = format!(
+            "Another topic has the name {name}; a client may have created it. Topics are never merged or overwritten. \
+             {rename} To free the name, stop its clients, delete that topic, and undelete with --topic {selector}. \
+             The other topic can then be undeleted too."
+        );
+        ClientError::api_with(ErrorCode::TOPIC_ALREADY_EXISTS, Some(&text))
+    }
+
+    async fn add_groups(&mut self, admin: &Admin) -> Result<()> {
+        let saved = SavedGroups::load(admin, self.topic.kept.id, None).await?;
+        self.unknown
+            .extend(saved.gap().into_iter().chain(self.unsaved_offsets()));
+        self.groups = saved.groups;
+        let is_active = |it: &SavedGroup| it.has_members && !it.is_share;
+        if self.name == self.topic.kept.name && self.groups.iter().any(is_active) {
+            let text = "Groups with members get their offsets too. But first stop any consumer that has read a newer topic \
+                        of this name, since it may keep its position from there.";
+            self.notes.push(text.to_owned());
+        }
+        Ok(())
+    }
+
+    pub(super) fn unsaved_offsets(&self) -> Option<String> {
+        let text = "At the deletion, some brokers ran Apache Kafka or an older Ottla, which save no offsets. The offsets of \
+                    share groups, and of groups that are not listed, are unknown.";
+        self.topic.kept.had_other_brokers.then(|| text.to_owned())
+    }
+
+    async fn add_acls(&mut self, admin: &Admin) -> Result<()> {
+        let existing = match admin.describe_acls(&AclFilter::default()).await {
+            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => return Ok(()),
+            result => BTreeSet::from_iter(result?),
+        };
+        let old_name = &self.topic.kept.name;
+        if !existing.iter().any(|it| renaming::covers(it, old_name)) {
+            self.notes.push(format!(
+                "No ACL covers {}. ACLs that were deleted with the topic do not return, so create them first.",
+                Escaped(old_name)
+            ));
+        }
+        if *old_name != self.name {
+            let (acls, obstacle) = renaming::for_new_name(&existing, old_name, &self.name);
+            self.acls.extend(acls);
+            self.obstacles.extend(obstacle);
+        }
+        Ok(())
+    }
+}
+
+/// Whether an earlier run has completed this undelete.
+async fn is_back(admin: &Admin, selector: &Selector, options: &Options) -> Result<bool> {
+    let name = options.new_name.as_ref().unwrap_or(&selector.name);
+    let live = admin
+        .list_topics()
+        .await?
+        .into_iter()
+        .find(|it| it.name == *name);
+    match (live, selector.id) {
+        (None, _) => Ok(false),
+        (Some(live), Some(id)) => Ok(live.id == id),
+        (Some(live), None) => retention::is_held(admin, name, live.id).await,
+    }
+}

@@ -1,0 +1,91 @@
+//! [`DeletionPolicy`]: the effect that a deletion would have in a cluster.
+
+use ottla_client::{Admin, ConfigResource, ErrorCode};
+use ottla_protocol::deleted_topics::{Action, Change, Undelete};
+use ottla_types::{
+    TopicId,
+    system_topics::{Protection, SystemTopic},
+};
+use regex::Regex;
+
+use super::{
+    Result,
+    brokers::ask_all,
+    refusal,
+    retention::{settings, value},
+};
+
+const RETENTION: &str = "ottla.deleted.topic.retention.ms";
+const PROTECTED: &str = "ottla.protected.topics.pattern";
+
+/// The settings of the running brokers that concern deletions.
+#[derive(Debug)]
+pub struct DeletionPolicy {
+    /// The shortest time for which a broker keeps a deleted topic. It is 0 for Apache Kafka.
+    pub retention_ms: i64,
+    protected: Option<(String, Regex)>,
+    pub(super) has_bucket: bool,
+}
+
+impl DeletionPolicy {
+    /// Reads the settings.
+    ///
+    /// # Errors
+    /// If no broker shows them, as without DescribeConfigs on the cluster.
+    pub async fn load(admin: &Admin) -> Result<Self> {
+        const TIERING: &str = "remote.log.storage.system.enable";
+        let ask = |broker: i32| {
+            let resource = ConfigResource::new(ConfigResource::BROKER, broker.to_string());
+            settings(admin, resource, &[RETENTION, PROTECTED, TIERING])
+        };
+        let answers = ask_all(admin, ask).await?.given;
+        let values = |key| answers.iter().map(move |it| value(&it.1, key));
+        let retentions = values(RETENTION).map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(0));
+        let protected = values(PROTECTED).flatten().next().map(|text| {
+            let regex = Regex::new(&format!("^(?:{text})$"));
+            let regex =
+                regex.map_err(|error| refusal(format!("{PROTECTED} cannot be read: {error}")));
+            regex.map(|it| (text.to_owned(), it))
+        });
+        Ok(Self {
+            retention_ms: retentions.min().unwrap_or(0),
+            protected: protected.transpose()?,
+            has_bucket: values(TIERING).any(|it| it == Some("true")),
+        })
+    }
+
+    /// The pattern of the topics that cannot be deleted.
+    #[must_use]
+    pub fn protected_pattern(&self) -> Option<&str> {
+        self.protected.as_ref().map(|it| &*it.0)
+    }
+
+    /// The reason why the pattern forbids the deletion of `topic`, if it does.
+    #[must_use]
+    pub fn refusal(&self, topic: &str) -> Option<String> {
+        let is_disposable =
+            SystemTopic::named(topic).is_some_and(|it| it.protection == Protection::Disposable);
+        let (text, regex) = self.protected.as_ref()?;
+        (regex.is_match(topic) && !is_disposable).then(|| {
+            format!("{topic} is protected by the broker setting {PROTECTED}={text}. To delete it, change that setting first.")
+        })
+    }
+
+    /// Whether all of `topics` could be undeleted after their deletion.
+    pub async fn keeps(&self, admin: &Admin, topics: &[String]) -> bool {
+        if self.retention_ms == 0 || topics.iter().any(|it| SystemTopic::named(it).is_some()) {
+            return false;
+        }
+        // The controller may still be Apache Kafka. Only Ottla's knows this request, and refuses the id.
+        let terms = Undelete {
+            validate_only: true,
+            ..Undelete::default()
+        };
+        let probe = Change {
+            topic: TopicId::ZERO,
+            action: Action::Undelete(terms),
+        };
+        let answer = admin.change_deleted_topic(&probe).await;
+        answer.err().and_then(|it| it.code()) != Some(ErrorCode::UNSUPPORTED_VERSION)
+    }
+}

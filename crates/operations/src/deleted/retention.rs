@@ -1,0 +1,97 @@
+//! Turns retention off in an undeleted topic, whose oldest records may have expired while nobody could read them.
+//!
+//! The replaced values go into `ottla.restore.source`, from which `ottla restore --enable-retention` sets them again.
+
+use ottla_client::{Admin, AlterConfig, ConfigEntry, ConfigResource};
+use ottla_types::{TopicId, system_topics::RESTORE_SOURCE};
+
+use super::Result;
+
+const UNLIMITED: &str = "-1";
+/// The value of a local limit that stands for the total one.
+const INHERITED: &str = "-2";
+/// Each total limit with its local one.
+const LIMITS: [[&str; 2]; 2] = [
+    ["retention.ms", "local.retention.ms"],
+    ["retention.bytes", "local.retention.bytes"],
+];
+const POLICY: &str = "cleanup.policy";
+const TIERED: &str = "remote.storage.enable";
+const UPLOADS_OFF: &str = "remote.log.copy.disable";
+
+fn mark(id: TopicId) -> String {
+    format!("version=1 topic={id}")
+}
+
+pub(super) async fn settings(
+    admin: &Admin,
+    resource: ConfigResource,
+    keys: &[&str],
+) -> Result<Vec<ConfigEntry>> {
+    let mut results = admin.describe_config_keys(&[resource], keys).await;
+    results.pop().unwrap_or(Ok(Vec::new()))
+}
+
+/// The value of a setting, unless it is empty.
+pub(super) fn value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str> {
+    let entry = entries.iter().find(|it| it.name == key)?;
+    entry
+        .value
+        .as_deref()
+        .map(str::trim)
+        .filter(|it| !it.is_empty())
+}
+
+/// Whether an undelete has turned the topic's retention off.
+pub(super) async fn is_held(admin: &Admin, name: &str, id: TopicId) -> Result<bool> {
+    let entries = settings(admin, ConfigResource::topic(name), &[RESTORE_SOURCE]).await?;
+    Ok(value(&entries, RESTORE_SOURCE).is_some_and(|it| it.starts_with(&mark(id))))
+}
+
+/// Turns retention off. Returns false if the topic has none.
+pub(super) async fn hold(admin: &Admin, name: &str, id: TopicId) -> Result<bool> {
+    let topic = ConfigResource::topic(name);
+    let keys = [
+        LIMITS.as_flattened(),
+        &[POLICY, TIERED, UPLOADS_OFF, RESTORE_SOURCE],
+    ]
+    .concat();
+    let entries = settings(admin, topic.clone(), &keys).await?;
+    let (earlier, held) = (value(&entries, RESTORE_SOURCE), held_values(&entries));
+    if held.is_empty() {
+        return Ok(earlier.is_some());
+    }
+    let mut words = vec![earlier.map_or_else(|| mark(id), str::to_owned)];
+    let own = Vec::from_iter(entries.iter().filter(|it| it.is_set_on(&topic)).cloned());
+    words.extend(
+        held.iter()
+            .map(|(key, _)| format!("{key}={}", value(&own, key).unwrap_or_default())),
+    );
+    let mut changes = Vec::from_iter(
+        held.iter()
+            .map(|(key, value)| AlterConfig::set(*key, *value)),
+    );
+    changes.push(AlterConfig::set(RESTORE_SOURCE, words.join(" ")));
+    admin.alter_configs(&topic, &changes).await.map(|()| true)
+}
+
+/// The settings that turn retention off. A tiered topic keeps its local retention, since its disks would fill otherwise.
+fn held_values(entries: &[ConfigEntry]) -> Vec<(&'static str, &str)> {
+    let deletes = value(entries, POLICY).is_some_and(|it| it.contains("delete"));
+    let is_tiered = value(entries, TIERED).is_some_and(|it| it.eq_ignore_ascii_case("true"));
+    let is_uploading =
+        is_tiered && value(entries, UPLOADS_OFF).is_none_or(|it| !it.eq_ignore_ascii_case("true"));
+    let mut held = Vec::new();
+    for [total, local] in LIMITS {
+        let Some(limit) = value(entries, total).filter(|it| deletes && *it != UNLIMITED) else {
+            continue;
+        };
+        held.push((total, UNLIMITED));
+        match value(entries, local).unwrap_or(INHERITED) {
+            INHERITED => held.extend(is_uploading.then_some((local, limit))),
+            // Without uploads, both limits must be equal.
+            _ => held.extend((is_tiered && !is_uploading).then_some((local, INHERITED))),
+        }
+    }
+    held
+}
