@@ -80,6 +80,8 @@ class Bench:
         self._apache, self._options, self._work = apache, options, work
         members = [(server.split("-")[0], "broker,controller")] * 3
         settings = ["ottla.acks.all.sync=false"] if server == "ottla-unsynced" else []
+        # A deletion is measured until the directories are gone.
+        settings.append("ottla.deleted.topic.retention.ms=0")
         self._cluster = Cluster(apache, options.ottla.resolve(), work, members, replicas=3, settings=settings)
 
     def cost(self):

@@ -76,6 +76,7 @@ def main() -> None:
             tools = Tools(options.ottla, node.bootstrap, options.rounds)
             compare_perf_tools(tools, options.records)
             tools.ours("topics --delete --topic load")
+            tools.ours("topics --purge --topic load")
             for added in (range(1), range(1, 100)):
                 add_topics(tools, added)
                 compare_describes(tools, added.stop)

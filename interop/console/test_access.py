@@ -104,7 +104,7 @@ def test_failed_logins_are_limited(visit: Callable[..., Page], secure_console: C
 
 def test_read_only_mode_hides_and_refuses_changes(visit: Callable[..., Page], read_only_console: Console) -> None:
     page = visit(read_only_console)
-    for path in ("/", "/topics", "/unused", "/brokers/1", "/topics/orders/settings?edit=retention.ms"):
+    for path in ("/", "/topics", "/unused", "/deleted-topics", "/brokers/1", "/topics/orders/settings?edit=retention.ms"):
         page.goto(path)
         expect(page.get_by_text("Read-only", exact=True)).to_be_visible()
         expect(page.locator("form[method=post]")).to_have_count(0)

@@ -237,7 +237,7 @@ def test_pages_fit_a_phone_and_keep_the_theme(visit: Callable[..., Page], consol
     page.goto("/")
     page.locator("#theme").click()
     tabs = [f"/topics/orders/{tab}" for tab in ("partitions", "consumers", "producers", "settings", "manage")]
-    for path in ["/", "/brokers", "/brokers/1", "/topics", "/unused", "/create-topic", "/nowhere", *tabs]:
+    for path in ["/", "/brokers", "/brokers/1", "/topics", "/unused", "/deleted-topics", "/create-topic", "/nowhere", *tabs]:
         page.goto(path)
         assert not overflows(page), path
     expect(page.locator("html")).to_have_css("color-scheme", "dark")

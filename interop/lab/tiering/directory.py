@@ -35,7 +35,8 @@ class Directory:
                   "chunk.size=10000", "custom.metadata.fields.include=REMOTE_SIZE"]
         if is_transformed:
             plugin += ["compression.enabled=true", *_encryption(home)]
-        self.settings = ["remote.log.storage.system.enable=true", "remote.log.metadata.manager.listener.name=PLAINTEXT",
+        self.settings = ["remote.log.storage.system.enable=true", "ottla.deleted.topic.retention.ms=0",
+                         "remote.log.metadata.manager.listener.name=PLAINTEXT",
                          f"remote.log.storage.manager.class.path={programs.plugin(cache)}/*",
                          f"remote.log.storage.manager.class.name={PLUGIN}.RemoteStorageManager", *(f"rsm.config.{line}" for line in plugin)]
 

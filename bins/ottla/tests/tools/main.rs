@@ -25,4 +25,5 @@ mod server;
 mod storage;
 mod system_topics;
 mod tiering;
+mod undelete;
 mod why;

@@ -1,15 +1,27 @@
 //! The body of the coordinator's fuzz target.
 
+use ottla_groups::{Coordinator, GroupConfig, Offset};
+
 use crate::classic_model::{CLIENTS, Step, World};
 
 /// Runs the steps that `data` encodes, two bytes each, on the model of a classic group.
 pub(crate) fn groups(data: &[u8]) {
+    load_saved_offset(data);
     let mut world = World::new();
     for &[kind, argument] in data.as_chunks().0 {
         world.run(&step(kind, argument));
     }
     // A move checks that every request has an answer, and that the log can be loaded.
     world.run(&Step::Move);
+}
+
+/// Replays the halves of `data` as the key and value of a saved offset. A refused record must change nothing.
+fn load_saved_offset(data: &[u8]) {
+    let (key, value) = data.split_at(data.len() / 2);
+    let empty = Coordinator::new(GroupConfig::default(), 0);
+    let mut coordinator = empty.clone();
+    let loaded = coordinator.load(&[&[0x4f, 0x44], key].concat(), Some(value), Offset(0));
+    assert!(loaded.is_ok() || coordinator == empty);
 }
 
 /// The low four bits of `argument` choose a client or an append, the next three a version, and the highest is a flag.

@@ -8,6 +8,7 @@ mod consumer_properties;
 mod consumers;
 mod corpus;
 mod properties;
+mod saved_offsets;
 mod script;
 mod share_properties;
 mod streams_properties;

@@ -22,7 +22,9 @@ pub fn for_new_name(
     rules.of_topic(name, new_name)
 }
 
-fn covers(acl: &Acl, topic: &str) -> bool {
+/// Whether the ACL applies to the topic.
+#[must_use]
+pub fn covers(acl: &Acl, topic: &str) -> bool {
     let name = acl.resource_name.as_str();
     acl.resource_type == ResourceType::TOPIC
         && match acl.pattern_type {
