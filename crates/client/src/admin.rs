@@ -8,6 +8,7 @@ mod coordinator_topics;
 pub mod credentials;
 #[doc(hidden)]
 pub mod cut;
+mod deleted;
 pub mod groups;
 pub mod health;
 mod offsets;
