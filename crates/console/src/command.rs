@@ -61,7 +61,6 @@ impl CommandLine {
         &self.text[self.private..]
     }
 
-    #[cfg(test)]
     pub(crate) fn text(&self) -> &str {
         &self.text
     }

@@ -113,7 +113,7 @@ impl Entry {
     /// The values of open transactions that would replace the latest one, oldest first.
     pub(crate) fn undecided(&self) -> impl Iterator<Item = (ProducerId, &CommittedOffset)> {
         let pending = self.pending.last().map(|it| it.sequence);
-        let latest = pending.or(self.committed.as_ref().map(|it| it.0));
+        let latest = pending.or_else(|| self.committed.as_ref().map(|it| it.0));
         let newer = self
             .transactional
             .iter()

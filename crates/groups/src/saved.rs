@@ -237,7 +237,11 @@ impl Coordinator {
         for (group, (name, entries)) in topics {
             let removed = removed.get(name).copied();
             for (&partition, entry) in entries {
-                let newest = entry.undecided().last().map(|it| it.1).or(entry.latest());
+                let newest = entry
+                    .undecided()
+                    .last()
+                    .map(|it| it.1)
+                    .or_else(|| entry.latest());
                 let id = match newest.map(|it| it.topic_id) {
                     Some(TopicId::ZERO) => removed,
                     id => id,

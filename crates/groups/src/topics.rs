@@ -116,7 +116,7 @@ impl Topics {
     #[doc(hidden)]
     pub fn set_kept(&mut self, id: TopicId, partition_count: Option<i32>) {
         match partition_count {
-            Some(count) => _ = self.kept.insert(id, count),
+            Some(count) => self.kept.insert(id, count),
             None => _ = self.kept.remove(&id),
         }
     }

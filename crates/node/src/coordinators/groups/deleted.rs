@@ -45,7 +45,7 @@ impl Groups {
         let next = self
             .reviews
             .retry_at
-            .or(self.coordinator.next_offset_review());
+            .or_else(|| self.coordinator.next_offset_review());
         next.filter(|_| self.is_active)
     }
 
