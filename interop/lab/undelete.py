@@ -7,7 +7,7 @@ import json
 import threading
 from collections.abc import Callable, Collection
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 from . import clients, process
@@ -40,7 +40,7 @@ def run(apache: Apache, ottla: Path | None, work: Path, table: Table) -> None:
         drill = Drill(stack, apache, ottla, work)
         steps: dict[str, Callable[[], str]] = {
             "deletion": drill.delete, "Apache before": drill.apache_before, "undelete": drill.undelete,
-            "groups": drill.continue_groups, "Apache after": drill.apache_after,
+            "groups": drill.continue_groups, "live members": drill.live_members, "Apache after": drill.apache_after,
         }
         for name, step in steps.items():
             with table.row(NAME, name) as shown:
@@ -123,6 +123,25 @@ class Drill:
             self._consume(group, self._returned - self._consumed)
         return f"{', '.join(GROUPS)} read exactly the rest"
 
+    def live_members(self) -> str:
+        """The members join while the topic is deleted, so they have no position but the restored offsets."""
+        unread = self._send(self._client(JAVA, "producer", {}))
+        self._returned |= unread
+        self._tool("topics", "--delete", "--topic", TOPIC)
+
+        def have_joined() -> bool:
+            plan = json.loads(self._tool("topics", "--undelete", "--topic", TOPIC, "--output", "json"))["plan"]
+            return sum(it["hasMembers"] for it in plan["groups"]) >= len(GROUPS) - 1
+
+        with ThreadPoolExecutor() as threads:
+            members = [threads.submit(self._consume, group, unread) for group in GROUPS]
+            # librdkafka joins only once a topic of its subscription exists.
+            process.wait_until(have_joined, PATIENCE_S, "the groups have members")
+            self._tool("topics", "--undelete", "--topic", TOPIC, "--execute")
+            for member in members:
+                member.result()
+        return "consumers that wait for the topic read exactly the rest"
+
     def apache_after(self) -> str:
         self._cluster.switch_to(None)
         _require_equal("Apache's read of the undeleted topic", self._read(TOPIC), self._returned)
@@ -177,10 +196,13 @@ class Drill:
         """Requires that the group reads exactly `expected`, and commits that."""
         library, kind, settings = GROUPS[group]
         rows: set[Row] = set()
-        with closing(self._client(library, kind, {"group.id": group, **settings}, TOPIC)) as consumer:
+        settings = {"group.id": group, "allow.auto.create.topics": "false", "metadata.max.age.ms": 2000, **settings}
+        with closing(self._client(library, kind, settings, TOPIC)) as consumer:
 
             def has_all() -> bool:
-                rows.update(Row(*row) for row in consumer.call("poll"))
+                # librdkafka reports a missing topic as an error.
+                with suppress(ClientError):
+                    rows.update(Row(*row) for row in consumer.call("poll"))
                 return rows >= expected
 
             process.wait_until(has_all, PATIENCE_S, f"the group {group} has read {len(expected)} records")

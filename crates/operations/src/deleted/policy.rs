@@ -1,7 +1,7 @@
 //! [`DeletionPolicy`]: the effect that a deletion would have in a cluster.
 
-use ottla_client::{Admin, ConfigResource, ErrorCode};
-use ottla_protocol::deleted_topics::{Action, Change, Undelete};
+use ottla_client::{Admin, ConfigEntry, ConfigResource, ErrorCode};
+use ottla_protocol::deleted_topics::{Action, Change, Question, Undelete};
 use ottla_types::{
     TopicId,
     system_topics::{Protection, SystemTopic},
@@ -16,6 +16,9 @@ use super::{
 };
 
 const RETENTION: &str = "ottla.deleted.topic.retention.ms";
+/// The default of [`RETENTION`]. Brokers describe that setting only if it is set.
+const DEFAULT_RETENTION_MS: i64 = 86_400_000;
+const TIERING: &str = "remote.log.storage.system.enable";
 const PROTECTED: &str = "ottla.protected.topics.pattern";
 
 /// The settings of the running brokers that concern deletions.
@@ -33,14 +36,11 @@ impl DeletionPolicy {
     /// # Errors
     /// If no broker shows them, as without DescribeConfigs on the cluster.
     pub async fn load(admin: &Admin) -> Result<Self> {
-        const TIERING: &str = "remote.log.storage.system.enable";
-        let ask = |broker: i32| {
-            let resource = ConfigResource::new(ConfigResource::BROKER, broker.to_string());
-            settings(admin, resource, &[RETENTION, PROTECTED, TIERING])
-        };
-        let answers = ask_all(admin, ask).await?.given;
-        let values = |key| answers.iter().map(move |it| value(&it.1, key));
-        let retentions = values(RETENTION).map(|it| it.and_then(|it| it.parse().ok()).unwrap_or(0));
+        let answers = ask_all(admin, |broker| broker_settings(admin, broker))
+            .await?
+            .given;
+        let (retentions, entries): (Vec<_>, Vec<_>) = answers.into_iter().map(|it| it.1).unzip();
+        let values = |key| entries.iter().map(move |it| value(it, key));
         let protected = values(PROTECTED).flatten().next().map(|text| {
             let regex = Regex::new(&format!("^(?:{text})$"));
             let regex =
@@ -48,7 +48,7 @@ impl DeletionPolicy {
             regex.map(|it| (text.to_owned(), it))
         });
         Ok(Self {
-            retention_ms: retentions.min().unwrap_or(0),
+            retention_ms: retentions.into_iter().min().unwrap_or(0),
             protected: protected.transpose()?,
             has_bucket: values(TIERING).any(|it| it == Some("true")),
         })
@@ -88,4 +88,23 @@ impl DeletionPolicy {
         let answer = admin.change_deleted_topic(&probe).await;
         answer.err().and_then(|it| it.code()) != Some(ErrorCode::UNSUPPORTED_VERSION)
     }
+}
+
+/// The time for which a broker keeps deleted topics, and its settings.
+async fn broker_settings(admin: &Admin, broker: i32) -> Result<(i64, Vec<ConfigEntry>)> {
+    let resource = ConfigResource::new(ConfigResource::BROKER, broker.to_string());
+    let entries = settings(admin, resource, &[RETENTION, PROTECTED, TIERING]).await?;
+    // Any id shows whether the broker knows the question, and keeps the answer short.
+    let question = Question {
+        topic: ottla_types::Uuid([1; 16]),
+        ..Question::default()
+    };
+    let retention_ms = match admin.deleted_topics(broker, question).await {
+        Ok(_) => value(&entries, RETENTION)
+            .and_then(|it| it.parse().ok())
+            .unwrap_or(DEFAULT_RETENTION_MS),
+        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => 0,
+        Err(error) => return Err(error),
+    };
+    Ok((retention_ms, entries))
 }

@@ -68,7 +68,7 @@ pub async fn backup_advice(admin: &Admin, topic: &Selector) -> Option<String> {
     let is_without_bucket = policy.is_ok_and(|it| !it.has_bucket);
     (!is_without_bucket).then(|| {
         format!(
-            "Backups keep the topic until they expire. To erase it there too, use: ottla backup erase --topic {}",
+            "Backups keep the topic until they expire. To erase it there too, wait a minute and run: ottla backup erase --topic {}",
             shell_word(&topic.to_string())
         )
     })

@@ -6,6 +6,7 @@ use ottla_protocol::{
     group::GroupKey,
     metadata::MetadataRecord,
     parse_request, quorum_state, recode,
+    saved_offsets::{GroupsQuestion, GroupsReport},
     share::ShareKey,
     transaction::TransactionKey,
 };
@@ -43,6 +44,8 @@ pub(crate) fn request(data: &[u8]) {
     extension::<Report>(data);
     extension::<Change>(data);
     extension::<Outcome>(data);
+    extension::<GroupsQuestion>(data);
+    extension::<GroupsReport>(data);
     let Ok((header, body)) = parse_request(data) else {
         return;
     };
