@@ -2,14 +2,15 @@
 //!
 //! The request needs DESCRIBE on the cluster, and ALTER to pin. A topic is named only to a client that may describe it.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use ottla_metadata::{
     Image,
     deleted::{self, Note, State},
 };
 use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report, TAG};
-use ottla_types::{ErrorCode, Saturate, WallMs};
+use ottla_tiering::{RemoteLog, SegmentState};
+use ottla_types::{ErrorCode, Offset, PartitionIndex, Saturate, WallMs};
 use ottla_wire::UnknownTags;
 
 use crate::{
@@ -65,7 +66,8 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
                 if question.pin {
                     directories.kept().pin(note.id, call.now.mono + PIN_TIME);
                 }
-                topic.copies = directories.describe_copies(note);
+                topic.copies = directories
+                    .describe_copies(note, |index, offsets| is_remote(call, note, index, offsets));
                 if may(Operation::DescribeConfigs, &note.name) {
                     topic.settings.extend(deleted::settings(&image, note.id));
                 }
@@ -103,5 +105,47 @@ fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> Kep
             .saturate(),
         settings: Vec::new(),
         copies: Vec::new(),
+    }
+}
+
+/// Whether the catalogue has segments for all `offsets`. A broker without undelete removes those of a deleted topic.
+fn is_remote(call: &Call<'_>, note: &Note, index: PartitionIndex, offsets: Range<Offset>) -> bool {
+    let catalogue = call.node.remote().catalogue().read();
+    let id = (note.id, index);
+    let log = catalogue.log(id).filter(|_| catalogue.is_loaded(id));
+    let finished = log
+        .into_iter()
+        .flat_map(RemoteLog::segments)
+        .filter(|it| it.1 == SegmentState::CopyFinished);
+    let ranges = Vec::from_iter(finished.map(|(it, _)| it.start_offset..it.end_offset.next()));
+    drop(catalogue);
+    let reached = first_uncovered(offsets.start, ranges);
+    if reached < offsets.end {
+        tracing::warn!(
+            "The kept copy of {}-{index} counts as incomplete: no remote segment with offset {reached} is known.",
+            note.name
+        );
+    }
+    reached >= offsets.end
+}
+
+fn first_uncovered(start: Offset, mut ranges: Vec<Range<Offset>>) -> Offset {
+    ranges.sort_unstable_by_key(|it| it.start);
+    ranges.iter().fold(
+        start,
+        |next, it| if it.contains(&next) { it.end } else { next },
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overlapping_segments_cover_offsets_up_to_the_first_gap() {
+        let ranges =
+            [(12, 20), (4, 10), (0, 6), (5, 7)].map(|(start, end)| Offset(start)..Offset(end));
+        assert_eq!(first_uncovered(Offset(2), ranges.to_vec()), Offset(10));
+        assert_eq!(first_uncovered(Offset(2), Vec::new()), Offset(2));
     }
 }

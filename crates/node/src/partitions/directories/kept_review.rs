@@ -1,11 +1,14 @@
 //! The expiry and purge of kept replicas, and the reports about them.
 
-use std::sync::{Arc, atomic::Ordering};
+use std::{
+    ops::Range,
+    sync::{Arc, atomic::Ordering},
+};
 
 use ottla_metadata::deleted::{self, Note, State};
 use ottla_protocol::deleted_topics::KeptCopy;
 use ottla_storage::directory::kept::KeptReplica;
-use ottla_types::{Now, TopicId, Uuid};
+use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid};
 use tracing::{info, warn};
 
 use super::{Directories, Directory, DirectoryError, lost::is_assigned};
@@ -112,8 +115,13 @@ impl Directories {
             .collect()
     }
 
-    /// The copies that an undelete would use, after a check of their size. Waits for the disk.
-    pub(crate) fn describe_copies(&self, note: &Note) -> Vec<KeptCopy> {
+    /// The copies that an undelete would use, after a check of their size. `is_remote` says whether a tiered partition
+    /// still has these offsets in remote storage. Waits for the disk.
+    pub(crate) fn describe_copies(
+        &self,
+        note: &Note,
+        is_remote: impl Fn(PartitionIndex, Range<Offset>) -> bool,
+    ) -> Vec<KeptCopy> {
         let describe = |partition| {
             let (root, replica) = self.newest_copy((note.id, partition))?;
             let log_dir = self.all.get(root).filter(|it| !it.hangs())?;
@@ -132,10 +140,23 @@ impl Directories {
                 is_intact: file.is_intact
                     && bytes >= file.bytes
                     && file.metadata_offset == note.offset
-                    && !self.is_outdated(log_dir.id),
+                    && !self.is_outdated(log_dir.id)
+                    && (!note.is_tiered
+                        || self
+                            .local_start(&replica)
+                            .is_some_and(|it| is_remote(partition, file.start..it))),
             })
         };
         note.indexes().filter_map(describe).collect()
+    }
+
+    /// The base offset of a replica's first segment; `None` if it cannot be found.
+    fn local_start(&self, replica: &KeptReplica) -> Option<Offset> {
+        let entries = self.fs.read_dir(&replica.directory.path).ok()?;
+        let bases = entries
+            .iter()
+            .filter_map(|it| it.name.to_str()?.strip_suffix(".log")?.parse().ok());
+        bases.min().map(Offset)
     }
 
     /// The notice with the size of the kept replicas, if they have any records.
