@@ -10,7 +10,7 @@ use super::{
         Shares, Topics, Transactions,
     },
     tiering::{TieringConfig, enable_by_url},
-    topic_policy::TopicPolicy,
+    topic_policy::{PROTECTED, TopicPolicy},
     values::Values,
 };
 use crate::{
@@ -121,7 +121,13 @@ impl BrokerConfig {
                 values.set(key.name, key.parse(text)?);
             }
         }
+        let topic_policy = if values.find(PROTECTED) == self.values.find(PROTECTED) {
+            Arc::clone(&self.layers.topic_policy)
+        } else {
+            Arc::new(TopicPolicy::of(&values)?)
+        };
         let layers = Layers {
+            topic_policy,
             own: Arc::new(own.clone()),
             shared: Arc::new(shared.clone()),
             unknown_defaults: Vec::new(),

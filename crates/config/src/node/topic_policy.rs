@@ -18,7 +18,8 @@ use crate::{
 
 const NAME: &str = "ottla.topic.policy.name.pattern";
 const EXEMPT: &str = "ottla.topic.policy.exempt.pattern";
-const PROTECTED: &str = "ottla.protected.topics.pattern";
+/// The only dynamic key of the policy.
+pub(super) const PROTECTED: &str = "ottla.protected.topics.pattern";
 const PARTITIONS: &str = "ottla.topic.policy.partitions";
 const REPLICATION_FACTOR: &str = "ottla.topic.policy.replication.factor";
 const CONFIGS: &str = "ottla.topic.policy.configs";
