@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use ottla_metadata::deleted;
 use ottla_protocol::deleted_topics::Action;
-use ottla_storage::fs::FileSystem;
+use ottla_storage::{directory::partition_metadata, fs::FileSystem};
 use ottla_types::{ErrorCode, Now, TopicId};
 
 use super::{Disk, DiskFailed, Promises, Scenario};
@@ -127,7 +127,14 @@ impl Scenario for UndeleteScenario {
             .expect("a directory")
         {
             let name = entry.name.to_string_lossy();
-            assert!(!name.ends_with("-stray"), "{name} is left");
+            if name.ends_with("-stray") {
+                // A power cut before the first acknowledgement can leave a directory without a topic id.
+                let owner = partition_metadata::read(
+                    &*disk.file_system(),
+                    &Path::new("/data").join(&*name),
+                );
+                assert_eq!(owner.expect("a disk"), None, "{name} is left");
+            }
         }
     }
 }
