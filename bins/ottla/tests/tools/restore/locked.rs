@@ -96,7 +96,7 @@ fn refused_deletions_stop_no_backup_and_are_made_up_for() {
     let backup = |action| {
         tool(
             &site.cluster,
-            &format!("backup {action} --server-config node-1.properties"),
+            &format!("backup {action} --bucket file://{}", site.bucket.display()),
         )
     };
     until(|| match backup("verify --topic prices") {
