@@ -17,25 +17,19 @@ mod records;
 mod round;
 mod topics;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::Admin;
 use ottla_objects::Bucket;
-use ottla_types::{TopicId, Uuid, WallMs};
+use ottla_types::{TopicId, WallMs};
 
-use self::{prune::Pruner, round::Round};
+use self::{cut::Key, prune::Pruner, round::Round};
 use crate::{
     BackupId, Context, Error,
     archive::Archive,
     state::{Mark, MarkKind, State},
     utc,
 };
-
-/// The id of a topic, and the index of a partition.
-type Key = (TopicId, i32);
 
 /// A topic to back up, from the broker's metadata. A client's listing would leave out topics for which it lacks a right.
 #[derive(Clone, Debug)]
@@ -120,8 +114,6 @@ pub struct Job {
     complete_at: Option<i64>,
     pruner: Pruner,
     options: Options,
-    /// All segments that the pruner has found missing or damaged. Their leaders go on naming them.
-    lost_segments: BTreeSet<Uuid>,
     /// That of the last [`Round`].
     next_checks: BTreeMap<Key, usize>,
 }
@@ -137,7 +129,6 @@ impl Job {
             complete_at: None,
             pruner: Pruner::default(),
             options: Options::default(),
-            lost_segments: BTreeSet::new(),
             next_checks: BTreeMap::new(),
         }
     }
@@ -198,7 +189,6 @@ impl Job {
             self.previous = state;
             self.next_checks.clear();
         }
-        self.lost_segments.extend(&self.pruner.lost_segments);
         let connector = admin.cluster().connector();
         let mut round = Round {
             archive: &self.archive,
@@ -210,7 +200,7 @@ impl Job {
             budget,
             time: listed_at.max(times.last().map_or(0, |it| it.saturating_add(1))),
             lost_chunks: &self.pruner.lost,
-            lost_segments: &self.lost_segments,
+            lost_segments: &self.pruner.lost_segments,
             next_checks: self.next_checks.clone(),
             problems: Vec::new().into(),
         };

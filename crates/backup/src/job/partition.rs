@@ -109,14 +109,16 @@ impl Task<'_> {
 
     /// Whether a new cut would probably give a better result.
     pub(super) fn wants_new_cut(&self) -> bool {
-        const OUTDATED: [ErrorCode; 5] = [
+        const OUTDATED: [ErrorCode; 6] = [
             ErrorCode::FENCED_LEADER_EPOCH,
+            ErrorCode::LEADER_NOT_AVAILABLE,
             ErrorCode::NOT_LEADER_OR_FOLLOWER,
             ErrorCode::OFFSET_OUT_OF_RANGE,
             ErrorCode::UNKNOWN_TOPIC_ID,
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ];
         match &self.failure {
+            Some(Failure::Cluster(ClientError::Disconnected)) => true,
             Some(Failure::Cluster(error)) => error.code().is_some_and(|it| OUTDATED.contains(&it)),
             _ => self.status == Status::MayLackValues,
         }

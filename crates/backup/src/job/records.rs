@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::{StreamExt as _, future::join, stream};
+use futures_util::{StreamExt as _, stream};
 use ottla_client::{ClusterMetadata, TopicPartition};
 
 use super::{
@@ -44,8 +44,11 @@ impl Round<'_> {
         let (before, mut copied) = (state.clone(), Copied::default());
         let tasks = self.tasks(state, metadata, bounds, &mut copied).into_iter();
         let (mut tiered, mut tasks): (Vec<_>, Vec<_>) = tasks.partition(|it| it.policy.is_tiered);
-        // Compaction goes on, so the other topics do not wait for the uploads.
-        let after_uploads = async {
+        let wants_new_cut =
+            |tasks: &[Task<'_>]| !is_last_cut && tasks.iter().any(Task::wants_new_cut);
+        // Compaction goes on, so neither the other topics nor a new cut wait for the uploads.
+        self.reach_cut(&mut tasks, &before).await;
+        if !wants_new_cut(&tasks) && !tiered.is_empty() {
             let wanted =
                 BTreeMap::from_iter(tiered.iter().map(|it| (it.log.key, it.unnamed_offsets())));
             let mut answers = cut::uploads(self.admin, &before, &wanted).await;
@@ -55,10 +58,9 @@ impl Round<'_> {
                     .and_then(|it| self.succeeded(it));
             }
             self.reach_cut(&mut tiered, &before).await;
-        };
-        join(after_uploads, self.reach_cut(&mut tasks, &before)).await;
+        }
         tasks.append(&mut tiered);
-        copied.wants_new_cut = !is_last_cut && tasks.iter().any(Task::wants_new_cut);
+        copied.wants_new_cut = wants_new_cut(&tasks);
         if !copied.wants_new_cut {
             let deadline = self.deadline();
             run(&mut tasks, CONCURRENT_LARGE_COPIES, async |it| {
