@@ -215,3 +215,31 @@ fn an_unfinished_restore_is_marked_until_it_ends() {
     site.ok("configs --alter --topic half --delete-config ottla.restore.in.progress");
     assert_sound(&site.round(&mut job, &now));
 }
+
+#[test]
+fn a_segment_of_an_abandoned_history_is_not_named_although_the_catalogue_has_it() {
+    let (mut site, mut job) = Site::start();
+    site.copy_disk("data", "snapshot");
+    site.upload(["k:abandoned", "k:abandoned"]);
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_files("snapshot", "data", |it| {
+        !it.contains("__remote_log_metadata")
+    });
+    site.upload(["k:current", "k:more"]);
+    for _ in 0..2 {
+        assert!(marks(&site.round(&mut job, &now)).contains("records-lost tiered-0"));
+    }
+    assert_eq!(site.restored(&job, "tiered", 2).1, "current more");
+}
+
+#[test]
+fn the_records_of_a_missing_segment_are_copied_from_the_disk() {
+    let (site, mut job) = Site::start();
+    site.upload(["k:first", "k:second"]);
+    assert_sound(&site.round(&mut job, &now));
+    fs::remove_file(&site.objects(".log")[0]).unwrap();
+    for days in 1..=3 {
+        site.round(&mut job, &|| WallMs(now().0 + days * 86_400_000));
+    }
+    assert_eq!(site.restored(&job, "tiered", 2), (0, "first second".into()));
+}

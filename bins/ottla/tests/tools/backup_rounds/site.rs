@@ -24,7 +24,7 @@ pub(super) fn now() -> WallMs {
     WallMs(jiff::Timestamp::now().as_millisecond())
 }
 
-pub(super) fn files(directory: &Path) -> Vec<PathBuf> {
+fn files(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory)
         .into_iter()
         .flatten()
@@ -131,6 +131,18 @@ impl Site {
             .collect()
     }
 
+    /// Writes two records to `tiered`, and waits until both are in remote segments.
+    pub(super) fn upload(&self, records: [&str; 2]) {
+        self.ok("configs --alter --topic tiered --add-config segment.ms=1");
+        for record in records {
+            self.produce("tiered", record);
+        }
+        until(|| {
+            let out = self.ok("get-offsets --topic tiered --time latest-tiered");
+            out.contains("tiered:0:1").then_some(()).ok_or(out)
+        });
+    }
+
     pub(super) fn chunks(&self) -> Vec<PathBuf> {
         let of_topics = self.objects("/topics/").into_iter();
         of_topics.filter(|it| it.extension().is_none()).collect()
@@ -148,12 +160,26 @@ impl Site {
 
     /// Stops the broker, replaces the directory `to` with a copy of `from`, and starts it again. Its own is `data`.
     pub(super) fn copy_disk(&mut self, from: &str, to: &str) {
+        self.copy_files(from, to, |_| true);
+    }
+
+    /// Like [`Self::copy_disk`], for the files whose paths are chosen.
+    pub(super) fn copy_files(&mut self, from: &str, to: &str, is_chosen: fn(&str) -> bool) {
+        let chosen = |it: &Path| {
+            files(it)
+                .into_iter()
+                .filter(move |it| is_chosen(it.to_str().unwrap()))
+        };
         self.cluster.stop_node(1).unwrap();
         let [from, to] = [from, to].map(|it| self.directory.path().join(it));
-        if to.exists() {
-            fs::remove_dir_all(&to).unwrap();
+        for file in chosen(&to) {
+            fs::remove_file(&file).unwrap();
+            let parent = file.parent().unwrap();
+            if files(parent).is_empty() {
+                fs::remove_dir_all(parent).unwrap();
+            }
         }
-        for file in files(&from) {
+        for file in chosen(&from) {
             let copy = to.join(file.strip_prefix(&from).unwrap());
             fs::create_dir_all(copy.parent().unwrap()).unwrap();
             fs::copy(file, copy).unwrap();
