@@ -73,7 +73,7 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
     let name = target
         .registry_topic
         .as_deref()
-        .or(has_default.then_some(DEFAULT_REGISTRY_TOPIC));
+        .or_else(|| has_default.then_some(DEFAULT_REGISTRY_TOPIC));
     let Some((id, source_name, source)) = read_source(inputs.backup).await? else {
         if !plan.is_own_backup && name.is_some_and(|it| target.topics.contains_key(it)) {
             let text = "The bucket has no schemas of the source. If the records have schema ids, this cluster's registry may \
