@@ -111,6 +111,21 @@ impl Backup {
         if point.time != found.time {
             backup.report_step_back(series, request, [&point, &found], notes);
         }
+        let last_good = marks::relevant(request, &point)
+            .into_iter()
+            .filter_map(|it| it.last_good)
+            .min();
+        notes.extend(
+            last_good
+                .filter(|it| series.times.contains(it))
+                .map(|time| {
+                    format!(
+                        "The last backup before the marks, of {}, is {}",
+                        utc(time),
+                        series.option(time)
+                    )
+                }),
+        );
         if backup.is_late {
             notes.push(
                 "No backup of the topics is as old as the point in time, so the first later one is cut by timestamps. Unknown: \
@@ -139,7 +154,8 @@ impl Backup {
             Vec::from_iter(topics.map(|it| (it.id, it.partitions, it.offsets)))
         });
         let (time, option) = (utc(newer.time), series.option(newer.time));
-        if before == after {
+        // A stale point repeats the old offsets, so equal ones say little after a long time.
+        if before == after && newer.time <= self.overdue_at {
             notes.push(format!(
                 "The later backup of {time} is passed over, since it may be inconsistent: {option}"
             ));

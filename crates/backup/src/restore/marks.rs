@@ -1,7 +1,7 @@
 //! Decides what the marks of a restore point mean for a restore.
 //!
 //! M1  a point whose cluster had lost records or was half restored is restored only if the user names it
-//! M2  a point that may split a transaction is restored only if the user names it, or if no earlier one is consistent
+//! M2  a stale or unproved point is restored only if the user names it, or if no earlier one is consistent
 //! M3  every mark of a restored point that concerns the restored topics is reported as missing
 
 use std::{
@@ -43,7 +43,7 @@ pub(super) fn is_damaged(request: Request<'_>, point: &Point) -> bool {
     kinds.any(|it| matches!(it, MarkKind::RecordsLost | MarkKind::UnfinishedRestore))
 }
 
-/// Whether the point is neither damaged nor inconsistent. It may be incomplete, which an earlier one seldom remedies.
+/// Whether the point is neither damaged nor inconsistent. It may be incomplete.
 fn is_sound(request: Request<'_>, point: &Point) -> bool {
     let marks = relevant(request, point);
     marks.iter().all(|it| it.kind == MarkKind::Incomplete)
@@ -78,10 +78,21 @@ pub(super) async fn settle(
     request: Request<'_>,
     point: &Arc<Point>,
 ) -> Result<Arc<Point>, Error> {
+    let topics = request.topics(point);
+    if !is_damaged(request, point) {
+        // The missing records of an incomplete point may be parts of transactions too.
+        let is_old = |it: &Point| point.time - it.time > STEP_BACK_MS;
+        let test = |it: &Point| is_old(it) || relevant(request, it).is_empty();
+        if let Some(whole) = series.last(point.time, Unreadable::Skip, test).await?
+            && (whole.time == point.time
+                || !is_old(&whole) && topics.iter().all(|it| whole.has(it.id)))
+        {
+            return Ok(whole);
+        }
+    }
     if is_sound(request, point) {
         return Ok(Arc::clone(point));
     }
-    let topics = request.topics(point);
     let has_topics = |other: &Point| match request.options.topics.is_empty() {
         true => topics.is_empty() || topics.iter().any(|it| other.has(it.id)),
         false => topics.iter().all(|it| other.has(it.id)),

@@ -101,7 +101,8 @@ fn a_plan_reads_only_its_topic_and_names_refused_segments_and_later_uploads() {
     let new = Site::start(1, bucket.path(), "ottla.backup.enable=false\n");
 
     let mut logs = Vec::new();
-    for (option, per_segment) in [("--backup none", 3), ("", 2)] {
+    // A segment takes two requests. Without a backup it takes three, and the leader epochs of a partition take two.
+    for (option, count) in [("--backup none", 8), ("", 4)] {
         let (ran, requests) = s3::restore(&new, &format!("--topic orders {option}"), None);
         ran.ok();
         assert!(
@@ -111,7 +112,7 @@ fn a_plan_reads_only_its_topic_and_names_refused_segments_and_later_uploads() {
             "{requests:#?}"
         );
         let reads = Vec::from_iter(requests.into_iter().filter(|it| it.starts_with("orders-")));
-        assert_eq!(reads.len(), 2 * per_segment, "{reads:#?}");
+        assert_eq!(reads.len(), count, "{reads:#?}");
         logs = Vec::from_iter(
             reads
                 .iter()

@@ -208,7 +208,9 @@ impl Site {
             let ran = self.restore(&format!("--topic {topic} --as unused --output json"));
             let answer: Value = serde_json::from_str(&ran.out).unwrap_or_default();
             let time = answer["plan"]["backup"]["timestamp"].as_i64();
-            let has_old_parts = ["older", "could"].iter().any(|it| ran.out.contains(it));
+            let has_old_parts = ["older", "could", "is marked"]
+                .iter()
+                .any(|it| ran.out.contains(it));
             let is_done = time > Some(now) && !has_old_parts;
             is_done.then_some(()).ok_or_else(|| format!("{ran:?}"))
         });

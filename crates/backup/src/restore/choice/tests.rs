@@ -284,7 +284,7 @@ async fn damage_is_inferred_from_states_of_version_1() {
 
 #[tokio::test]
 async fn an_inconsistent_restore_point_gives_way_to_a_recent_sound_one() {
-    for kind in [MarkKind::Stale, MarkKind::UnprovedCut] {
+    for kind in [MarkKind::Stale, MarkKind::UnprovedCut, MarkKind::Incomplete] {
         let last = |time, end| (1, marked(with_log(time, 1, 0, end), kind));
         for (end, missing) in [(20, 0), (21, 1)] {
             let backup = Site::with(&[(1, at(1000)), last(2000, end)])
@@ -297,7 +297,10 @@ async fn an_inconsistent_restore_point_gives_way_to_a_recent_sound_one() {
             );
         }
         let mut old = Site::with(&[(1, at(1000)), last(999_000, 21)]).await;
-        old.refuses("", &option(1, 1000)).await;
+        match kind {
+            MarkKind::Incomplete => assert_eq!(old.time("").await, 999_000),
+            _ => old.refuses("", &option(1, 1000)).await,
+        }
         let only = Site::with(&[last(2000, 20)]).await.backup("").await;
         assert_eq!(only.missing_of(Some(id(1))).len(), 1);
     }
