@@ -129,6 +129,7 @@ const DERIVED: &[(&str, &str)] = &[
         "follower.fetch.last.tiered.offset.enable",
         ".follower_starts_after_uploaded",
     ),
+    ("ottla.tiering.bucket.id", ".bucket_id"),
     ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
     ("ottla.backup.enable", ".is_backup_enabled"),
     ("ottla.backup.all.topics", ".backs_up_all_topics"),

@@ -12,6 +12,8 @@ pub(crate) enum Event {
     MetadataChanged,
     /// The backup asks for the upload of the records before this offset.
     UploadWanted(PartitionId, Offset),
+    /// The value that `ottla.tiering.bucket.id` is to get.
+    BucketId(String),
     /// The reply to an upload, a check or a deletion.
     Replied(StoreReply),
     /// The local segments of a replica after its maintenance, or the error.
