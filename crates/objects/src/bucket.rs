@@ -4,13 +4,14 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use ottla_tiering::{StoreError, StoreErrorKind};
+use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{WallMs, text::Escaped};
 
 use crate::{
     SettingsError, StoreSettings,
     backend::{self, Backend, Pieces, is_valid_key},
     error::{StoreResult, corrupt, unavailable},
+    identity::Guard,
     keys::KeyRing,
     layout::sealed,
     patience::Patience,
@@ -44,6 +45,7 @@ pub struct Bucket {
     is_prefix_masked: bool,
     is_read_only: bool,
     patience: Option<Arc<Patience>>,
+    pub(crate) guard: Option<Arc<Guard>>,
 }
 
 impl Bucket {
@@ -65,6 +67,7 @@ impl Bucket {
             is_prefix_masked: settings.is_prefix_masked,
             is_read_only: false,
             patience: None,
+            guard: None,
         })
     }
 
@@ -127,7 +130,9 @@ impl Bucket {
             self.check_writable()?;
             self.attempt(|| self.backend.delete(&key)).await
         };
-        self.request("delete", &key, request).await
+        self.confirm_recently().await?;
+        self.request("delete", &key, request).await?;
+        self.confirm_recently().await
     }
 
     /// Encrypts `contents` with a new key if encryption is configured, and otherwise returns it unchanged.
@@ -169,9 +174,29 @@ impl Bucket {
         }
     }
 
+    /// A store with an immutability policy refuses to replace an object. That is no error if it has these contents, as
+    /// after a write whose answer was lost.
     pub(crate) async fn write_bytes(&self, key: &str, contents: &Bytes) -> StoreResult<()> {
-        self.attempt(|| self.write(key, stream::iter([Ok(contents.clone())]).boxed()))
-            .await
+        let write = || self.write(key, stream::iter([Ok(contents.clone())]).boxed());
+        match self.attempt(write).await {
+            Err(error)
+                if error.reason() == StoreCause::Refused
+                    && self.has_contents(key, contents).await =>
+            {
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    /// Sealed objects of the same contents and key pair have the same size, but different bytes.
+    async fn has_contents(&self, key: &str, contents: &Bytes) -> bool {
+        let Ok(stored) = self.read(key, contents.len() as u64).await else {
+            return false;
+        };
+        let plain = |bytes: &Bytes| self.unseal(bytes.clone()).ok();
+        sealed::pair_id(&stored) == sealed::pair_id(contents)
+            && plain(&stored).is_some_and(|it| Some(it) == plain(contents))
     }
 
     /// Makes one attempt, since the pieces can be read only once.
@@ -180,7 +205,9 @@ impl Bucket {
             self.check_writable()?;
             self.backend.put(key, pieces).await
         };
-        self.request("write", key, request).await
+        self.confirm_recently().await?;
+        self.request("write", key, request).await?;
+        self.confirm_recently().await
     }
 
     pub(crate) async fn read(&self, key: &str, limit: u64) -> StoreResult<Bytes> {
@@ -224,7 +251,27 @@ impl Bucket {
         } else {
             Err(corrupt("the key is not valid"))
         };
+        if result
+            .as_ref()
+            .is_err_and(|it| it.reason() == StoreCause::Missing)
+        {
+            self.confirm().await?;
+        }
         result.map_err(|error| self.failure(verb, key, &error))
+    }
+
+    /// The store and the key prefix, for messages.
+    pub(crate) fn location(&self) -> String {
+        let prefix = if self.is_prefix_masked {
+            "<prefix>/"
+        } else {
+            &self.prefix
+        };
+        format!("{}/{}", Escaped(&self.url), Escaped(prefix))
+    }
+
+    pub(crate) fn is_directory(&self) -> bool {
+        self.url.starts_with("file:")
     }
 
     /// Adds the action and the object to the message of `error`.

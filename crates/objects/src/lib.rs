@@ -10,6 +10,8 @@ mod bucket;
 mod error;
 #[doc(hidden)]
 pub mod holds;
+#[doc(hidden)]
+pub mod identity;
 mod keys;
 mod layout;
 mod listing;
