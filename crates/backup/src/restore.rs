@@ -1,8 +1,9 @@
 //! Rebuilds topics in a running cluster from a bucket.
 //!
-//! [`Plan::make`] reads the bucket and the cluster, and changes neither. [`Plan::run`] creates the ACLs, then the topics,
-//! copies the batches, commits the group offsets, and only then opens each topic to producers. A run that was interrupted
-//! continues when the same plan is made again. Restored topics have no retention until [`RetentionPlan::run`].
+//! [`Plan::make`] reads the bucket and the cluster, and changes neither. [`Plan::run`] raises the ids, creates the ACLs, the
+//! settings of groups and the topics, copies the batches, commits the group offsets, and only then opens each topic to
+//! producers. A run that was interrupted continues when the same plan is made again. Restored topics have no retention until
+//! [`RetentionPlan::run`].
 
 mod access;
 mod backup;

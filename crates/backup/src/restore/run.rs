@@ -140,7 +140,7 @@ impl Plan {
         let client = &writer::client(admin);
         let copies = stream::iter(&work).map(async |(topic, name, partition)| {
             let copy = async {
-                let writer = Writer::open(client, name.clone(), partition.offsets.start).await?;
+                let writer = Writer::open(client, name.clone(), partition.offsets.clone()).await?;
                 let copy = PartitionCopy {
                     plan: self,
                     topic,
@@ -237,6 +237,8 @@ impl PartitionCopy<'_> {
             // The gap may have had the marker of a transaction. The producer's next marker must not commit it.
             if previous_end < start && self.writer.end() <= start {
                 self.aborted += self.writer.abort_open(start).await?;
+                // A broker takes a gap between two segments for a loss, so the gap is closed within the current one.
+                self.writer.fill_to(start).await?;
             }
             previous_end = piece.offsets.end;
             let reason = piece

@@ -3,7 +3,7 @@
 //! Each request names the log end that it expects, and the leader refuses it at any other. So after a failure the writer asks
 //! where the log ends, and sends only the batches from there on.
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use ottla_client::{
     Admin, ClientError, ErrorCode, Isolation, TopicPartition,
@@ -82,8 +82,8 @@ pub(super) struct Writer<'a> {
     partition: TopicPartition,
     /// The leader and the topic's id.
     leader: Option<(i32, TopicId)>,
-    /// The start that the log is to have.
-    start: i64,
+    /// The start and the end that the log is to have, without abort markers.
+    offsets: Range<i64>,
     /// The end of the target's log.
     log_end: i64,
     /// Batches that follow it, and the offset after them.
@@ -96,13 +96,13 @@ impl<'a> Writer<'a> {
     pub(super) async fn open(
         client: &'a Admin,
         partition: TopicPartition,
-        start: i64,
+        offsets: Range<i64>,
     ) -> Result<Self, Error> {
         let mut writer = Self {
             client,
             partition,
             leader: None,
-            start,
+            offsets,
             log_end: 0,
             pending: Vec::new(),
             pending_end: 0,
@@ -122,10 +122,15 @@ impl<'a> Writer<'a> {
     /// Adds a batch, unless the log has it.
     pub(super) async fn add(&mut self, batch: &[u8]) -> Result<(), Error> {
         let header = BatchHeader::parse(batch).context("read a batch")?;
+        let (base, Range { start, end }) = (header.base_offset().0, self.offsets.clone());
         // An empty log starts at its first batch, but compaction may have removed the one at the source's log start.
-        if self.end() <= self.start && self.start < header.base_offset().0 {
-            self.queue(&filler(self.start + 1).context("build a batch")?)
+        if self.end() <= start && start < base {
+            self.queue(&filler(start + 1).context("build a batch")?)
                 .await?;
+        }
+        // After a crash, recovery takes a gap before the last batch for a damaged offset.
+        if header.next_offset().0 == end && self.end().max(start) < base {
+            self.queue(&filler(base).context("build a batch")?).await?;
         }
         self.queue(batch).await
     }
@@ -263,15 +268,16 @@ impl<'a> Writer<'a> {
         if end <= self.end() {
             return Ok(());
         }
-        self.add(&filler(end).context("build a batch")?).await
+        self.add(&filler(end).context("build a batch")?).await?;
+        self.flush().await
     }
 
     /// Moves the start of a log without records past its empty batch.
     pub(super) async fn move_start(&self) -> Result<(), Error> {
-        if self.start <= 0 {
+        if self.offsets.start <= 0 {
             return Ok(());
         }
-        let before = [(self.partition.clone(), self.start)];
+        let before = [(self.partition.clone(), self.offsets.start)];
         match self
             .client
             .delete_records(&before)

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::{
     keyed, now, set_offset, settings,
-    site::{AUTHORIZER, Site, TIERED, record, send},
+    site::{AUTHORIZER, Site, TIERED, files, record, send},
 };
 use crate::{replicas::block_on, tiering::until};
 
@@ -328,5 +328,43 @@ fn a_compacted_log_keeps_its_start_and_an_open_transaction_is_aborted() {
     );
     assert_eq!(site.read("copy", 0), expected);
     assert_eq!(offset_of(&site, "billing", "copy"), Some(0));
+    site.lose();
+}
+
+#[test]
+fn a_gap_is_no_damage_after_a_crash_and_a_later_run_still_reports_it() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(
+        1,
+        bucket.path(),
+        "replica.high.watermark.checkpoint.interval.ms=3600000\n",
+    );
+    site.ok(&format!("topics --create --topic orders {TIERED}"));
+    for value in ["a", "b", "c"] {
+        site.produce([record("orders", 0, value)]);
+        site.await_uploads("orders");
+    }
+    site.await_backup("orders");
+    let paths = files(bucket.path())
+        .into_keys()
+        .map(|it| it.display().to_string());
+    let second = paths
+        .filter(|it| it.ends_with(".rsm-manifest"))
+        .nth(1)
+        .unwrap();
+    let (_, id) = second
+        .trim_end_matches(".rsm-manifest")
+        .split_once("/00000000000000000001-")
+        .unwrap();
+    let options = format!(
+        "--topic orders --as copy --config remote.storage.enable=false --skip-segment={id} --execute"
+    );
+    assert_eq!(site.restore(&options).code, Some(3));
+    let again = site.restore(&options);
+    assert_has(&again.out, &["The earlier restore of copy was incomplete"]);
+    assert_eq!(again.code, Some(3));
+    site.cluster.control("kill 1");
+    site.cluster.control("up");
+    assert_eq!(site.values("copy", 0), ["a", "c"]);
     site.lose();
 }

@@ -105,7 +105,9 @@ impl Scope {
         let mut names = matched(&self.settled, acl).peekable();
         names.peek()?;
         let wider = Vec::from_iter(existing.iter().filter(|it| includes(it, acl)));
-        let name = names.find(|name| !wider.iter().any(|it| matches(it, name)))?;
+        let changed = names.filter(|name| !wider.iter().any(|it| matches(it, name)));
+        // The user's own topic is a better example than an internal one.
+        let name = changed.min_by_key(|it| it.starts_with('_'))?;
         Some(format!("the {kind} {}", Quoted(name)))
     }
 
