@@ -7,7 +7,11 @@ mod s3;
 mod site;
 mod target;
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::PathBuf,
+};
 
 use ottla_client::ProduceRecord;
 use serde_json::{Value, json};
@@ -161,7 +165,11 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
     old.lose();
     let source = files(bucket.path());
 
-    let new = Site::start(3, bucket.path(), &secured);
+    let new = Site::start(
+        3,
+        bucket.path(),
+        &format!("{secured}ottla.deleted.topic.retention.ms=0\n"),
+    );
     // The new cluster has a backup of its own, which is newer.
     new.ok(&format!("topics --create --topic fresh {TIERED}"));
     new.await_backup("fresh");
@@ -245,14 +253,25 @@ fn a_cluster_that_has_lost_all_disks_is_restored_and_its_consumers_continue() {
 fn check_source(new: &Site, source: &BTreeMap<PathBuf, Vec<u8>>) {
     new.await_uploads("plain");
     new.ok("topics --delete --topic plain");
-    let is_segment = |path: &&PathBuf| path.to_string_lossy().contains("/plain-");
-    let count = source.keys().filter(is_segment).count();
+    // While a backup may name a segment, its deletion only leaves a note with its key.
     let after = until(|| {
         let after = files(&new.bucket);
-        let left = after.keys().filter(is_segment).count();
-        (left <= count)
+        let notes = after.keys().filter(|it| !source.contains_key(*it));
+        let keys = notes
+            .filter_map(|it| Some(it.to_str()?.split_once("/deleted/")?.1.rsplit_once('.')?.0));
+        let deleted = BTreeSet::from_iter(keys.map(|it| new.bucket.join(it)));
+        let own = after.keys().filter(|path| {
+            let key = path.strip_prefix(&new.bucket).unwrap().to_string_lossy();
+            key.starts_with("plain-") && key.ends_with("-manifest") && !source.contains_key(*path)
+        });
+        assert!(
+            deleted.iter().all(|it| !source.contains_key(it)),
+            "{deleted:?}"
+        );
+        let left = own.filter(|it| !deleted.contains(*it)).count();
+        (left == 0)
             .then_some(after)
-            .ok_or_else(|| format!("{left} objects"))
+            .ok_or_else(|| format!("{left} segments"))
     });
     for (path, bytes) in source {
         assert!(after.get(path) == Some(bytes), "{}", path.display());

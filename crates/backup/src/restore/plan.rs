@@ -335,6 +335,7 @@ impl Planner<'_> {
             source: self.source,
             selected,
             backup,
+            is_live: self.target.has_id(selected.id),
             origin: &origin,
             earlier,
         };

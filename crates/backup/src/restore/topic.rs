@@ -29,6 +29,8 @@ pub(super) struct SourceTopic<'a> {
     pub(super) selected: &'a Selected<'a>,
     /// The backup, if it lists the topic.
     pub(super) backup: Option<&'a Backup>,
+    /// Whether the target still has the topic itself.
+    pub(super) is_live: bool,
     pub(super) origin: &'a Origin,
     /// The origin of the interrupted restore that this one continues.
     pub(super) earlier: Option<&'a Origin>,
@@ -115,7 +117,8 @@ impl SourceTopic<'_> {
         inference::plan(self.source, &uploads, &facts).await
     }
 
-    /// Names the records that reached the bucket after the topic's last backup. They are missing if a backup was overdue.
+    /// Names the records that reached the bucket after the topic's last backup. They count as missing if the topic is gone,
+    /// or a backup was overdue.
     async fn report_later_uploads(
         &self,
         plan: &mut PartitionPlan,
@@ -134,11 +137,12 @@ impl SourceTopic<'_> {
         if let Some(segment) = last.await? {
             let (offset, time) = (segment.end_offset.0, segment.started_at.0);
             let text = format!(
-                "Records up to at least offset {offset} were uploaded after this backup, by {}. The segments alone are \
-                 --topic {name}:{id} --backup none",
+                "Records up to at least offset {offset} were uploaded after this backup, by {}. To restore the segments \
+                 alone, use --topic {name}:{id} --backup none",
                 utc(time)
             );
-            match facts.until.unwrap_or(time).min(time) > backup.overdue_at {
+            let wanted = facts.until.unwrap_or(time).min(time);
+            match wanted > backup.overdue_at || wanted == time && !self.is_live {
                 true => plan.damage.push(text),
                 false => plan.notes.push(text),
             }

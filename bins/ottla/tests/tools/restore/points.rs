@@ -153,7 +153,7 @@ fn a_plan_reads_only_its_topic_and_names_refused_segments_and_later_uploads() {
         let plan = new.restore("--topic orders --as early").out;
         if plan.contains("Partition 0: offset 0,") {
             assert!(
-                plan.contains("offset 1 were uploaded after this backup"),
+                plan.contains("MISSING: Records up to at least offset 1 were"),
                 "{plan}"
             );
             return;
