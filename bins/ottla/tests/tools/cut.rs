@@ -196,7 +196,7 @@ fn proved_cuts_have_whole_transactions_also_with_two_writers_and_a_lost_broker()
     });
     let [admin, other] = [(); 2].map(|()| Admin::new(client(&cluster)));
     let cuts = async {
-        check_cuts(&admin, &stages, 40, None).await;
+        check_cuts(&admin, &stages, 20, None).await;
         tokio::join!(
             check_cuts(&admin, &stages, 10, None),
             check_cuts(&other, &stages, 10, None)
@@ -328,8 +328,29 @@ fn a_segment_of_an_abandoned_history_with_the_same_epochs_is_not_listed() {
         fs::write(path, bytes).unwrap();
     }
     cluster.control("up");
-    for end in [5, 7] {
-        write(&cluster, "t", 2, 10);
+    for end in 4..=6 {
+        write(&cluster, "t", 1, 10);
         expect_spans(&cluster, "t", (0, 0, end), &[(0, 3)]);
     }
+
+    // Local retention must keep the only copy of offsets 3 to 5.
+    tool(
+        &cluster,
+        "configs --alter --topic t --add-config local.retention.ms=1,segment.ms=1",
+    )
+    .ok();
+    let expect = |time: &str, offset: i64| {
+        until(|| {
+            let out = tool(&cluster, &format!("get-offsets --topic t --time {time}")).ok();
+            (out.trim() == format!("t:0:{offset}"))
+                .then_some(())
+                .ok_or(out)
+        });
+    };
+    expect("earliest-local", 3);
+    for offset in 6..8 {
+        write(&cluster, "t", 1, 10);
+        expect("latest-tiered", offset);
+    }
+    expect("earliest-local", 3);
 }

@@ -11,7 +11,7 @@
 //! leader needs no special path.
 //!
 //! U1  a local segment is deleted only if finished remote segments cover it in the replica's own history, and this
-//!     broker has found them in its store
+//!     broker has found them in its store, and its records do not contradict them
 //! U2  a leader uploads, expires and raises the log start only after it has read the catalogue to its end as the leader
 //! U3  a finished segment is deleted only if it ends before the log start of all live replicas, or if the controller's
 //!     current metadata shows that its topic is deleted or no longer tiered
@@ -342,12 +342,15 @@ fn on_event(turn: &mut Turn<'_>, services: &mut Services, replicas: &mut Replica
         Event::MetadataChanged => {}
         Event::UploadWanted(id, end) => replicas.tell(id, |it| it.want_upload(end)),
         Event::Maintained(id, segments) => replicas.tell(id, |it| it.maintained(segments)),
+        Event::Compared(id, segment, differs) => {
+            replicas.tell(id, |it| it.checks.compared(turn, segment, differs))
+        }
         Event::Sealed(id, sealed) => replicas.tell(id, |it| it.upload.sealed(turn, sealed)),
         Event::Replied(StoreReply { id, result, .. }) => match turn.outbox.callers.remove(&id) {
             Some(Caller::Upload(id)) => replicas.tell(id, |it| it.upload.copied(result)),
             Some(Caller::Check(id, segment)) => {
                 turn.outbox.checks -= 1;
-                replicas.tell(id, |it| it.checks.finished(turn, segment, result.err()));
+                replicas.tell(id, |it| it.checked(turn, segment, result.err()));
             }
             Some(Caller::Deletion(segment)) => {
                 services.deletions.deleted(turn, segment, result.is_ok());

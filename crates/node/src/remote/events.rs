@@ -2,7 +2,7 @@
 
 use ottla_storage::{SealedSegment, SegmentSummary};
 use ottla_tiering::StoreReply;
-use ottla_types::Offset;
+use ottla_types::{ErrorCode, Offset, Uuid};
 
 use super::PartitionId;
 
@@ -16,6 +16,8 @@ pub(crate) enum Event {
     Replied(StoreReply),
     /// The local segments of a replica after its maintenance, or the error.
     Maintained(PartitionId, Result<Vec<SegmentSummary>, String>),
+    /// A remote segment, and whether the local records contradict it.
+    Compared(PartitionId, Uuid, Result<bool, ErrorCode>),
     /// The segment to upload; `None` if it is gone.
     Sealed(PartitionId, Result<Option<Box<SealedSegment>>, String>),
 }

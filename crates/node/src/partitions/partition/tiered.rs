@@ -76,6 +76,8 @@ impl Partition {
         let slice = match log.read(last, 1, log.log_end_offset(), true) {
             Ok(slice) => slice,
             Err(ReadError::OutOfRange { .. }) => return Ok(false),
+            // The upload was verified, and may be the only intact copy.
+            Err(_) if !log.damaged_segments().is_empty() => return Ok(false),
             Err(error) => return Err(self.code_of(&error)),
         };
         let Some(Ok(AnyBatch::V2(batch))) = any_batches(&slice.data).next() else {
@@ -83,7 +85,7 @@ impl Partition {
         };
         let header = batch.header();
         let exceeds = header.last_offset() > last || header.max_timestamp() > max_timestamp.0;
-        Ok(header.base_offset() <= last && exceeds)
+        Ok(header.base_offset() <= last && exceeds && AnyBatch::V2(batch).check_crc().is_ok())
     }
 
     /// Does the work, and returns the remaining segments. Waits for the disk.

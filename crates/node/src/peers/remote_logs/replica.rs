@@ -7,8 +7,8 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_config::TopicTiering;
 use ottla_storage::SegmentSummary;
-use ottla_tiering::{History, RemoteLog};
-use ottla_types::{LeaderEpoch, Mono, Offset};
+use ottla_tiering::{History, RemoteLog, StoreError};
+use ottla_types::{LeaderEpoch, Mono, Offset, Uuid};
 use tracing::{info, warn};
 
 use super::{
@@ -144,6 +144,26 @@ impl Replica {
         self.is_maintaining = false;
         self.disk_error = segments.as_ref().err().cloned();
         self.segments = segments.unwrap_or_default();
+    }
+
+    /// Ends the check of a segment in the store. One that was found is then compared with the log, since epochs can repeat.
+    pub(super) fn checked(
+        &mut self,
+        turn: &mut Turn<'_>,
+        segment: Uuid,
+        error: Option<StoreError>,
+    ) {
+        // A replica that was removed and added again has not asked for this check.
+        let Some(it) = self.checks.running.as_ref().filter(|it| it.id == segment) else {
+            return;
+        };
+        match error {
+            None => turn.order(
+                &self.partition,
+                DiskWork::Compare(it.id, it.end_offset, it.max_timestamp),
+            ),
+            Some(error) => self.checks.finished(turn, segment, Some(error.to_string())),
+        }
     }
 
     pub(super) fn want_upload(&mut self, end: Offset) {

@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_tiering::{
-    METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreError, StoreRequest, retained_start,
+    METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreRequest, retained_start,
 };
-use ottla_types::{LeaderEpoch, Mono, Offset, Uuid, WallMs, text::Escaped};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Uuid, WallMs, text::Escaped};
 use tracing::{info, warn};
 
 use super::{
@@ -23,10 +23,10 @@ const ABANDONED_AFTER_MS: i64 = 3_600_000;
 #[derive(Debug, Default)]
 pub(super) struct Checks {
     passed: BTreeSet<Uuid>,
-    is_running: bool,
+    pub(super) running: Option<Arc<RemoteSegment>>,
     failures: u32,
     not_before: Mono,
-    last_error: Option<StoreError>,
+    last_error: Option<String>,
 }
 
 impl Checks {
@@ -59,12 +59,12 @@ impl Checks {
         self.passed = passed;
         match unchecked {
             None => (self.failures, self.last_error) = (0, None),
-            Some(_) if self.is_running || turn.now.mono < self.not_before => {}
+            Some(_) if self.running.is_some() || turn.now.mono < self.not_before => {}
             Some(_) if turn.outbox.checks >= turn.config.max_follower_tasks => {
                 services.awaiting_check.insert(view.partition.id());
             }
             Some(segment) => {
-                self.is_running = true;
+                self.running = Some(Arc::clone(&segment));
                 turn.outbox.checks += 1;
                 turn.call(
                     Caller::Check(view.partition.id(), segment.id),
@@ -75,8 +75,24 @@ impl Checks {
         Some((end?, view.partition.log().epoch_at(end?.plus(-1))?))
     }
 
-    pub(super) fn finished(&mut self, turn: &Turn<'_>, segment: Uuid, error: Option<StoreError>) {
-        self.is_running = false;
+    pub(super) fn compared(
+        &mut self,
+        turn: &Turn<'_>,
+        segment: Uuid,
+        differs: Result<bool, ErrorCode>,
+    ) {
+        let error = match differs {
+            Ok(false) => None,
+            Ok(true) => Some(format!(
+                "the remote segment {segment} has other records, as after a rollback"
+            )),
+            Err(code) => Some(format!("the log cannot be compared with them: {code}")),
+        };
+        self.finished(turn, segment, error);
+    }
+
+    pub(super) fn finished(&mut self, turn: &Turn<'_>, segment: Uuid, error: Option<String>) {
+        self.running = None;
         if error.is_some() {
             self.failures = self.failures.saturating_add(1);
             self.not_before = turn.retry_at(self.failures);
@@ -92,10 +108,10 @@ impl Checks {
     }
 
     pub(super) fn problem(&self) -> Option<String> {
-        let error = self.last_error.as_ref()?.to_string();
+        let error = self.last_error.as_ref()?;
         Some(format!(
             "local segments stay, because this broker cannot find their uploads ({})",
-            Escaped(&error)
+            Escaped(error)
         ))
     }
 }

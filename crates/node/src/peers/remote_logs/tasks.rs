@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_types::{Now, Offset};
+use ottla_types::{Now, Offset, Uuid, WallMs};
 
 use super::Turn;
 use crate::{
@@ -16,6 +16,8 @@ pub(super) enum DiskWork {
     Maintain(Maintenance),
     /// The preparation of the segment with this base offset for its upload.
     Seal(Offset),
+    /// The comparison of the log with the remote segment that has this id, last offset and largest timestamp.
+    Compare(Uuid, Offset, WallMs),
 }
 
 #[derive(Debug)]
@@ -47,6 +49,9 @@ impl Task for DiskTask {
             DiskWork::Maintain(work) => {
                 let segments = self.partition.maintain(now, &work, out);
                 Event::Maintained(id, segments.map_err(|error| with_causes(&error)))
+            }
+            DiskWork::Compare(segment, last, time) => {
+                Event::Compared(id, segment, self.partition.contradicts(last, time))
             }
             DiskWork::Seal(base) => {
                 let sealed = self.partition.seal(base, out).map(|it| it.map(Box::new));
