@@ -46,9 +46,9 @@ pub struct Filter {
 pub struct RestorePoint {
     /// The backup to which it belongs.
     pub backup: BackupId,
-    /// It has all that was acknowledged before this time, unless it has a mark.
+    /// The restore point has all that was acknowledged before this time, unless it has a mark.
     pub time: i64,
-    /// It has nothing from after this time.
+    /// The restore point has nothing from after this time.
     pub cut_ended_at: i64,
     /// The version of its format; `None` if it is unreadable.
     pub version: Option<i16>,

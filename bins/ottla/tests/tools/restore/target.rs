@@ -1,4 +1,4 @@
-//! What a restore does to its target: rights, ids, groups, retention, and later runs.
+//! The effects of a restore on its target: rights, ids, groups, retention, and later runs.
 
 use ottla_client::{
     Admin, ProduceRecord,
