@@ -379,6 +379,20 @@ pub const fn is_registry_producer(id: i64) -> bool {
     id >= FIRST_REGISTRY_PRODUCER
 }
 
+/// The lowest producer id of a restored batch. No controller assigns such ids, so none collides with a new producer.
+pub const FIRST_RESTORED_PRODUCER: i64 = 1 << 62;
+
+/// The amount by which a restore raises a producer id that is already at least [`FIRST_RESTORED_PRODUCER`].
+pub const RESTORE_GENERATION: i64 = 1 << 48;
+
+/// Whether a restore has written the batch with this producer id. The registry's own ids are in the same range.
+#[must_use]
+pub const fn is_restored_producer(id: i64) -> bool {
+    let is_original_registry =
+        is_registry_producer(id) && id - FIRST_REGISTRY_PRODUCER < RESTORE_GENERATION;
+    id >= FIRST_RESTORED_PRODUCER && !is_original_registry
+}
+
 /// Whether a record with this key in a registry's topic changes no subject. Ottla also writes those to other registries' topics.
 #[must_use]
 pub fn is_registry_noop(key: &[u8]) -> bool {

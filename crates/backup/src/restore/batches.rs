@@ -9,7 +9,10 @@ use ottla_records::{
     stamp,
 };
 use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreCause, StoreError};
-use ottla_types::Uuid;
+use ottla_types::{
+    Uuid,
+    system_topics::{FIRST_RESTORED_PRODUCER, RESTORE_GENERATION},
+};
 
 use super::{Source, is_of_object, origin::Origin};
 use crate::{
@@ -18,10 +21,6 @@ use crate::{
     state::Chunk,
 };
 
-/// The bit that is set in restored producer ids. No controller assigns such ids, so none collides with a new producer.
-const RESTORED_PRODUCER: i64 = 1 << 62;
-/// The bits from this one on count the earlier restores of a batch.
-const GENERATION: i64 = 1 << 48;
 const PRODUCER_ID_AT: usize = 43;
 const READ_BYTES: u64 = 4 << 20;
 
@@ -153,12 +152,12 @@ impl<'a> BlockReader<'a> {
 /// The id of a producer in the target. Each cluster counts its producers from 0, so an id from an earlier restore moves on to
 /// the next generation, and stays apart from those that the source has assigned.
 pub(super) const fn restored_producer(id: i64) -> i64 {
-    let id = if id >= RESTORED_PRODUCER {
-        (id - RESTORED_PRODUCER) + GENERATION
+    let id = if id >= FIRST_RESTORED_PRODUCER {
+        (id - FIRST_RESTORED_PRODUCER) + RESTORE_GENERATION
     } else {
         id
     };
-    id | RESTORED_PRODUCER
+    id | FIRST_RESTORED_PRODUCER
 }
 
 /// The part of `batch` within `offsets`, in the current format and with a restored producer id; `None` if there is none.
@@ -296,7 +295,7 @@ mod tests {
             let (view, _) = BatchView::parse(&prepared).unwrap();
             view.check_crc().unwrap();
             assert!(view.is_transactional());
-            assert_eq!(view.producer_id().0, RESTORED_PRODUCER + 7);
+            assert_eq!(view.producer_id().0, FIRST_RESTORED_PRODUCER + 7);
             let mut found = Vec::new();
             let visit = |offset, time, _| found.push((offset, time));
             visit_times(&prepared, decompressor, visit).unwrap();

@@ -11,14 +11,12 @@ use ottla_client::{
     Isolation, OffsetSpec, TopicPartition, admin::OffsetQuery,
 };
 use ottla_records::{AnyBatch, BatchHeader};
-use ottla_types::system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE};
+use ottla_types::system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE, is_restored_producer};
 use tokio::time::timeout;
 
 use super::{lag::impatient, position::Position};
 use crate::config::Side;
 
-/// The lowest producer id of a restored batch. Such ids outlast the setting [`RESTORE_SOURCE`].
-const FIRST_RESTORED_PRODUCER: i64 = 1 << 62;
 const POLL_LIMIT: Duration = Duration::from_millis(200);
 /// The longest time for which one read holds up the other partitions of the slot.
 const READ_LIMIT: Duration = Duration::from_secs(15);
@@ -94,7 +92,8 @@ impl<'a> Examiner<'a> {
             }
             first => first?,
         };
-        if first.is_none_or(|it| origin.is_none() && it.producer_id().0 < FIRST_RESTORED_PRODUCER) {
+        // The producer ids of a restore outlast its setting.
+        if first.is_none_or(|it| origin.is_none() && !is_restored_producer(it.producer_id().0)) {
             return Ok(Finding::Recreated);
         }
         let Some(position) = position else {

@@ -12,14 +12,15 @@ use std::sync::Arc;
 
 use ottla_records::{BatchView, stamp};
 use ottla_storage::Appended;
-use ottla_types::{ErrorCode, Now, Offset, RequestToken, Saturate};
+use ottla_types::{
+    ErrorCode, Now, Offset, RequestToken, Saturate, system_topics::FIRST_RESTORED_PRODUCER,
+};
 
 use super::{
     Acks, Partition, ProduceRefusal, Produced, produce::AppendFacts, progress::AppendTerms,
 };
 use crate::partitions::output::Output;
 
-const FIRST_RESTORED_PRODUCER: i64 = 1 << 62;
 /// The highest offset that is accepted. It leaves room for the records that follow.
 const MAX_OFFSET: i64 = 1 << 62;
 
