@@ -24,7 +24,7 @@ use crate::support::{World, registration};
 /// The first byte chooses the metadata version. Each step takes three bytes: what happens, to whom, and how.
 pub(crate) fn controller(data: &[u8]) {
     drop(ottla_metadata::deleted::Note::parse(
-        ottla_types::Uuid::ZERO,
+        Uuid::ZERO,
         &String::from_utf8_lossy(data),
     ));
     let decode =

@@ -198,7 +198,7 @@ pub(crate) fn inventory(data: &[u8]) {
             state
         );
     }
-    let checksum = format!("crc32c {}", ottla_records::crc32c(data));
+    let checksum = format!("crc32c {}", crc32c(data));
     if let Some(file) = KeptFile::parse(&[data, checksum.as_bytes()].concat()) {
         assert_eq!(KeptFile::parse(file.encode().as_bytes()), Some(file));
     }
