@@ -34,7 +34,7 @@ pub struct Filter {
     pub backup: Option<String>,
     /// `NAME[:ID]`
     pub topic: Option<String>,
-    /// Only the restore points before this time.
+    /// The time before which the restore points must lie.
     before: Option<i64>,
     /// The most restore points of each backup. The newest are taken.
     limit: Option<usize>,
@@ -46,9 +46,9 @@ pub struct Filter {
 pub struct RestorePoint {
     /// The backup to which it belongs.
     pub backup: BackupId,
-    /// The restore point has all that was acknowledged before this time, unless it has a mark.
+    /// The time before which all acknowledged changes are in the restore point, unless it has a mark.
     pub time: i64,
-    /// The restore point has nothing from after this time.
+    /// The time after which no change is in the restore point.
     pub cut_ended_at: i64,
     /// The version of its format; `None` if it is unreadable.
     pub version: Option<i16>,
@@ -58,7 +58,7 @@ pub struct RestorePoint {
     pub topics: usize,
     /// The number of topics of which it has only the settings.
     pub topics_without_records: usize,
-    /// The number of offsets of the other topics.
+    /// The number of offsets of the topics whose records it has.
     pub offsets: i64,
     /// The size of its segments and chunks. Version 1 counts only chunks.
     pub bytes: u64,
@@ -80,7 +80,7 @@ pub struct PointMark {
     pub partition: Option<i32>,
     /// The time of the last restore point before the damage.
     pub last_good: Option<i64>,
-    /// What happened, as a clause.
+    /// A clause that says what happened.
     pub detail: String,
 }
 
@@ -328,7 +328,7 @@ async fn list_of(
                 point.describe(&root, next.as_ref(), &erased, filter);
                 next = Some(root);
             }
-            // It was pruned after the listing.
+            // The restore point was pruned after the listing.
             Err(error) if error.reason() == StoreCause::Missing => continue,
             Err(error) if is_unreadable(&error) => {
                 point.marks.push(PointMark::new(UNREADABLE, None, error))

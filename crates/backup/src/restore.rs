@@ -41,7 +41,11 @@ use ottla_objects::{Bucket, Segments};
 use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::Uuid;
 
-pub(crate) use self::{batches::fuzz, quotas::quotas_of};
+pub(crate) use self::{
+    batches::{check_chunk, fuzz},
+    partition::gaps,
+    quotas::quotas_of,
+};
 pub use self::{
     plan::Plan,
     retention::RetentionPlan,

@@ -2,7 +2,9 @@
 
 mod backup_tool;
 mod locked;
+mod losses;
 mod points;
+mod rights;
 mod s3;
 mod site;
 mod target;

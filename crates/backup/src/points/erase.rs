@@ -20,7 +20,7 @@ use crate::{
     archive::{Archive, CONCURRENT_REQUESTS, Index, Marker, Object, is_unreadable},
 };
 
-/// A backup counts as being written for this many of its intervals after its newest state, within the bounds below.
+/// The number of intervals after its newest state for which a backup counts as being written, within the bounds below.
 const ACTIVE_INTERVALS: i64 = 4;
 const MIN_ACTIVE_MS: i64 = 20_000;
 const MAX_ACTIVE_MS: i64 = 20 * 60_000;
@@ -29,7 +29,7 @@ const MAX_ACTIVE_MS: i64 = 20 * 60_000;
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Erasure {
-    /// What is erased.
+    /// The things that are erased.
     pub steps: Vec<ErasureStep>,
     /// A sentence for each thing that is not meant to be erased.
     pub notes: Vec<String>,
@@ -48,7 +48,7 @@ pub struct ErasureStep {
     /// The number of restore points that lose it.
     pub restore_points: usize,
     archive: Archive,
-    /// `None` if the bucket has the marker already.
+    /// The marker to write, with its time; `None` if the bucket has it already.
     marker: Option<(i64, Marker)>,
     keys: Vec<String>,
 }
@@ -99,6 +99,13 @@ fn is_active(index: &Index, now: i64) -> bool {
         let limit = interval.saturating_mul(ACTIVE_INTERVALS);
         now.saturating_sub(*newest) < limit.clamp(MIN_ACTIVE_MS, MAX_ACTIVE_MS)
     })
+}
+
+/// Whether `archive` is the backup of the cluster that has the `existing` topics. Its name ends with the id of one of them.
+fn is_own(archive: &Archive, existing: &BTreeSet<TopicId>) -> bool {
+    let name = archive.id.to_string();
+    let id = name.rsplit('/').next().and_then(|it| it.parse().ok());
+    id.is_some_and(|it: TopicId| existing.contains(&it))
 }
 
 async fn keys(archive: &Archive, prefix: &str) -> Result<Vec<String>, StoreError> {
@@ -228,7 +235,11 @@ impl Erasure {
                 self.notes
                     .push(format!("The topic {topic} exists, and is not erased."));
             } else if found.is_current && is_active {
-                self.notes.push(format!(
+                let sentences = match is_own(archive, existing) {
+                    true => &mut self.remaining,
+                    false => &mut self.notes,
+                };
+                sentences.push(format!(
                     "The topic {topic} is in the newest restore point of {backup}, and is not erased. If it was just deleted, \
                      wait for the next one."
                 ));
@@ -254,7 +265,13 @@ impl Erasure {
         index: &Index,
         filter: &Filter,
     ) -> Result<(BTreeMap<TopicId, Found>, i64), StoreError> {
-        let reads = stream::iter(index.states.keys().rev()).map(|it| archive.root(*it));
+        // The objects of a withdrawn restore point stay for as long as the store refuses to delete them.
+        let times = index
+            .states
+            .keys()
+            .rev()
+            .chain(index.withdrawn.keys().rev());
+        let reads = stream::iter(times).map(|it| archive.root(*it));
         let mut reads = reads.buffered(CONCURRENT_REQUESTS);
         let (mut topics, mut newest, mut unreadable) = (BTreeMap::<_, Found>::new(), None, None);
         // An undelete may have brought an id back under another name.
@@ -274,7 +291,11 @@ impl Erasure {
                         .filter(|it| filter.matches(&it.name, it.id))
                     {
                         let found = topics.entry(topic.id).or_default();
-                        (found.name, found.restore_points) = (topic.name, found.restore_points + 1);
+                        (found.name, found.restore_points) = (
+                            topic.name,
+                            found.restore_points
+                                + usize::from(index.states.contains_key(&root.time)),
+                        );
                         found.is_current = current.contains(&topic.id);
                     }
                 }
@@ -363,5 +384,36 @@ impl Erasure {
             format!("The store has refused {refused} of the deletions. Run the command again when it allows them. {error}")
         }));
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        state::State,
+        testing::{archive, full_state},
+    };
+
+    #[tokio::test]
+    async fn a_topic_is_erased_from_a_restore_point_that_the_store_has_refused_to_delete() {
+        let (_directory, archive) = archive("c", 1);
+        let later = State {
+            time: 2000,
+            topics: Vec::new(),
+            groups: Vec::new(),
+            ..full_state()
+        };
+        for state in [full_state(), later] {
+            archive.put_state(&state).await.unwrap();
+        }
+        archive.put_marker(1000, Marker::Expired).await.unwrap();
+        let filter = Filter {
+            topic: Some("prices".to_owned()),
+            ..Filter::default()
+        };
+        let plan = Erasure::plan(&archive.bucket, &filter, &BTreeSet::new(), 2000).await;
+        let step = plan.unwrap().steps.remove(0);
+        assert_eq!((step.restore_points, step.objects()), (0, 1));
     }
 }

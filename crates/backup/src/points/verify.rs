@@ -4,14 +4,14 @@ use std::{collections::BTreeMap, fmt::Display, ops::Range, sync::Arc};
 
 use futures_util::{StreamExt as _, stream};
 use ottla_objects::Bucket;
-use ottla_records::{AnyBatch, any_batches};
 use ottla_tiering::{RemoteSegment, StoreCause, StoreError};
 use ottla_types::text::{Escaped, joined};
 
-use super::{Filter, RestorePoint, UNREADABLE, list};
+use super::{Filter, PointMark, RestorePoint, UNREADABLE, list};
 use crate::{
     BackupId, Context, Error,
-    archive::{Archive, corrupt, is_unreadable},
+    archive::{Archive, is_unreadable},
+    restore::{check_chunk, gaps},
     state::{Chunk, Partition, State, Version},
 };
 
@@ -27,7 +27,7 @@ pub struct Verification {
     pub segments: Vec<Arc<RemoteSegment>>,
     /// The number of chunks without a fault.
     pub chunks: usize,
-    /// Their size.
+    /// The size of the chunks without a fault.
     pub chunk_bytes: u64,
     /// A line for each missing or damaged object, and for each range of offsets that no object has.
     pub damaged: Vec<String>,
@@ -39,7 +39,8 @@ pub struct Verification {
 }
 
 impl Verification {
-    /// Reads the parts and chunks of the newest restore point of `filter`. Among several backups, `own` is taken.
+    /// Reads the parts and chunks of the newest restore point of `filter`. Unless that names a backup, `own` is the
+    /// only one that counts, so that the backup of a lost cluster does not pass for that of its successor.
     ///
     /// # Errors
     /// When the store fails, or the filter matches no restore point, or those of several backups.
@@ -68,6 +69,13 @@ impl Verification {
             .read(&archive, filter)
             .await
             .context("read the restore point")?;
+        if filter.topic.is_some() && !found.unprotected.is_empty() {
+            let detail = "the records of the topic are not backed up";
+            found
+                .point
+                .marks
+                .push(PointMark::new("no-records", None, detail));
+        }
         Ok(found)
     }
 
@@ -122,16 +130,8 @@ impl Verification {
         self.segments
             .sort_by_key(|it| (it.topic_id, it.partition, it.start_offset));
         let chunks = self.check_offsets(&state);
-        let reads = stream::iter(chunks).map(|(name, chunk)| async move {
-            (
-                name,
-                chunk,
-                archive
-                    .chunk(chunk)
-                    .await
-                    .and_then(|it| check_batches(&it, chunk)),
-            )
-        });
+        let reads = stream::iter(chunks)
+            .map(|(name, chunk)| async move { (name, chunk, check_chunk(archive, chunk).await) });
         let mut reads = reads.buffered(CONCURRENT_CHUNKS);
         while let Some((name, chunk, result)) = reads.next().await {
             match result {
@@ -168,7 +168,16 @@ impl Verification {
                 if topic.is_unprotected() || is_inferred {
                     continue;
                 }
-                match gaps(partition) {
+                if partition
+                    .set
+                    .as_ref()
+                    .is_some_and(|it| it.may_lack_tombstones)
+                {
+                    self.damaged.push(format!(
+                        "{name}: its copy may lack tombstones and abort markers"
+                    ));
+                }
+                match uncovered(partition) {
                     Some(gaps) => {
                         let lines = gaps
                             .into_iter()
@@ -205,6 +214,12 @@ async fn choose(
     let mut points = list(bucket, &newest).await?;
     if points.iter().any(|it| Some(&it.backup) == own) {
         points.retain(|it| Some(&it.backup) == own);
+    } else if let Some(own) = own.filter(|_| filter.backup.is_none() && !points.is_empty()) {
+        let names = joined(points.iter().map(|it| &it.backup));
+        return Err(Error(format!(
+            "The backup {own} of this cluster has no such restore point. To verify another cluster's, choose it with \
+             --backup: {names}"
+        )));
     }
     if points.len() > 1 {
         let names = joined(points.iter().map(|it| &it.backup));
@@ -225,39 +240,30 @@ async fn choose(
     }
 }
 
-/// `None` if the offsets of the partition are unknown.
-fn gaps(partition: &Partition) -> Option<Vec<Range<i64>>> {
+/// The offsets of a partition that no object has; `None` if its offsets are unknown.
+fn uncovered(partition: &Partition) -> Option<Vec<Range<i64>>> {
     let bounds = partition.bounds.as_ref()?.value;
     let chunks = partition.set.iter().flat_map(|it| &it.chunks);
-    let mut ranges = Vec::from_iter(chunks.map(|it| (it.start, it.end)));
-    ranges.extend(partition.segments.iter().map(|it| (it.start, it.end)));
-    ranges.sort_unstable();
-    ranges.push((bounds.end, bounds.end));
-    let (mut gaps, mut next) = (Vec::new(), bounds.start);
-    for (start, end) in ranges {
-        gaps.extend(Some(next..start.min(bounds.end)).filter(|it| !it.is_empty()));
-        next = next.max(end);
-    }
-    Some(gaps)
+    let mut ranges = Vec::from_iter(chunks.map(|it| it.start..it.end));
+    ranges.extend(partition.segments.iter().map(|it| it.start..it.end));
+    ranges.sort_unstable_by_key(|it| it.start);
+    Some(gaps(ranges, &(bounds.start..bounds.end)))
 }
 
-fn check_batches(bytes: &[u8], chunk: &Chunk) -> Result<(), StoreError> {
-    let (mut length, mut previous) = (0, -1);
-    for batch in any_batches(bytes) {
-        let batch = batch.map_err(corrupt)?;
-        batch.check_crc().map_err(corrupt)?;
-        let last = batch.header().last_offset().0;
-        let first = match batch {
-            AnyBatch::V2(batch) => batch.base_offset().0,
-            AnyBatch::Legacy(_) => last,
-        };
-        if first <= previous || last < first || last >= chunk.end {
-            return Err(corrupt(format_args!("the offset {first} is out of order")));
-        }
-        (length, previous) = (length + batch.bytes().len(), last);
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{archive, full_state};
+
+    #[tokio::test]
+    async fn a_copy_that_may_lack_tombstones_is_not_intact() {
+        let ((_directory, archive), mut state) = (archive("c", 1), full_state());
+        let partition = &mut state.topics[0].partitions[0];
+        let set = partition.set.as_mut().unwrap();
+        (set.chunks, set.may_lack_tombstones) = (Vec::new(), true);
+        partition.bounds.as_mut().unwrap().value.start = 20;
+        archive.put_state(&state).await.unwrap();
+        let found = Verification::start(&archive.bucket, &Filter::default(), None).await;
+        assert!(found.unwrap().damaged.concat().contains("tombstones"));
     }
-    if length < bytes.len() {
-        return Err(corrupt("it ends within a batch"));
-    }
-    Ok(())
 }

@@ -1,5 +1,6 @@
 //! Restores ACLs. It only adds: what the target has stays.
 
+mod receipts;
 mod scope;
 
 use std::collections::BTreeSet;
@@ -7,7 +8,8 @@ use std::collections::BTreeSet;
 use ottla_client::{
     Admin, ClientError, ErrorCode,
     admin::acls::{
-        Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType, renaming::Rules,
+        Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType,
+        renaming::{Rules, covers},
     },
     protocol::messages::{
         CreateAclsRequest, CreateAclsResponse, MetadataRequest, MetadataResponse,
@@ -17,13 +19,18 @@ use ottla_client::{
 use ottla_types::text::joined;
 use tokio::time::Instant;
 
-use self::scope::Scope;
+pub(super) use self::receipts::{create_acls, delete_temporary};
+use self::{
+    receipts::{Receipts, is_temporary},
+    scope::Scope,
+};
 use super::{
     Plan,
     effects::{Inputs, noted},
     origin::Fact,
     steps::Step,
     target::PROBE,
+    text::backup_option,
 };
 use crate::{Context, Error};
 
@@ -34,6 +41,8 @@ pub(super) struct AclPlan {
     pub(super) left_out: Vec<(Acl, String)>,
     /// Whether the new ACLs might take away the rights of a user who is no super user.
     pub(super) needs_super_user: bool,
+    /// Whether the target has temporary ACLs from an interrupted run.
+    pub(super) has_leftovers: bool,
 }
 
 /// Adds the ACLs that the target is to get to `plan`.
@@ -62,12 +71,50 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
         result => (result.context("read the ACLs")?, true),
     };
     let existing = BTreeSet::from_iter(existing);
+    let receipts = Receipts::among(&existing);
+    let is_removed = |acl: &Acl| receipts.has(acl) && !existing.contains(acl);
+    let mut removed = BTreeSet::from_iter(stored.iter().filter(|it| is_removed(it)).cloned());
+    let [stored, earlier] = [stored, earlier].map(|acls| {
+        let valid = acls
+            .iter()
+            .filter(|it| !is_temporary(it) && !is_removed(it));
+        Vec::from_iter(valid.cloned())
+    });
+    let mut in_force = add_missing(plan, inputs, (&stored, &earlier), &existing).await?;
+    // The literal forms of a pattern are in the receipts too.
+    removed.extend(in_force.iter().filter(|it| is_removed(it)).cloned());
+    in_force.retain(|it| !removed.contains(it));
+    report_removed(plan, removed, &in_force);
+    report_revoked(plan, inputs, (&stored, &earlier), &in_force);
+    let acls = &mut plan.effects.acls;
+    acls.new = in_force.difference(&existing).cloned().collect();
+    acls.left_out.retain(|it| !in_force.contains(&it.0));
+    acls.needs_super_user = may_lock_out(&acls.new, &existing);
+    acls.has_leftovers = existing.iter().any(is_temporary);
+    // An authorizer also closes the topics that no ACL names.
+    if !has_authorizer && !(acls.new.is_empty() && (stored.is_empty() || plan.topics.is_empty())) {
+        plan.obstacles.push(
+            "The backup has ACLs, but this cluster has no authorizer, so everybody could read the records. Configure one, \
+             or use --no-acls."
+                .to_owned(),
+        );
+    }
+    Ok(())
+}
+
+/// The `existing` ACLs, with those that the restore adds from the newest backup and the restore point.
+async fn add_missing(
+    plan: &mut Plan,
+    inputs: &Inputs<'_>,
+    (stored, earlier): (&[Acl], &[Acl]),
+    existing: &BTreeSet<Acl>,
+) -> Result<BTreeSet<Acl>, Error> {
     let lacking = Vec::from_iter(stored.iter().filter(|it| !existing.contains(it)));
     let is_repeated = inputs.whole().is_some() && leave_out_if_done(plan, inputs, &lacking);
     let mut in_force = existing.clone();
     if inputs.whole().is_some() && !is_repeated {
         let scope = Scope::read(plan, inputs).await?;
-        in_force.extend(of_cluster(plan, &scope, &lacking, &existing));
+        in_force.extend(of_cluster(plan, &scope, &lacking, existing));
     }
     let rules = Rules {
         stored,
@@ -76,18 +123,73 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
     };
     let of_topics = of_topics(plan, inputs, &rules, is_repeated);
     in_force.extend(of_topics);
-    let acls = &mut plan.effects.acls;
-    acls.new = in_force.difference(&existing).cloned().collect();
-    acls.left_out.retain(|it| !in_force.contains(&it.0));
-    acls.needs_super_user = may_lock_out(&acls.new, &existing);
-    if !has_authorizer && !acls.new.is_empty() {
-        plan.obstacles.push(
-            "The backup has ACLs, but this cluster has no authorizer, so everybody could read the records. Configure one, \
-             or use --no-acls."
-                .to_owned(),
-        );
+    Ok(in_force)
+}
+
+/// Lists the ACLs that an interrupted run has created, and that somebody has `removed` since (E3).
+fn report_removed(plan: &mut Plan, removed: BTreeSet<Acl>, in_force: &BTreeSet<Acl>) {
+    for name in plan.topics.iter().map(|it| &it.name) {
+        let had_readers = removed
+            .iter()
+            .any(|it| it.permission == Permission::ALLOW && covers(it, name));
+        if had_readers && !in_force.iter().any(|it| covers(it, name)) {
+            plan.obstacles.push(format!(
+                "All ACLs of {name} were removed, so it may be open to everybody. Create its ACLs first, or use --no-acls."
+            ));
+        }
     }
-    Ok(())
+    if !removed.is_empty() {
+        plan.notes.push(format!(
+            "To restore the removed ACLs again, first run: ottla acls --remove --topic {PROBE}"
+        ));
+    }
+    let reason = "it was removed after an interrupted run had restored it";
+    let left_out = removed.into_iter().map(|it| (it, reason.to_owned()));
+    plan.effects.acls.left_out.extend(left_out);
+}
+
+/// Lists the ACLs that the restore point has for the restored resources, and that the source has removed later.
+fn report_revoked(
+    plan: &mut Plan,
+    inputs: &Inputs<'_>,
+    (stored, earlier): (&[Acl], &[Acl]),
+    in_force: &BTreeSet<Acl>,
+) {
+    let Some(backup) = inputs.backup.filter(|_| !plan.topics.is_empty()) else {
+        return;
+    };
+    let current = match knows_present_rights(plan, inputs) {
+        true => BTreeSet::from_iter(in_force),
+        false => stored.iter().chain(in_force).collect(),
+    };
+    let is_needed = |acl: &Acl| {
+        let mut topics = plan
+            .topics
+            .iter()
+            .filter(|it| !inputs.target.has_id(it.origin.topic));
+        // A topic gets the denials of its restore point in a literal form.
+        let is_kept =
+            acl.permission == Permission::DENY && acl.resource_type == ResourceType::TOPIC;
+        !is_kept && (inputs.whole().is_some() || topics.any(|it| covers(acl, &it.source_name)))
+    };
+    let revoked = earlier
+        .iter()
+        .filter(|it| !current.contains(it) && is_needed(it));
+    let revoked = Vec::from_iter(
+        revoked.map(|it| (it.clone(), "it was removed after this backup".to_owned())),
+    );
+    if !revoked.is_empty() {
+        plan.notes.push(format!(
+            "Rights that were removed after this backup are left out. They come back with {}, without --until.",
+            backup_option(backup.name())
+        ));
+    }
+    plan.effects.acls.left_out.extend(revoked);
+}
+
+/// Whether the target's ACLs are a later state of those in the backup, and the user has not asked for an earlier one.
+fn knows_present_rights(plan: &Plan, inputs: &Inputs<'_>) -> bool {
+    plan.is_own_backup && inputs.whole().is_none() && inputs.backup.is_some_and(|it| !it.is_named)
 }
 
 /// Whether an earlier run has restored the ACLs of the cluster. The plan then lists the `lacking` ones as left out (E3).
@@ -184,16 +286,13 @@ fn of_topics(
         {
             continue;
         }
-        let id = topic.origin.topic;
-        let is_deleted = inputs
-            .backup
-            .is_some_and(|it| it.newest.topic(id).is_none());
         // If the target has had the backup's rights, one that it lacks was revoked.
-        let (stored, earlier) = match (is_repeated || inputs.target.has_id(id), is_deleted) {
-            (true, true) => (&current[..], &both[..]),
-            (true, false) => (&current[..], rules.stored),
-            (false, true) => (rules.stored, rules.earlier),
-            (false, false) => (rules.stored, &[][..]),
+        let (stored, earlier) = if inputs.target.has_id(topic.origin.topic) {
+            (&current[..], rules.stored)
+        } else if is_repeated || knows_present_rights(plan, inputs) {
+            (&current[..], &both[..])
+        } else {
+            (rules.stored, rules.earlier)
         };
         let rules = Rules {
             stored,
@@ -221,15 +320,9 @@ pub(super) async fn require_super_user(admin: &Admin) -> Result<(), Error> {
     let (operation, permission) = (AclOperation::DESCRIBE, Permission::DENY);
     let denial = Acl::new(resource, ("User:*", "*"), operation, permission);
     let is_denied = is_denied_by(admin, &denial).await;
-    let mut filter = AclFilter::default();
-    (filter.resource_type, filter.permission) = (denial.resource_type, permission);
-    filter.resource_name = Some(denial.resource_name);
-    let deleted = admin.delete_acls(&[filter]).await;
+    let deleted = delete_temporary(admin, Some(denial.principal)).await;
     let is_denied = is_denied.context("create an ACL")?;
-    let deleted = deleted.and_then(|all| all.into_iter().try_for_each(|it| it.map(drop)));
-    deleted.context(format_args!(
-        "delete the temporary ACL of the topic {PROBE}"
-    ))?;
+    deleted?;
     match is_denied {
         false => Ok(()),
         true => Err(Error(
@@ -275,15 +368,4 @@ async fn is_denied_by(admin: &Admin, acl: &Acl) -> Result<bool, ClientError> {
     let topics = reply.decode(MetadataResponse::decode)?.topics;
     let mut codes = topics.iter().map(|it| it.error_code);
     Ok(codes.any(|it| it == ErrorCode::TOPIC_AUTHORIZATION_FAILED))
-}
-
-pub(super) async fn create_acls(admin: &Admin, acls: &[Acl]) -> Result<(), Error> {
-    // A controller limits the records of one request.
-    for acls in acls.chunks(1000) {
-        let results = admin.create_acls(acls).await.context("create the ACLs")?;
-        results
-            .into_iter()
-            .try_for_each(|it| it.context("create an ACL"))?;
-    }
-    Ok(())
 }

@@ -8,11 +8,12 @@ use super::{
     choice::{Pin, Request},
     earlier, marks,
     series::{Point, Series},
+    text::backup_option,
 };
 use crate::{
     Context, Error,
     archive::Archive,
-    state::{State, Topic, Version},
+    state::{Mark, MarkKind, State, Topic, Version},
     utc,
 };
 
@@ -25,17 +26,18 @@ pub(super) struct Backup {
     pub(super) archive: Archive,
     /// The restore point.
     pub(super) base: State,
-    /// The source of ACLs and quotas, so that a point in time revives no revoked right. Its topics have only names and ids.
+    /// The newest state, or the named one, whose topics have only names and ids. It supplies the ACLs and quotas, so that a
+    /// point in time revives no revoked right.
     pub(super) newest: State,
     /// The first state after the point in time, if records may be added from it.
     pub(super) next: Option<State>,
-    /// The outline of the first restore point after `base` and after the point in time.
+    /// The outline of the first restore point after `base`, after any that was passed over, and after the point in time.
     pub(super) following: Option<Arc<Point>>,
     /// Whether `base` is later than the point in time, since no earlier state has the topics.
     pub(super) is_late: bool,
     /// Whether `--backup` has a time.
     pub(super) is_named: bool,
-    /// A working job would have written another backup by this time.
+    /// The time by which a working job would have written another backup.
     pub(super) overdue_at: i64,
     /// Sentences about what the restore point lacks, each with its topic unless it concerns all.
     missing: Vec<(Option<TopicId>, String)>,
@@ -52,7 +54,7 @@ impl Backup {
         (!self.is_late).then_some(&self.base)
     }
 
-    /// What the restore point lacks of one topic, or with `None` of the cluster.
+    /// The sentences about what the restore point lacks of one topic, or with `None` of the cluster.
     pub(super) fn missing_of(&self, topic: Option<TopicId>) -> Vec<String> {
         let own = self.missing.iter().filter(|it| it.0 == topic);
         own.map(|it| it.1.clone()).collect()
@@ -63,7 +65,7 @@ impl Backup {
         self.following.as_ref().is_some_and(|it| it.has(id))
     }
 
-    /// `found` is the restore point that the options select, whatever its marks are.
+    /// Loads the restore point to use. `found` is the one that the options select, whatever its marks are.
     pub(super) async fn load(
         series: &mut Series<'_>,
         request: Request<'_>,
@@ -86,7 +88,7 @@ impl Backup {
         let base = load_base(series, request, &point, notes).await?;
         let is_after = |it: &Point| request.options.until.is_none() || !request.is_in_time(it);
         let following = match point.time < last {
-            true => series.first_after(point.time, is_after).await?,
+            true => series.first_after(found.time, is_after).await?,
             false => None,
         };
         let interval = series
@@ -111,6 +113,7 @@ impl Backup {
         if point.time != found.time {
             backup.report_step_back(series, request, [&point, &found], notes);
         }
+        backup.report_damaged_rights();
         let last_good = marks::relevant(request, &point)
             .into_iter()
             .filter_map(|it| it.last_good)
@@ -140,6 +143,28 @@ impl Backup {
             notes.extend(earlier::notes(series, request, &point, &backup.base).await?);
         }
         Ok(backup)
+    }
+
+    /// Reports ACLs or quotas that come from a later backup of a cluster which has lost its metadata since the restore point.
+    fn report_damaged_rights(&mut self) {
+        let (base, newest) = (&self.base, &self.newest);
+        let is_loss = |it: &Mark| {
+            it.kind == MarkKind::RecordsLost && it.topic.is_none() && it.since > base.time
+        };
+        let [before, after] = [base, newest].map(|state| {
+            (
+                state.acls.as_ref().map(|it| &it.value),
+                state.quotas.as_ref().map(|it| &it.value),
+            )
+        });
+        if before != after && newest.marks.iter().any(is_loss) {
+            let text = format!(
+                "The ACLs and quotas come from the newest backup, which is marked records-lost and has others. For those of \
+                 this backup, add {}",
+                backup_option(self.name())
+            );
+            self.missing.push((None, text));
+        }
     }
 
     fn report_step_back(
@@ -282,6 +307,7 @@ async fn load_newest(series: &mut Series<'_>, base: &State, time: i64) -> Result
     });
     Ok(State {
         time,
+        marks: point.marks.clone(),
         acls,
         quotas,
         topics: topics.collect(),

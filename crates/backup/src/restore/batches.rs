@@ -23,6 +23,7 @@ use crate::{
 
 const PRODUCER_ID_AT: usize = 43;
 const READ_BYTES: u64 = 4 << 20;
+const CUT_BATCH: &str = "it ends within a batch";
 
 #[derive(Clone, Debug)]
 pub(super) enum Object {
@@ -94,6 +95,7 @@ pub(super) struct BlockReader<'a> {
     position: u64,
     /// The start of a batch that the last read has cut.
     rest: BytesMut,
+    /// The offset above which the next batch must begin.
     last_offset: i64,
 }
 
@@ -104,7 +106,11 @@ impl<'a> BlockReader<'a> {
             piece,
             position: 0,
             rest: BytesMut::new(),
-            last_offset: -1,
+            last_offset: match &piece.object {
+                Object::Segment(segment) => segment.start_offset.0.saturating_sub(1),
+                // The checksum of a chunk covers its offsets.
+                Object::Chunk(..) => -1,
+            },
         }
     }
 
@@ -116,7 +122,7 @@ impl<'a> BlockReader<'a> {
         if self.position >= self.piece.object_size() {
             return match self.rest.len() {
                 0 => Ok(None),
-                _ => Err(corrupt("it ends within a batch")),
+                _ => Err(corrupt(CUT_BATCH)),
             };
         }
         let (read, end) = match &self.piece.object {
@@ -129,23 +135,39 @@ impl<'a> BlockReader<'a> {
         };
         self.position += read.len() as u64;
         self.rest.extend_from_slice(&read);
-        let mut length = 0;
-        for batch in any_batches(&self.rest) {
-            let batch = batch.map_err(corrupt)?;
-            batch.check_crc().map_err(corrupt)?;
-            // The checksum does not cover the offset.
-            let last = batch.header().last_offset().0;
-            let first = match batch {
-                AnyBatch::V2(batch) => batch.base_offset().0,
-                AnyBatch::Legacy(_) => last,
-            };
-            if first <= self.last_offset || last < first || last >= end {
-                return Err(corrupt(format_args!("the offset {first} is out of order")));
-            }
-            self.last_offset = last;
-            length += batch.bytes().len();
-        }
+        let length = check_batches(&self.rest, &mut self.last_offset, end)?;
         Ok(Some(self.rest.split_to(length).freeze()))
+    }
+}
+
+/// Checks the checksums of the whole batches in `bytes`, and that their offsets ascend from `last_offset` and stay below
+/// `end`. Advances `last_offset`, and returns the length of those batches.
+fn check_batches(bytes: &[u8], last_offset: &mut i64, end: i64) -> Result<usize, StoreError> {
+    let mut length = 0;
+    for batch in any_batches(bytes) {
+        let batch = batch.map_err(corrupt)?;
+        batch.check_crc().map_err(corrupt)?;
+        // The checksum does not cover the offset.
+        let last = batch.header().last_offset().0;
+        let first = match batch {
+            AnyBatch::V2(batch) => batch.base_offset().0,
+            AnyBatch::Legacy(_) => last,
+        };
+        if first <= *last_offset || last < first || last >= end {
+            return Err(corrupt(format_args!("the offset {first} is out of order")));
+        }
+        *last_offset = last;
+        length += batch.bytes().len();
+    }
+    Ok(length)
+}
+
+/// Reads a chunk, and checks its batches as a restore does.
+pub(crate) async fn check_chunk(archive: &Archive, chunk: &Chunk) -> Result<(), StoreError> {
+    let bytes = archive.chunk(chunk).await?;
+    match check_batches(&bytes, &mut -1, chunk.end)? < bytes.len() {
+        true => Err(corrupt(CUT_BATCH)),
+        false => Ok(()),
     }
 }
 

@@ -26,9 +26,9 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pin {
     Newest,
-    /// `--backup` has this time.
+    /// The time in `--backup`.
     Named(i64),
-    /// An interrupted restore began with the restore point of this time.
+    /// The time of the restore point with which an interrupted restore began.
     Resumed(i64),
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// The topics of `point` that can be meant. In the target's own backup, those exclude what a restore has just written.
+    /// The topics of `point` that the options can mean. In the target's own backup, they exclude what a restore has just written.
     pub(super) fn topics(self, point: &Point) -> Vec<&TopicEntry> {
         let is_result = |topic: &TopicEntry| {
             let mut marks = point.marks.iter();
@@ -141,7 +141,7 @@ impl Cluster<'_> {
         })
     }
 
-    /// The restore point, if this cluster can be meant.
+    /// The restore point of this cluster for the options; `None` if it has nothing to restore.
     async fn candidate(&mut self) -> Result<Option<Arc<Point>>, Error> {
         let Some(point) = self.locate(i64::MAX).await? else {
             return Ok(None);
@@ -181,7 +181,7 @@ impl Cluster<'_> {
         }))
     }
 
-    /// Its line in the question which cluster is meant.
+    /// The line of this cluster in the error that asks the user to choose one.
     fn offer(&self, point: &Result<Arc<Point>, Error>) -> String {
         let (option, owner) = (backup_option(&self.series.archive.id), self.request.owner());
         match point {

@@ -7,7 +7,7 @@
 
 mod report;
 
-use ottla_client::Admin;
+use ottla_client::{Admin, admin::acls::renaming::covers};
 
 use super::{
     Options, Plan,
@@ -15,7 +15,8 @@ use super::{
     choice::Backup,
     groups::{self, ExistingGroups, GroupPlan},
     ids::Floors,
-    origin::{Fact, SOURCE},
+    origin::{Fact, Origin, SOURCE},
+    partition::PartitionPlan,
     quotas, schemas,
     steps::{Step, Steps},
     target::Target,
@@ -77,7 +78,7 @@ pub(super) async fn plan(
     options: &Options,
 ) -> Result<(), Error> {
     record_facts(plan, target, options);
-    report_finished(plan, target);
+    report_finished(plan, target, backup, options);
     let groups = ExistingGroups::read(admin, backup, options).await?;
     let inputs = Inputs {
         admin,
@@ -102,12 +103,19 @@ pub(super) async fn plan(
 
 /// Completes the origin of each topic with what a later run needs (E3, E4).
 fn record_facts(plan: &mut Plan, target: &Target, options: &Options) {
-    let incomplete = Vec::from_iter(plan.topics.iter().map(|it| plan.is_incomplete(it)));
-    for (topic, is_incomplete) in plan.topics.iter_mut().zip(incomplete) {
+    for topic in &mut plan.topics {
         let earlier = target.origin_of(&topic.name);
+        // A damaged segment does not count, since the topic stays closed until it is repaired or skipped.
+        let has_loss = !(plan.missing.is_empty() && topic.missing.is_empty())
+            || topic.partitions.iter().any(PartitionPlan::has_loss);
+        let had_loss = earlier.is_some_and(|it| it.has(Fact::Incomplete));
+        if had_loss && !has_loss {
+            let text = "The plan of the interrupted run named something as missing, and this run restores the same records.";
+            topic.missing.push(text.to_owned());
+        }
         let is_left_out = |fact| earlier.is_none_or(|it| it.has(fact));
         let facts = [
-            (Fact::Incomplete, is_incomplete),
+            (Fact::Incomplete, has_loss || had_loss),
             (
                 Fact::NoAcls,
                 options.skips_acls && is_left_out(Fact::NoAcls),
@@ -132,7 +140,8 @@ fn record_facts(plan: &mut Plan, target: &Target, options: &Options) {
     }
 }
 
-fn report_finished(plan: &mut Plan, target: &Target) {
+/// Reports what earlier runs have left out of the topics that they have finished (E4).
+fn report_finished(plan: &mut Plan, target: &Target, backup: Option<&Backup>, options: &Options) {
     for name in &plan.finished {
         let Some(origin) = target.origin_of(name) else {
             continue;
@@ -144,7 +153,35 @@ fn report_finished(plan: &mut Plan, target: &Target) {
         } else if origin.is_version_1 {
             plan.notes.push(format!("An earlier release has restored {name}, and has not recorded whether it is complete. {remedy}"));
         }
+        for part in backup
+            .map(|it| left_out(origin, it, options))
+            .unwrap_or_default()
+        {
+            plan.missing.push(format!("The earlier restore of {name} left out its {part}, and an open topic does not get them. {remedy}"));
+        }
     }
+}
+
+/// The parts of a finished topic that an earlier run was told to leave out, and that `options` ask for.
+fn left_out(origin: &Origin, backup: &Backup, options: &Options) -> Vec<&'static str> {
+    let (state, mut parts) = (&backup.base, Vec::new());
+    let mut offsets = state.groups.iter().flat_map(|it| &it.offsets.value);
+    if origin.has(Fact::NoGroups)
+        && !options.skips_groups
+        && offsets.any(|it| it.topic == origin.topic)
+    {
+        parts.push("group offsets");
+    }
+    // A whole restore adds the ACLs of all topics.
+    if origin.has(Fact::NoAcls)
+        && !options.skips_acls
+        && !options.topics.is_empty()
+        && let Some((topic, acls)) = state.topic(origin.topic).zip(state.acls.as_ref())
+        && acls.value.iter().any(|it| covers(it, &topic.name))
+    {
+        parts.push("ACLs");
+    }
+    parts
 }
 
 /// The value of a part of the state at `time`. If it is older than that, `notes` gets a sentence.
@@ -168,9 +205,16 @@ impl Effects {
         }
         self.floors.raise(admin).await?;
         access::create_acls(admin, &self.acls.new).await?;
-        self.steps.finish(admin, Step::Acls).await?;
-        self.steps.finish(admin, Step::SomeAcls).await?;
-        groups::set_settings(admin, &self.group_settings).await?;
-        self.steps.finish(admin, Step::GroupSettings).await
+        self.steps.finish(admin, Step::Acls, &[]).await?;
+        self.steps.finish(admin, Step::SomeAcls, &[]).await?;
+        groups::set_settings(admin, &self.group_settings, &self.steps).await
+    }
+
+    /// Deletes the receipts of the ACLs. Once the topics exist, they tell a later run that their ACLs were restored.
+    pub(super) async fn tidy(&self, admin: &Admin) -> Result<(), Error> {
+        if self.acls.new.is_empty() && !self.acls.has_leftovers {
+            return Ok(());
+        }
+        access::delete_temporary(admin, None).await
     }
 }

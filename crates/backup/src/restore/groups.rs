@@ -28,8 +28,20 @@ pub(super) struct ExistingGroups(pub(super) BTreeMap<String, ExistingGroup>);
 #[derive(Debug, Default)]
 pub(super) struct ExistingGroup {
     has_members: bool,
-    /// Read only if the backup has offsets or settings for the group.
+    /// Whether the backup has offsets or settings for a group with this id.
+    is_stored: bool,
+    /// The offsets of the group. They are read only if it [`Self::is_stored`].
     pub(super) offsets: BTreeMap<TopicPartition, i64>,
+}
+
+impl ExistingGroup {
+    /// Whether the group is the target's own, and not one of the backup that has reconnected or was restored.
+    pub(super) fn is_own(&self, is_restored: impl Fn(&str) -> bool) -> bool {
+        match self.offsets.is_empty() {
+            true => self.has_members || !self.is_stored,
+            false => self.offsets.keys().any(|it| !is_restored(&it.topic)),
+        }
+    }
 }
 
 impl ExistingGroups {
@@ -69,8 +81,10 @@ impl ExistingGroups {
             } else {
                 &mut others
             };
-            ids.extend(stored.contains(&group.id).then(|| group.id.clone()));
-            groups.entry(group.id).or_default().has_members = !group.state.is_inactive();
+            let is_stored = stored.contains(&group.id);
+            ids.extend(is_stored.then(|| group.id.clone()));
+            let existing = groups.entry(group.id).or_default();
+            (existing.has_members, existing.is_stored) = (!group.state.is_inactive(), is_stored);
         }
         let action = |id: &str| format!("read the offsets of the group {}", Quoted(id));
         for (id, offsets) in admin.group_offsets(&others).await {

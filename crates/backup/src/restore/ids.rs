@@ -18,10 +18,10 @@ use crate::{
     archive::{self, Archive},
 };
 
-/// More producer ids than a cluster uses on average. At this rate since 1970, ids stay below the 48 bits that a restored
+/// The rate at which the floor rises, which is above that at which a cluster gives out producer ids. At this rate since 1970, ids stay below the 48 bits that a restored
 /// batch has for them until the year 2108.
 const PRODUCER_IDS_PER_MS: i64 = 64;
-/// Room for the blocks of producer ids that brokers hold.
+/// The room for the blocks of producer ids that brokers hold.
 const PRODUCER_ID_GAP: i64 = 10_000_000;
 const SCHEMA_ID_GAP: i32 = 10_000;
 /// The time in which a broker must learn of the floor.
@@ -82,7 +82,7 @@ async fn earlier_schema_floor(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<i3
 }
 
 impl Floors {
-    /// `highest_schema` is the highest id in the source's registry.
+    /// Plans the floors. `highest_schema` is the highest id in the source's registry.
     pub(super) async fn plan(
         plan: &mut Plan,
         inputs: &Inputs<'_>,

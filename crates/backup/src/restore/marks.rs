@@ -21,7 +21,7 @@ use crate::{
     utc,
 };
 
-/// A consistent point replaces an inconsistent one without a question if it is at most this much older. That covers the last
+/// The most by which a consistent point may be older than an inconsistent one that it replaces unasked. That covers the last
 /// backups of a cluster whose brokers fail one after the other.
 const STEP_BACK_MS: i64 = 300_000;
 /// The most marks that an error lists.

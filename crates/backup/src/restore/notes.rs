@@ -7,7 +7,7 @@ use ottla_types::text::joined;
 use super::choice::Backup;
 use crate::{state::Topic, utc};
 
-/// `listed` is the topic's entry in the backup.
+/// The notes about a topic. `listed` is its entry in the backup.
 pub(super) fn of_topic(listed: Option<(&Topic, &Backup)>) -> Vec<String> {
     let Some((topic, backup)) = listed else {
         return vec![

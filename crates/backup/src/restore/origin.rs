@@ -36,11 +36,11 @@ pub(super) type Map = BTreeMap<String, String>;
 /// A fact about a topic's restore that a later run needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fact {
-    /// Its plan has named something as missing.
+    /// A plan of the topic has named something as missing that no repair brings back.
     Incomplete,
     NoAcls,
     NoGroups,
-    /// All groups have their offsets, except [`Origin::failed_groups`].
+    /// All groups have their offsets in the topic, except [`Origin::failed_groups`].
     OffsetsSet,
 }
 
@@ -53,7 +53,7 @@ impl Fact {
     ];
 }
 
-/// The form in which an [`Origin`] has texts of any length and content.
+/// The hash that stands for a text of any length and content in a setting.
 pub(super) fn hash(text: &str) -> u64 {
     xxh3_64(text.as_bytes())
 }
@@ -70,7 +70,7 @@ pub(super) struct Origin {
     /// A hash of the objects and offsets of all partitions.
     pub(super) digest: String,
     pub(super) skipped_segments: Vec<Uuid>,
-    /// Whether the text has version 1, which records none of the next three fields.
+    /// Whether the text has version 1, which records no facts, failed groups or given settings.
     pub(super) is_version_1: bool,
     pub(super) facts: BTreeSet<Fact>,
     /// The [`hash`] of each group whose offsets could not be set.

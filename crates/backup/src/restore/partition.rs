@@ -9,7 +9,7 @@ use ottla_types::Uuid;
 
 use super::{
     CONCURRENT_READS, Source,
-    batches::{Object, Piece},
+    batches::{Object, Piece, check_chunk},
     transactions::Unfinished,
     until,
 };
@@ -20,7 +20,7 @@ use crate::{
     utc,
 };
 
-/// A check reads a whole chunk, so fewer of them run at once.
+/// The number of chunks that are checked at once. It is small, since each check reads a whole chunk.
 const CONCURRENT_CHUNKS: usize = 2;
 
 /// What the backups and the options say about a partition of the source.
@@ -99,7 +99,7 @@ pub(super) struct PartitionPlan {
     pub(super) has_unknown_loss: bool,
     /// The segments among the pieces that are known to be damaged, each with the reason. The copy fails at the first.
     pub(super) unreadable: BTreeMap<Uuid, String>,
-    /// The pieces that need a key pair or a permission, by their first offsets, each with the reason. The copy fails there too.
+    /// The pieces that need a key pair or a permission, by their first offsets, each with the reason. The copy fails at the first.
     pub(super) blocked: BTreeMap<i64, String>,
     /// The segments that `--skip-segment` has matched.
     pub(super) skipped: Vec<Uuid>,
@@ -146,7 +146,12 @@ impl PartitionPlan {
 
     /// Whether it is known that the restored log will lack something.
     pub(super) fn is_incomplete(&self) -> bool {
-        !(self.missing.is_empty() && self.damage.is_empty() && self.unreadable.is_empty())
+        self.has_loss() || !self.unreadable.is_empty()
+    }
+
+    /// Whether the restored log will lack something even if its damaged segments are repaired.
+    pub(super) const fn has_loss(&self) -> bool {
+        !(self.missing.is_empty() && self.damage.is_empty())
     }
 
     pub(super) fn size(&self) -> u64 {
@@ -179,16 +184,7 @@ impl PartitionPlan {
 
     /// The parts of `offsets` that no piece has.
     pub(super) fn gaps(&self, offsets: &Range<i64>) -> Vec<Range<i64>> {
-        let starts = [offsets.start]
-            .into_iter()
-            .chain(self.pieces.iter().map(|it| it.offsets.end));
-        let ends = self
-            .pieces
-            .iter()
-            .map(|it| it.offsets.start)
-            .chain([offsets.end]);
-        let gaps = starts.zip(ends).map(|(start, end)| start..end);
-        gaps.filter(|it| !it.is_empty()).collect()
+        gaps(self.pieces.iter().map(|it| it.offsets.clone()), offsets)
     }
 
     /// Compares the pieces with the offsets that the log is known to have had.
@@ -202,6 +198,11 @@ impl PartitionPlan {
         self.unreadable
             .retain(|id, _| pieces.iter().any(|it| it.segment_id() == Some(*id)));
         self.blocked.retain(|start, _| *start < known.end);
+        if facts.is_late && known.is_empty() && known.start > 0 {
+            let text = "The records from before the point in time, if there were any, had been deleted by the first backup.";
+            self.damage.push(text.to_owned());
+            self.has_unknown_loss = true;
+        }
         let Some(set) = facts.listed.and_then(|it| it.set.as_ref()) else {
             return;
         };
@@ -284,6 +285,21 @@ impl PartitionPlan {
     }
 }
 
+/// The parts of `offsets` outside of `ranges`, which are in ascending order of their starts.
+pub(crate) fn gaps(
+    ranges: impl IntoIterator<Item = Range<i64>>,
+    offsets: &Range<i64>,
+) -> Vec<Range<i64>> {
+    let (mut gaps, mut next) = (Vec::new(), offsets.start);
+    for range in ranges {
+        gaps.push(next..range.start.min(offsets.end));
+        next = next.max(range.end);
+    }
+    gaps.push(next..offsets.end);
+    gaps.retain(|it| !it.is_empty());
+    gaps
+}
+
 /// Whether the restore goes on without the piece. A damaged segment is given up only by `--skip-segment`.
 fn is_lost(piece: &Piece, error: &StoreError) -> bool {
     error.reason() == StoreCause::Missing
@@ -292,7 +308,7 @@ fn is_lost(piece: &Piece, error: &StoreError) -> bool {
 
 async fn check(source: &Source, piece: &Piece) -> Result<(), StoreError> {
     let segment = match &piece.object {
-        Object::Chunk(archive, chunk) => return archive.chunk(chunk).await.map(drop),
+        Object::Chunk(archive, chunk) => return check_chunk(archive, chunk).await,
         Object::Segment(segment) => segment,
     };
     let result = source.segments.probe(segment).await;

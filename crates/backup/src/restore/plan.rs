@@ -30,9 +30,9 @@ pub struct Plan {
     pub(super) source: Source,
     /// The name and the time of the backup.
     pub(super) backup: Option<(String, i64)>,
-    /// Whether the target has written it.
+    /// Whether the target has written the backup.
     pub(super) is_own_backup: bool,
-    /// Whether a later backup tells what happened after it.
+    /// Whether a later backup tells what happened after the restore point.
     pub(super) is_followed: bool,
     pub(super) until: Option<i64>,
     pub(super) topics: Vec<TopicPlan>,
@@ -54,7 +54,7 @@ pub(super) struct TopicPlan {
     pub(super) source_name: String,
     pub(super) origin: Origin,
     pub(super) is_resumed: bool,
-    /// The marks of the backup that concern this topic alone.
+    /// Sentences about what is missing of this topic as a whole, such as its marks in the backup.
     pub(super) missing: Vec<String>,
     pub(super) replication_factor: Option<i16>,
     /// The settings during the restore.
@@ -66,6 +66,10 @@ pub(super) struct TopicPlan {
 }
 
 impl TopicPlan {
+    fn is_incomplete(&self) -> bool {
+        !self.missing.is_empty() || self.partitions.iter().any(PartitionPlan::is_incomplete)
+    }
+
     pub(super) fn new_topic(&self) -> NewTopic {
         let mut topic = NewTopic::new(&self.name).partitions(self.partitions.len().saturate());
         if let Some(factor) = self.replication_factor {
@@ -167,12 +171,7 @@ impl Plan {
     /// Whether anything is known to be missing: the bucket has unusable objects or lacks records, or the backup is marked.
     #[must_use]
     pub fn has_damage(&self) -> bool {
-        !self.missing.is_empty() || self.topics.iter().any(|it| self.is_incomplete(it))
-    }
-
-    pub(super) fn is_incomplete(&self, topic: &TopicPlan) -> bool {
-        !(self.missing.is_empty() && topic.missing.is_empty())
-            || topic.partitions.iter().any(PartitionPlan::is_incomplete)
+        !self.missing.is_empty() || self.topics.iter().any(TopicPlan::is_incomplete)
     }
 
     /// The bytes that the run copies. For parts of objects, that is an estimate.
@@ -200,7 +199,7 @@ impl Plan {
             existing.and_then(|it| conflict(name, it, selected.id, self.until, named.as_deref()))
         {
             self.obstacles.push(obstacle);
-            // Whoever replaces a topic from its own backup must see what that has before deleting the topic.
+            // A user who replaces a topic from its own backup must see the plan before deleting the topic.
             if self.is_own_backup {
                 self.topics
                     .push(planner.topic(admin, selected, name, None).await?);
@@ -312,7 +311,7 @@ fn conflict(
 }
 
 impl Planner<'_> {
-    /// `earlier` is the origin of the interrupted restore that this one continues.
+    /// Plans one topic. `earlier` is the origin of the interrupted restore that this one continues.
     async fn topic(
         &self,
         admin: &Admin,
@@ -336,6 +335,7 @@ impl Planner<'_> {
             selected,
             backup,
             is_live: self.target.has_id(selected.id),
+            has_segments: self.stored.iter().any(|it| it.1 == selected.id),
             origin: &origin,
             earlier,
         };
@@ -404,7 +404,7 @@ impl Planner<'_> {
     fn original_settings(&self, selected: &Selected<'_>) -> BTreeMap<String, String> {
         match selected.listed.and_then(|it| it.settings.as_ref()) {
             Some(original) => origin::final_settings(&original.value, &self.target.defaults),
-            // Only such a topic has segments in the bucket.
+            // Only a tiered topic without compaction has segments in the bucket.
             None if self.stored.iter().any(|it| it.1 == selected.id) => {
                 let settings = [(TIERED, "true"), ("cleanup.policy", "delete")];
                 settings.map(|it| (it.0.to_owned(), it.1.to_owned())).into()

@@ -4,6 +4,7 @@ use ottla_client::{
     Admin,
     admin::quotas::{EntityType, QuotaEntity},
 };
+use serde_json::json;
 
 use super::{
     Plan, Summary,
@@ -55,27 +56,38 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
     });
     let is_done = plan.effects.steps.is_done(Step::Quotas)
         || plan.topics.is_empty() && inputs.follows_version_1(plan);
-    if !is_done {
-        plan.effects.steps.due.push(Step::Quotas);
-        plan.effects.quotas = quotas;
-    } else if !quotas.is_empty() {
-        let remedy = plan.effects.steps.remedy(Step::Quotas);
+    let (steps, count) = (&mut plan.effects.steps, quotas.len());
+    steps.due.extend((!is_done).then_some(Step::Quotas));
+    quotas.retain(|it| !is_done && !steps.has_item(Step::Quotas, &item(it)));
+    if quotas.len() < count {
+        let remedy = steps.remedy(Step::Quotas);
         plan.notes.push(format!("An earlier run has restored the quotas, so those that were removed since stay removed.{remedy}"));
     }
+    plan.effects.quotas = quotas;
     Ok(())
 }
 
+/// The name of a quota among the items of its step.
+fn item(quota: &Quota) -> String {
+    json!(quota.entity).to_string()
+}
+
 pub(super) async fn set_all(admin: &Admin, effects: &Effects, summary: &mut Summary) {
-    for quota in &effects.quotas {
-        match set_quota(admin, quota).await {
-            Ok(()) => summary.quotas += 1,
-            Err(error) => summary.failures.push(error),
-        }
+    let (steps, items) = (
+        &effects.steps,
+        Vec::from_iter(effects.quotas.iter().map(item)),
+    );
+    for (quota, item) in effects.quotas.iter().zip(&items) {
+        let result = set_quota(admin, quota).await;
+        summary.quotas += usize::from(result.is_ok());
+        summary.failures.extend(match result {
+            Ok(()) => steps.finish_item(admin, Step::Quotas, item).await.err(),
+            Err(error) => Some(error),
+        });
     }
-    if summary.quotas == effects.quotas.len() {
-        summary
-            .failures
-            .extend(effects.steps.finish(admin, Step::Quotas).await.err());
+    if summary.quotas == items.len() {
+        let finished = steps.finish(admin, Step::Quotas, &items).await;
+        summary.failures.extend(finished.err());
     }
 }
 

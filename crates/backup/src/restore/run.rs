@@ -89,6 +89,7 @@ impl Plan {
         for topic in &self.topics {
             create(admin, topic).await?;
         }
+        self.effects.tidy(admin).await?;
         let mut summary = Summary {
             acls: self.effects.acls.new.len(),
             loss: self.loss(),

@@ -7,16 +7,21 @@ mod registry;
 use std::collections::BTreeSet;
 
 use ottla_records::{AnyBatch, Decompressor, any_batches};
+use ottla_tiering::StoreError;
 use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::joined};
 
 pub(super) use self::registry::Registry;
 use self::registry::{Fault, Version};
 use super::{
-    Plan, Source, batches::BlockReader, choice::Backup, effects::Inputs, partition::PartitionPlan,
+    Plan, Source,
+    batches::{BlockReader, Piece},
+    choice::Backup,
+    effects::Inputs,
+    partition::PartitionPlan,
 };
-use crate::{Context, Error};
+use crate::{Context, Error, archive::corrupt};
 
-/// The sample has the start of the first and the last object of this many partitions.
+/// The number of partitions in a sample, which has the start of the first and the last object of each.
 const SAMPLED_PARTITIONS: usize = 4;
 /// The most ids in one sentence.
 const SHOWN_IDS: usize = 20;
@@ -27,6 +32,8 @@ struct User<'a> {
     source_name: &'a str,
     /// The numbers in the sample that look like schema ids.
     ids: BTreeSet<i32>,
+    /// The reason why a part of the sample could not be read.
+    failure: Option<Error>,
 }
 
 impl User<'_> {
@@ -45,10 +52,10 @@ impl User<'_> {
 pub(super) async fn check(plan: &mut Plan, inputs: &Inputs<'_>) -> i32 {
     let mut highest_id = 0;
     if let Err(error) = compare(plan, inputs, &mut highest_id).await {
-        let has_ids = users(plan, inputs)
-            .await
+        let users = users(plan, inputs).await;
+        let has_ids = users
             .iter()
-            .any(|it| !it.ids.is_empty());
+            .any(|it| !it.ids.is_empty() || it.failure.is_some());
         let sentences = if has_ids {
             &mut plan.missing
         } else {
@@ -63,10 +70,7 @@ pub(super) async fn check(plan: &mut Plan, inputs: &Inputs<'_>) -> i32 {
 
 async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> Result<(), Error> {
     let target = inputs.target;
-    // A topic that is rolled back stays with its registry.
-    if plan.topics.iter().all(|it| target.has_id(it.origin.topic))
-        && (plan.is_own_backup || plan.finished.is_empty())
-    {
+    if plan.topics.is_empty() && (plan.is_own_backup || plan.finished.is_empty()) {
         return Ok(());
     }
     let has_default = target.topics.contains_key(DEFAULT_REGISTRY_TOPIC);
@@ -75,7 +79,10 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
         .as_deref()
         .or_else(|| has_default.then_some(DEFAULT_REGISTRY_TOPIC));
     let Some((id, source_name, source)) = read_source(inputs.backup).await? else {
-        if !plan.is_own_backup && name.is_some_and(|it| target.topics.contains_key(it)) {
+        let is_local = plan.is_own_backup
+            || plan.finished.is_empty()
+                && plan.topics.iter().all(|it| target.has_id(it.origin.topic));
+        if !is_local && name.is_some_and(|it| target.topics.contains_key(it)) {
             let text = "The bucket has no schemas of the source. If the records have schema ids, this cluster's registry may \
                         have other schemas under them.";
             plan.notes.push(text.to_owned());
@@ -84,11 +91,14 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
     };
     *highest_id = source.highest_id;
     let name = name.unwrap_or(&source_name);
+    // A registry that an earlier run has restored may lack the schemas of a later backup.
+    let is_same_point =
+        target.origin_of(name).and_then(|it| it.backup.clone()) == inputs.backup.map(Backup::name);
     if plan
         .topics
         .iter()
         .any(|it| it.origin.topic == id && it.name == name)
-        || plan.finished.iter().any(|it| it == name)
+        || plan.finished.iter().any(|it| it == name) && (is_same_point || plan.topics.is_empty())
     {
         return Ok(());
     }
@@ -163,11 +173,12 @@ async fn read_source(
 async fn users<'a>(plan: &'a Plan, inputs: &'a Inputs<'_>) -> Vec<User<'a>> {
     let mut users = Vec::new();
     for topic in &plan.topics {
-        let ids = sample(&plan.source, &topic.partitions).await;
+        let (ids, failure) = sample(&plan.source, &topic.partitions).await;
         users.push(User {
             name: &topic.name,
             source_name: &topic.source_name,
             ids,
+            failure,
         });
     }
     users.extend(plan.finished.iter().filter_map(|name| {
@@ -179,13 +190,15 @@ async fn users<'a>(plan: &'a Plan, inputs: &'a Inputs<'_>) -> Vec<User<'a>> {
             name,
             source_name: &source.name,
             ids: BTreeSet::new(),
+            failure: None,
         })
     }));
     users
 }
 
-async fn sample(source: &Source, partitions: &[PartitionPlan]) -> BTreeSet<i32> {
-    let (mut ids, mut decompressor) = (BTreeSet::new(), Decompressor::new());
+/// The schema ids in a sample of the records, and the reason why a part of it could not be read.
+async fn sample(source: &Source, partitions: &[PartitionPlan]) -> (BTreeSet<i32>, Option<Error>) {
+    let (mut ids, mut failure) = (BTreeSet::new(), None);
     let pieces = partitions
         .iter()
         .filter_map(|it| it.pieces.split_first())
@@ -193,25 +206,37 @@ async fn sample(source: &Source, partitions: &[PartitionPlan]) -> BTreeSet<i32> 
     for piece in
         Vec::from_iter(pieces.flat_map(|(first, rest)| rest.last().into_iter().chain([first])))
     {
-        // The plan or the copy of the partition reports an object that cannot be read.
-        let Ok(Some(block)) = BlockReader::new(source, piece).next().await else {
-            continue;
-        };
-        for batch in any_batches(&block).map_while(Result::ok) {
+        if let Err(error) = add_ids(source, piece, &mut ids).await {
+            failure = Some(piece.unreadable(&error));
+        }
+    }
+    (ids, failure)
+}
+
+/// Adds the schema ids of the first block of `piece` that has a record.
+async fn add_ids(
+    source: &Source,
+    piece: &Piece,
+    ids: &mut BTreeSet<i32>,
+) -> Result<(), StoreError> {
+    let (mut reader, mut decompressor) = (BlockReader::new(source, piece), Decompressor::new());
+    let mut has_records = false;
+    while !has_records && let Some(block) = reader.next().await? {
+        for batch in any_batches(&block) {
+            let batch = batch.map_err(corrupt)?;
             if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
                 continue;
             }
-            for record in batch
-                .records(&mut decompressor)
-                .into_iter()
-                .flatten()
-                .map_while(Result::ok)
-            {
-                ids.extend([record.key, record.value].into_iter().filter_map(schema_id));
+            for record in batch.records(&mut decompressor).map_err(corrupt)? {
+                let record = record.map_err(corrupt)?;
+                if piece.offsets.contains(&record.offset.0) {
+                    ids.extend([record.key, record.value].into_iter().filter_map(schema_id));
+                    has_records = true;
+                }
             }
         }
     }
-    ids
+    Ok(())
 }
 
 /// The id in the prefix of a key or value.
@@ -246,7 +271,14 @@ fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
             )
         })
     });
-    sentences.collect()
+    let unknown = user.failure.iter().map(|error| {
+        format!(
+            "It is unknown whether the topic {} uses schemas that this cluster's registry does not have. {}.",
+            user.name,
+            error.0.trim_end_matches('.')
+        )
+    });
+    sentences.chain(unknown).collect()
 }
 
 fn listed(ids: &BTreeSet<i32>) -> String {

@@ -19,9 +19,9 @@ use crate::{Error, state::Topic};
 pub(super) struct Selected<'b> {
     pub(super) name: String,
     pub(super) id: TopicId,
-    /// Its entry in the backup, if it has one.
+    /// The topic's entry in the backup, if it has one.
     pub(super) listed: Option<&'b Topic>,
-    /// Whether it was created after the restore point, so that the entry is from the next one.
+    /// Whether the topic was created after the restore point, so that the entry is from the next one.
     pub(super) is_new: bool,
 }
 

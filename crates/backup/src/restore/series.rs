@@ -38,7 +38,7 @@ impl Point {
     }
 }
 
-/// What a search does at a restore point that exists and cannot be read.
+/// The reaction of a search to a restore point that exists and cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unreadable {
     Fail,
@@ -148,7 +148,7 @@ impl<'a> Series<'a> {
                 match self.cached(*time).await {
                     Ok(point) if test(&point) => return Ok(Some(point)),
                     Ok(_) => {}
-                    // It was pruned after the listing.
+                    // The restore point was pruned after the listing.
                     Err(error) if error.reason() == StoreCause::Missing => {}
                     Err(error) if unreadable == Unreadable::Skip && super::is_of_object(&error) => {
                     }

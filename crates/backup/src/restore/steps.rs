@@ -1,7 +1,7 @@
 //! [`Steps`]: the parts of a whole restore that belong to no topic and are done.
 //!
 //! Each is recorded as a cluster-wide broker setting. Without that record, a second run could not tell an ACL that is yet to
-//! be restored from one that was revoked since.
+//! be restored from one that was revoked since. A step that takes several requests also records each item until it is done.
 
 use ottla_client::{Admin, AlterConfig, ConfigResource};
 use ottla_types::{system_topics::RESTORE_DONE, text::shell_word};
@@ -12,7 +12,7 @@ use crate::{BackupId, Context, Error};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Acls,
-    /// Like [`Self::Acls`], but some were withheld.
+    /// The ACLs, of which some were withheld.
     SomeAcls,
     GroupSettings,
     Quotas,
@@ -62,6 +62,15 @@ impl Steps {
         self.settings.contains_key(&self.key(step))
     }
 
+    fn item_key(&self, step: Step, item: &str) -> String {
+        format!("{}.{:016x}", self.key(step), hash(item))
+    }
+
+    /// Whether an earlier run has restored this item of `step`.
+    pub(super) fn has_item(&self, step: Step, item: &str) -> bool {
+        self.is_done(step) || self.settings.contains_key(&self.item_key(step, item))
+    }
+
     /// The sentence that says how to repeat a step, after a space; empty if the step is not recorded.
     pub(super) fn remedy(&self, step: Step) -> String {
         if !self.is_done(step) {
@@ -73,15 +82,46 @@ impl Steps {
         )
     }
 
-    /// Records `step` if it is due.
-    pub(super) async fn finish(&self, admin: &Admin, step: Step) -> Result<(), Error> {
+    /// Records one item of `step`, if that step is due.
+    pub(super) async fn finish_item(
+        &self,
+        admin: &Admin,
+        step: Step,
+        item: &str,
+    ) -> Result<(), Error> {
+        let change = [AlterConfig::set(self.item_key(step, item), "true")];
+        self.record(admin, step, &change).await
+    }
+
+    /// Records `step` if it is due, in place of the items of earlier runs and the `items` of this one.
+    pub(super) async fn finish(
+        &self,
+        admin: &Admin,
+        step: Step,
+        items: &[String],
+    ) -> Result<(), Error> {
+        let prefix = format!("{}.", self.key(step));
+        let earlier = self
+            .settings
+            .keys()
+            .filter(|it| it.starts_with(&prefix))
+            .cloned();
+        let keys = earlier.chain(items.iter().map(|it| self.item_key(step, it)));
+        let mut changes = Vec::from_iter(keys.map(AlterConfig::delete));
+        changes.push(AlterConfig::set(self.key(step), "true"));
+        self.record(admin, step, &changes).await
+    }
+
+    async fn record(
+        &self,
+        admin: &Admin,
+        step: Step,
+        changes: &[AlterConfig],
+    ) -> Result<(), Error> {
         if !self.due.contains(&step) || self.is_done(step) {
             return Ok(());
         }
-        let change = [AlterConfig::set(self.key(step), "true")];
-        admin
-            .alter_configs(&all_brokers(), &change)
-            .await
-            .context("record the progress of the restore")
+        let altered = admin.alter_configs(&all_brokers(), changes).await;
+        altered.context("record the progress of the restore")
     }
 }

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_tiering::RemoteSegment;
 use ottla_types::Saturate;
 
 use super::{
@@ -31,13 +32,15 @@ pub(super) struct SourceTopic<'a> {
     pub(super) backup: Option<&'a Backup>,
     /// Whether the target still has the topic itself.
     pub(super) is_live: bool,
+    /// Whether the bucket has segments of the topic.
+    pub(super) has_segments: bool,
     pub(super) origin: &'a Origin,
     /// The origin of the interrupted restore that this one continues.
     pub(super) earlier: Option<&'a Origin>,
 }
 
 impl SourceTopic<'_> {
-    /// `least` is the value of `--partitions`.
+    /// Plans all partitions. `least` is the value of `--partitions`.
     pub(super) async fn partitions(&self, least: Option<i32>) -> Result<Vec<PartitionPlan>, Error> {
         let name = &self.selected.name;
         let stored = match self.is_inferred() {
@@ -69,6 +72,7 @@ impl SourceTopic<'_> {
         if next.is_some() && plans.iter().skip(certain).all(|it| it.pieces.is_empty()) {
             plans.truncate(certain);
         }
+        self.report_later_uploads(&mut plans).await?;
         Ok(plans)
     }
 
@@ -101,11 +105,7 @@ impl SourceTopic<'_> {
             skipped_segments: &self.origin.skipped_segments,
         };
         if !self.is_inferred() {
-            let mut plan = PartitionPlan::make(self.source, &facts).await?;
-            if settings.is_some_and(|it| it.value.is_tiered()) {
-                self.report_later_uploads(&mut plan, index, &facts).await?;
-            }
-            return Ok(plan);
+            return PartitionPlan::make(self.source, &facts).await;
         }
         if listed.is_none() && next.is_some() {
             (facts.listed, facts.next, facts.is_late) = (next, None, true);
@@ -117,36 +117,57 @@ impl SourceTopic<'_> {
         inference::plan(self.source, &uploads, &facts).await
     }
 
-    /// Names the records that reached the bucket after the topic's last backup. They count as missing if the topic is gone,
-    /// or a backup was overdue.
-    async fn report_later_uploads(
-        &self,
-        plan: &mut PartitionPlan,
-        index: i32,
-        facts: &Facts<'_>,
-    ) -> Result<(), Error> {
-        let Selected { name, id, .. } = self.selected;
+    /// Names the records that reached the bucket after the topic's last backup, also in partitions that were added since.
+    async fn report_later_uploads(&self, plans: &mut [PartitionPlan]) -> Result<(), Error> {
+        let is_last =
+            |it: &&Backup| !(it.is_named || it.is_late || it.is_followed(self.selected.id));
         let backup = self
             .backup
-            .filter(|it| !(it.is_named || it.is_late || it.is_followed(*id)));
-        let Some((backup, listed)) = backup.zip(facts.listed) else {
+            .filter(is_last)
+            .filter(|_| self.has_segments && !self.is_inferred());
+        let (Some(backup), [Some(topic), _]) = (backup, self.entries()) else {
             return Ok(());
         };
-        let last =
-            inference::last_upload_after(self.source, (self.selected, index), listed, facts.time);
-        if let Some(segment) = last.await? {
-            let (offset, time) = (segment.end_offset.0, segment.started_at.0);
-            let text = format!(
-                "Records up to at least offset {offset} were uploaded after this backup, by {}. To restore the segments \
-                 alone, use --topic {name}:{id} --backup none",
-                utc(time)
-            );
-            let wanted = facts.until.unwrap_or(time).min(time);
-            match wanted > backup.overdue_at || wanted == time && !self.is_live {
-                true => plan.damage.push(text),
-                false => plan.notes.push(text),
+        let indexes = inference::list_partitions(self.source, self.selected).await?;
+        let searches = stream::iter(indexes).map(async |index| {
+            let place: usize = index.saturate();
+            let (listed, time) = (topic.partitions.get(place), backup.base.time);
+            let last =
+                inference::last_upload_after(self.source, (self.selected, index), listed, time);
+            last.await.map(|it| (place, it))
+        });
+        let found: Vec<_> = searches
+            .buffered(CONCURRENT_PARTITIONS)
+            .try_collect()
+            .await?;
+        for (place, upload) in found {
+            // The last partition reports those that the backup does not have.
+            let shown = place.min(plans.len().saturating_sub(1));
+            match (plans.get_mut(shown), upload) {
+                (Some(plan), Some(Ok(segment))) => self.report_upload(plan, backup, &segment),
+                (Some(plan), Some(Err(error))) => plan.notes.push(format!(
+                    "It is unknown whether records were uploaded after this backup: {error}."
+                )),
+                _ => {}
             }
         }
         Ok(())
+    }
+
+    /// Reports a segment from after `backup`. Its records count as missing if the topic is gone, or a backup was overdue.
+    fn report_upload(&self, plan: &mut PartitionPlan, backup: &Backup, segment: &RemoteSegment) {
+        let Selected { name, id, .. } = self.selected;
+        let (offset, time) = (segment.end_offset.0, segment.started_at.0);
+        let text = format!(
+            "Records up to at least offset {offset} were uploaded to partition {} after this backup, by {}. To restore the \
+             segments alone, use --topic {name}:{id} --backup none",
+            segment.partition,
+            utc(time)
+        );
+        let wanted = self.origin.until.unwrap_or(time).min(time);
+        match wanted > backup.overdue_at || wanted == time && !self.is_live {
+            true => plan.damage.push(text),
+            false => plan.notes.push(text),
+        }
     }
 }

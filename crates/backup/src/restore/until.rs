@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{Error, archive::corrupt};
 
-/// After the cut, this many bytes are searched for earlier records, and before it for transactions.
+/// The number of bytes that are searched after the cut for earlier records, and before it for transactions.
 const SEARCH_BYTES: usize = 64 << 20;
 /// The default `delivery.timeout.ms`. A record that reached the log this long after its timestamp carries the time of an
 /// event, which does not tell when it was written.
@@ -121,7 +121,7 @@ pub(super) async fn extend(
 struct Walk {
     /// The timestamps of the records that were written between the restore point and the point in time.
     times: Range<i64>,
-    /// The records before this offset were written in time, whatever their timestamps are.
+    /// The offset before which the records were written in time, whatever their timestamps are.
     written: i64,
     end: i64,
     stop: Option<Stop>,
@@ -224,7 +224,7 @@ pub(super) async fn cut(
 #[derive(Debug, Default)]
 struct Search {
     until: i64,
-    /// The records before this offset were written by `until`.
+    /// The offset before which the records were written by `until`.
     written: i64,
     cut: Option<i64>,
     /// The number of records after the cut that are not later than `until`.

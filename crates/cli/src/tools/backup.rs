@@ -28,9 +28,9 @@ use crate::{
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
-/// Something could not be read.
+/// The exit code if something could not be read.
 const FAILED: i32 = 1;
-/// The command has done its work, but has found damage or has left data.
+/// The exit code if the command has done its work, but has found damage or has left data.
 const INCOMPLETE: i32 = 3;
 /// The time limit of the call to the cluster.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -75,7 +75,7 @@ struct Options {
     #[command(flatten)]
     bucket: BucketOptions,
     /// Only this backup, or this restore point of it
-    #[arg(long, value_name = "NAME[/TIME]")]
+    #[arg(long, value_name = "NAME[/TIME]", allow_hyphen_values = true)]
     backup: Option<String>,
     /// Only this topic; the id chooses among topics of one name
     #[arg(long, value_name = "NAME[:ID]")]

@@ -28,7 +28,7 @@ use crate::{
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
 const FAILED: i32 = 1;
-/// Something is known to be missing. All else is restored, or can be.
+/// The exit code if something is known to be missing. All else is restored, or can be.
 const DAMAGED: i32 = 3;
 
 /// One invocation.

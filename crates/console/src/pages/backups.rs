@@ -27,6 +27,8 @@ use crate::{
 const POINTS_PER_PAGE: usize = 100;
 /// The most remarks of one kind that a row explains.
 const SHOWN_REMARKS: usize = 3;
+/// The kind of mark whose own text is not shown, since its reason may name any topic.
+const UNPROVED_CUT: &str = "unproved-cut";
 /// The bit of `Describe` in `authorized_operations`.
 const DESCRIBE: i32 = 1 << 8;
 
@@ -38,7 +40,7 @@ pub(super) fn routes() -> Router {
 #[template(path = "backups/page.html")]
 struct Page {
     frame: Frame,
-    /// `None` if this console has no access to a bucket.
+    /// The restore points; `None` if this console has no access to a bucket.
     rows: Option<Result<Vec<Row>>>,
     is_first: bool,
     /// The value of `before` for the next page.
@@ -57,7 +59,7 @@ struct Kind {
     name: &'static str,
     is_mark: bool,
     texts: Vec<String>,
-    /// The number of those that are hidden or left out.
+    /// The number of remarks that are hidden or left out.
     others: usize,
 }
 
@@ -113,7 +115,7 @@ async fn rows(visit: &Visit, source: &dyn RestorePoints, before: Option<i64>) ->
     Ok(rows.collect())
 }
 
-/// A mark of a hidden topic still counts, since the restore point would look sound without it.
+/// Groups the remarks by kind. A mark of a hidden topic still counts, since the restore point would look sound without it.
 fn kinds(remarks: Vec<Remark>, visible: &BTreeSet<String>) -> Vec<Kind> {
     let mut kinds = BTreeMap::new();
     for Remark {
@@ -123,6 +125,11 @@ fn kinds(remarks: Vec<Remark>, visible: &BTreeSet<String>) -> Vec<Kind> {
         text,
     } in remarks
     {
+        let text = match (name, &topic) {
+            (UNPROVED_CUT, Some(topic)) => format!("{topic}: a transaction may be split."),
+            (UNPROVED_CUT, None) => "A transaction may be split.".to_owned(),
+            _ => text,
+        };
         let is_visible = topic.is_none_or(|it| visible.contains(&it));
         if is_visible || is_mark {
             let new = || Kind {
@@ -154,4 +161,22 @@ async fn may_describe_cluster(admin: &Admin) -> Result<bool, ClientError> {
         return Err(ClientError::api(response.error_code));
     }
     Ok(response.cluster_authorized_operations & DESCRIBE != 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reason_for_an_unproved_cut_names_no_hidden_topic() {
+        let remarks = [None, Some("orders"), Some("salaries")].map(|topic| Remark {
+            kind: UNPROVED_CUT,
+            is_mark: true,
+            topic: topic.map(str::to_owned),
+            text: "the leader of salaries-0 has changed".to_owned(),
+        });
+        let kind = kinds(remarks.into(), &["orders".to_owned()].into()).remove(0);
+        assert_eq!((kind.texts.len(), kind.others), (2, 1));
+        assert!(!kind.texts.concat().contains("salaries"));
+    }
 }

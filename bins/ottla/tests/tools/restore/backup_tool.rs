@@ -12,7 +12,7 @@ use crate::{
     tiering::{console, until},
 };
 
-fn on_bucket(site: &Site, line: &str) -> Ran {
+pub(super) fn on_bucket(site: &Site, line: &str) -> Ran {
     tool(
         &site.cluster,
         &format!("{line} --bucket file://{}", site.bucket.display()),

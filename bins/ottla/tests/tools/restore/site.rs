@@ -216,6 +216,30 @@ impl Site {
         });
     }
 
+    /// Copies the bucket to `directory`, where the tools of the test read it from now on. So they see no later backup.
+    pub(super) fn freeze(&mut self, directory: &Path) {
+        // The roots are read first, so that the copy has all their objects.
+        let mut all = files(&self.bucket);
+        let is_root = |path: &Path| path.parent().unwrap().ends_with("states");
+        all.extend(files(&self.bucket).into_iter().filter(|it| !is_root(&it.0)));
+        for (path, bytes) in all {
+            let copy = directory.join(path.strip_prefix(&self.bucket).unwrap());
+            fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            fs::write(copy, bytes).unwrap();
+        }
+        directory.clone_into(&mut self.bucket);
+    }
+
+    /// Deletes the restore points whose times `is_deleted` accepts.
+    pub(super) fn delete_points(&self, is_deleted: impl Fn(i64) -> bool) {
+        for path in files(&self.bucket).into_keys() {
+            let time = path.file_name().unwrap().to_str().unwrap().parse();
+            if path.parent().unwrap().ends_with("states") && time.is_ok_and(&is_deleted) {
+                fs::remove_file(path).unwrap();
+            }
+        }
+    }
+
     /// Kills the nodes, and deletes their disks.
     pub(super) fn lose(self) {
         for id in 1..=self.cluster.bootstrap().split(',').count() {

@@ -18,7 +18,7 @@ use crate::{replicas::block_on, tiering::until};
 const COMPACT: &str = "--config cleanup.policy=compact";
 const ALICE: &str = "--allow-principal User:alice --operation Read --topic orders";
 
-fn secured(bucket: &TempDir) -> Site {
+pub(super) fn secured(bucket: &TempDir) -> Site {
     Site::start(
         1,
         bucket.path(),
@@ -26,7 +26,7 @@ fn secured(bucket: &TempDir) -> Site {
     )
 }
 
-fn with_orders(site: Site) -> Site {
+pub(super) fn with_orders(site: Site) -> Site {
     site.ok(&format!("topics --create --topic orders {TIERED} --config retention.ms=3600000 --config retention.bytes=5000000"));
     site.produce(["a", "b", "c"].map(|it| record("orders", 0, it)));
     site
@@ -46,7 +46,7 @@ fn offset_of(site: &Site, group: &str, topic: &str) -> Option<i64> {
 }
 
 /// Registers a schema, and returns its id.
-fn register(site: &Site, subject: &str, kind: &str) -> i32 {
+pub(super) fn register(site: &Site, subject: &str, kind: &str) -> i32 {
     let line = format!(
         "schemas register {subject} - --output json --schema-registry {}",
         site.registry
@@ -60,7 +60,7 @@ fn register(site: &Site, subject: &str, kind: &str) -> i32 {
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+pub(super) fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "{part}: {text}");
     }

@@ -17,59 +17,42 @@ type Resource = (ResourceType, String);
 
 #[derive(Debug, Default)]
 pub(super) struct Scope {
-    /// The resources of the target whose rights are settled.
+    /// The resources of the target on which nobody may gain a right.
     settled: BTreeSet<Resource>,
     /// The topics and groups that get their rights from this run.
     restored: BTreeSet<Resource>,
-    /// A topic of the target that does not come from the backup. Without one, the target counts as a new cluster.
-    own_topic: Option<String>,
+    /// A resource of the target that does not come from the backup. Without one, the target counts as a new cluster.
+    own: Option<Resource>,
 }
 
 impl Scope {
     pub(super) async fn read(plan: &Plan, inputs: &Inputs<'_>) -> Result<Self, Error> {
         let (mut scope, target) = (Self::default(), inputs.target);
         let origin = |name: &str| {
-            target.origin_of(name).filter(|it| {
-                inputs
-                    .backup
-                    .is_some_and(|backup| it.is_from(&backup.archive.id))
-            })
+            let backup = &inputs.backup?.archive.id;
+            target.origin_of(name).filter(|it| it.is_from(backup))
         };
-        for name in target
+        let (system, topics): (Vec<_>, Vec<_>) = target
             .topics
             .keys()
-            .filter(|it| SystemTopic::named(it).is_none())
-        {
+            .partition(|it| SystemTopic::named(it).is_some());
+        for name in topics {
             let resource = (ResourceType::TOPIC, name.clone());
             match origin(name) {
-                Some(origin) if origin.has(Fact::NoAcls) => scope.restored.insert(resource),
-                Some(_) => scope.settled.insert(resource),
-                None => {
-                    scope.own_topic.get_or_insert_with(|| name.clone());
-                    scope.settled.insert(resource)
-                }
-            };
+                Some(origin) if origin.has(Fact::NoAcls) => scope.restored.extend([resource]),
+                Some(_) => scope.settled.extend([resource]),
+                None => scope.add_own(resource),
+            }
         }
         let new = plan.topics.iter().filter(|it| !it.is_resumed);
         scope
             .restored
             .extend(new.map(|it| (ResourceType::TOPIC, it.name.clone())));
-        if scope.own_topic.is_none() {
-            return Ok(scope);
+        for (id, group) in &inputs.groups.0 {
+            if group.is_own(|topic| origin(topic).is_some()) {
+                scope.add_own((ResourceType::GROUP, id.clone()));
+            }
         }
-        let system = target
-            .topics
-            .keys()
-            .filter(|it| SystemTopic::named(it).is_some());
-        scope
-            .settled
-            .extend(system.map(|it| (ResourceType::TOPIC, it.clone())));
-        let own = inputs.groups.0.iter().filter(|(_, it)| {
-            it.offsets.is_empty() || it.offsets.keys().any(|it| origin(&it.topic).is_none())
-        });
-        scope
-            .settled
-            .extend(own.map(|it| (ResourceType::GROUP, it.0.clone())));
         let stored = inputs.backup.iter().flat_map(|it| &it.base.groups);
         let stored = stored.map(|it| (ResourceType::GROUP, it.id.clone()));
         scope
@@ -79,28 +62,35 @@ impl Scope {
             .admin
             .list_transactions(&TransactionFilter::default())
             .await;
-        let ids = transactions
-            .context("list the transactional ids")?
-            .into_iter();
-        scope
-            .settled
-            .extend(ids.map(|it| (ResourceType::TRANSACTIONAL_ID, it.transactional_id)));
+        for transaction in transactions.context("list the transactional ids")? {
+            scope.add_own((ResourceType::TRANSACTIONAL_ID, transaction.transactional_id));
+        }
+        if scope.own.is_some() {
+            let system = system
+                .into_iter()
+                .map(|it| (ResourceType::TOPIC, it.clone()));
+            scope.settled.extend(system);
+        }
         Ok(scope)
+    }
+
+    fn add_own(&mut self, resource: Resource) {
+        self.own.get_or_insert_with(|| resource.clone());
+        self.settled.insert(resource);
     }
 
     /// The description of a settled resource to which `acl` adds a rule that `existing` lacks.
     pub(super) fn changed_by(&self, acl: &Acl, existing: &BTreeSet<Acl>) -> Option<String> {
-        let kind = match acl.resource_type {
-            ResourceType::TOPIC => "topic",
-            ResourceType::GROUP => "group",
-            ResourceType::TRANSACTIONAL_ID => "transactional id",
-            // Most rights on the cluster, on users and on tokens lead to rights on all topics.
-            _ => {
-                let is_harmless =
-                    [AclOperation::CREATE, AclOperation::IDEMPOTENT_WRITE].contains(&acl.operation);
-                let topic = self.own_topic.as_ref().filter(|_| !is_harmless)?;
-                return Some(format!("a cluster with the topic {}", Quoted(topic)));
-            }
+        let Some(kind) = noun(acl.resource_type) else {
+            // Most rights on the cluster, on users and on tokens lead to rights on all resources.
+            let is_harmless =
+                [AclOperation::CREATE, AclOperation::IDEMPOTENT_WRITE].contains(&acl.operation);
+            let (kind, name) = self.own.as_ref().filter(|_| !is_harmless)?;
+            return Some(format!(
+                "a cluster with the {} {}",
+                noun(*kind)?,
+                Quoted(name)
+            ));
         };
         let mut names = matched(&self.settled, acl).peekable();
         names.peek()?;
@@ -125,6 +115,16 @@ impl Scope {
                     acl.permission,
                 )
             })
+    }
+}
+
+/// The noun for a type of resource that a [`Scope`] lists.
+const fn noun(kind: ResourceType) -> Option<&'static str> {
+    match kind {
+        ResourceType::TOPIC => Some("topic"),
+        ResourceType::GROUP => Some("group"),
+        ResourceType::TRANSACTIONAL_ID => Some("transactional id"),
+        _ => None,
     }
 }
 
@@ -172,7 +172,7 @@ mod tests {
         let scope = Scope {
             settled: topics(&["a", "salaries"]),
             restored: topics(&["*", "clicks", "sales"]),
-            own_topic: None,
+            own: None,
         };
         let existing = BTreeSet::from([acl("a", PatternType::PREFIXED)]);
         for (name, pattern, limited) in [

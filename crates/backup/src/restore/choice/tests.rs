@@ -307,6 +307,29 @@ async fn an_inconsistent_restore_point_gives_way_to_a_recent_sound_one() {
 }
 
 #[tokio::test]
+async fn a_restore_point_that_is_passed_over_does_not_vouch_for_later_uploads() {
+    let mut site = Site::with(&[(1, at(1000)), (1, marked(at(2000), MarkKind::Stale))]).await;
+    let backup = site.backup("").await;
+    assert_eq!((backup.base.time, backup.is_followed(id(1))), (1000, false));
+}
+
+#[tokio::test]
+async fn acls_from_after_a_loss_of_metadata_count_as_missing() {
+    let mut later = marked(at(2000), MarkKind::RecordsLost);
+    later.marks[0].topic = None;
+    later.acls.as_mut().unwrap().value.clear();
+    let mut site = Site::with(&[(1, at(1000)), (1, later)]).await;
+    let missing = site.backup("--until 1500").await.missing_of(None).concat();
+    assert!(missing.contains(&option(1, 1000)), "{missing}");
+    assert!(
+        site.backup(&option(1, 1000))
+            .await
+            .missing_of(None)
+            .is_empty()
+    );
+}
+
+#[tokio::test]
 async fn segments_that_no_backup_lists_are_restored_only_by_an_unambiguous_name() {
     let mut site = Site::with(&[(1, at(1000))]).await;
     site.stored = [2, 3].map(|it| ("orders".to_owned(), id(it))).into();

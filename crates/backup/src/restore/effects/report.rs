@@ -136,7 +136,8 @@ impl fmt::Display for Effects {
         if let Some(floor) = self.floors.producer {
             writeln!(
                 f,
-                "New producer ids: from {floor}. Restart any producer that has already used this cluster."
+                "New producer ids: from {floor}. Restart any producer that has already used this cluster: if it shares its id \
+                 with a producer of the source, their records may be dropped as duplicates."
             )?;
         }
         if let Some(floor) = self.floors.schema {

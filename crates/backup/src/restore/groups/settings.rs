@@ -11,7 +11,7 @@ use crate::{
         Plan,
         effects::{Inputs, noted},
         origin::{Fact, Map},
-        steps::Step,
+        steps::{Step, Steps},
     },
     state::{GroupSettings, State, Version},
 };
@@ -53,7 +53,7 @@ fn readers<'s>(plan: &Plan, inputs: &Inputs<'_>, state: &'s State) -> BTreeSet<&
     groups.map(|it| &*it.id).collect()
 }
 
-/// Whether the group has a life of its own in the target, so that a setting which it lacks may have been removed on purpose.
+/// Whether the target uses the group apart from this restore, so that a setting which it lacks may have been removed on purpose.
 fn is_established(plan: &Plan, inputs: &Inputs<'_>, group: &str) -> bool {
     let is_other = |topic: &str| plan.topics.iter().all(|it| it.name != topic);
     let existing = inputs.groups.0.get(group);
@@ -79,7 +79,6 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>, state: &State) ->
             .iter()
             .filter(|it| is_whole || readers.contains(&**it.0)),
     );
-    let is_done = is_whole && plan.effects.steps.is_done(Step::GroupSettings);
     if is_whole && !stored.is_empty() {
         plan.effects.steps.due.push(Step::GroupSettings);
     }
@@ -90,6 +89,7 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>, state: &State) ->
         .await
         .context("read the settings of the groups")?;
     for ((group, settings), (resource, entries)) in stored.into_iter().zip(described) {
+        let is_done = is_whole && plan.effects.steps.has_item(Step::GroupSettings, group);
         let is_settled = is_done || is_established(plan, inputs, group);
         let (mut new, mut left_out) = (Map::new(), Vec::new());
         for (key, value) in settings {
@@ -140,6 +140,7 @@ async fn check(plan: &mut Plan, inputs: &Inputs<'_>, group: &str, settings: &Map
 pub(in crate::restore) async fn set_settings(
     admin: &Admin,
     groups: &GroupSettings,
+    steps: &Steps,
 ) -> Result<(), Error> {
     for (group, settings) in groups {
         let altered = admin
@@ -149,6 +150,8 @@ pub(in crate::restore) async fn set_settings(
             "change the settings of the group {}",
             Quoted(group)
         ))?;
+        steps.finish_item(admin, Step::GroupSettings, group).await?;
     }
-    Ok(())
+    let items = Vec::from_iter(groups.keys().cloned());
+    steps.finish(admin, Step::GroupSettings, &items).await
 }

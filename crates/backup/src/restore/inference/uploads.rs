@@ -123,15 +123,18 @@ pub(in crate::restore) async fn list_uploads(
     Ok(uploads)
 }
 
-/// The last segment that was uploaded after the backup of `time`, if it has records beyond `listed`.
+/// The last segment that was uploaded after the backup of `time`, if it has records beyond `listed`. The inner error is
+/// that of a manifest which may be such a segment's, and which needs a key pair or a permission.
 pub(in crate::restore) async fn last_upload_after(
     source: &Source,
     (topic, index): (&Selected<'_>, i32),
-    listed: &Partition,
+    listed: Option<&Partition>,
     time: i64,
-) -> Result<Option<RemoteSegment>, Error> {
+) -> Result<Option<Result<RemoteSegment, StoreError>>, Error> {
     let prefix = format!("{}-{}/{index}/", topic.name, topic.id);
-    let named = listed.segments.last().map(|it| &it.segment);
+    let named = listed
+        .and_then(|it| it.segments.last())
+        .map(|it| &it.segment);
     let after = named.map_or_else(String::new, |it| {
         format!("{prefix}{:020}", it.start_offset.0)
     });
@@ -146,17 +149,23 @@ pub(in crate::restore) async fn last_upload_after(
             let name = ObjectName::parse(&object.key).filter(|it| it.kind == ObjectKind::Manifest);
             name.is_some_and(|name| named.is_none_or(|it| it.id != name.id))
         });
-    let end = listed.bounds.as_ref().map_or(0, |it| it.value.end);
+    let end = listed
+        .and_then(|it| it.bounds.as_ref())
+        .map_or(0, |it| it.value.end);
+    let mut blocked = None;
     for object in later.rev().take(CONCURRENT_READS) {
         match source.segments.describe(&object.key).await {
             Ok(segment) if segment.next_offset().0 <= end => break,
-            Ok(segment) if segment.started_at.0 >= time => return Ok(Some(segment)),
+            Ok(segment) if segment.started_at.0 >= time => return Ok(Some(Ok(segment))),
             Err(error) if !is_of_object(&error) => return Err(error).context("read a manifest"),
-            // It is unreadable, or from an abandoned history.
+            Err(error) if !matches!(error.reason(), StoreCause::Missing | StoreCause::Damaged) => {
+                blocked = Some(Err(error))
+            }
+            // The segment is lost, or belongs to an abandoned history.
             _ => {}
         }
     }
-    Ok(None)
+    Ok(blocked)
 }
 
 /// Reads the manifests of the segments that start before `limit`, and checks those that are not `skipped`. Returns all that

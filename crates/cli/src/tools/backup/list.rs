@@ -62,7 +62,7 @@ pub(super) fn utc(millis: i64) -> String {
     Timestamp::from_millisecond(millis).map_or_else(|_| millis.to_string(), |it| format!("{it:.3}"))
 }
 
-/// A mark is explained below the first of the consecutive restore points that have it.
+/// Writes the restore points of one backup. A mark is explained below the first of the consecutive restore points that have it.
 fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
     let (heading, width) = if is_of_topic {
         ("TOPIC-ID", 22)
