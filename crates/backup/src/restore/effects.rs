@@ -15,7 +15,7 @@ use super::{
     choice::Backup,
     groups::{self, ExistingGroups, GroupPlan},
     ids::Floors,
-    origin::{Fact, Origin, SOURCE},
+    origin::{Fact, Origin, SOURCE, hash},
     partition::PartitionPlan,
     quotas, schemas,
     steps::{Step, Steps},
@@ -26,6 +26,9 @@ use crate::{
     state::{GroupSettings, Part, Quota},
     utc,
 };
+
+/// The most excluded topics that the origin of a topic has room for.
+const MAX_EXCLUDED: usize = 200;
 
 #[derive(Debug, Default)]
 pub(super) struct Effects {
@@ -103,6 +106,9 @@ pub(super) async fn plan(
 
 /// Completes the origin of each topic with what a later run needs (E3, E4).
 fn record_facts(plan: &mut Plan, target: &Target, options: &Options) {
+    let is_whole = options.topics.is_empty()
+        && plan.backup.is_some()
+        && options.excluded.len() <= MAX_EXCLUDED;
     for topic in &mut plan.topics {
         let earlier = target.origin_of(&topic.name);
         // A damaged segment does not count, since the topic stays closed until it is repaired or skipped.
@@ -116,6 +122,7 @@ fn record_facts(plan: &mut Plan, target: &Target, options: &Options) {
         let is_left_out = |fact| earlier.is_none_or(|it| it.has(fact));
         let facts = [
             (Fact::Incomplete, has_loss || had_loss),
+            (Fact::Whole, is_whole),
             (
                 Fact::NoAcls,
                 options.skips_acls && is_left_out(Fact::NoAcls),
@@ -129,6 +136,8 @@ fn record_facts(plan: &mut Plan, target: &Target, options: &Options) {
                 earlier.is_some_and(|it| it.has(Fact::OffsetsSet)),
             ),
         ];
+        let excluded = options.excluded.iter().filter(|_| is_whole);
+        topic.origin.excluded = excluded.map(|it| hash(it)).collect();
         topic.origin.facts = facts.iter().filter(|it| it.1).map(|it| it.0).collect();
         topic
             .origin

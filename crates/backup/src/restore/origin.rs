@@ -42,14 +42,17 @@ pub(super) enum Fact {
     NoGroups,
     /// All groups have their offsets in the topic, except [`Origin::failed_groups`].
     OffsetsSet,
+    /// The run has also created all other topics of its restore point, except [`Origin::excluded`].
+    Whole,
 }
 
 impl Fact {
-    const NAMES: [(Self, &str); 4] = [
+    const NAMES: [(Self, &str); 5] = [
         (Self::Incomplete, "incomplete"),
         (Self::NoAcls, "no-acls"),
         (Self::NoGroups, "no-groups"),
         (Self::OffsetsSet, "offsets-set"),
+        (Self::Whole, "whole"),
     ];
 }
 
@@ -75,6 +78,8 @@ pub(super) struct Origin {
     pub(super) facts: BTreeSet<Fact>,
     /// The [`hash`] of each group whose offsets could not be set.
     pub(super) failed_groups: BTreeSet<u64>,
+    /// The [`hash`] of each topic that a whole restore has left out.
+    pub(super) excluded: BTreeSet<u64>,
     /// The [`hash`] of the key and the value of each `--config` that was applied.
     pub(super) given: BTreeMap<u64, u64>,
     /// The settings that take effect when retention is enabled. `None` stands for the cluster's default. The controller
@@ -103,6 +108,7 @@ impl Origin {
                     .facts
                     .extend([Fact::NAMES.iter().find(|it| it.1 == name)?.0]),
                 ("failed", group) => origin.failed_groups.extend([group.parse::<u64>().ok()?]),
+                ("excluded", topic) => origin.excluded.extend([topic.parse::<u64>().ok()?]),
                 ("given", pair) => {
                     let (key, value) = pair.split_once(':')?;
                     origin.given.insert(key.parse().ok()?, value.parse().ok()?);
@@ -123,6 +129,13 @@ impl Origin {
     pub(super) fn is_from(&self, backup: &BackupId) -> bool {
         let name = self.backup.as_deref().and_then(|it| it.rsplit_once('/'));
         name.is_some_and(|(id, _)| id == backup.to_string())
+    }
+
+    /// Whether the run that has finished this topic has also created the topic `name` with the origin `other`.
+    pub(super) fn has_created(&self, name: &str, other: &Self) -> bool {
+        self.has(Fact::Whole)
+            && (&self.backup, self.until) == (&other.backup, other.until)
+            && !self.excluded.contains(&hash(name))
     }
 
     /// Whether an earlier run has set the offsets of `group`.
@@ -169,6 +182,9 @@ impl fmt::Display for Origin {
         }
         for group in &self.failed_groups {
             write!(f, " failed={group}")?;
+        }
+        for topic in &self.excluded {
+            write!(f, " excluded={topic}")?;
         }
         for (key, value) in &self.given {
             write!(f, " given={key}:{value}")?;
@@ -266,6 +282,7 @@ mod tests {
             skipped_segments: vec![id(2)],
             facts: Fact::NAMES.map(|it| it.0).into(),
             failed_groups: [hash("a b")].into(),
+            excluded: [3].into(),
             given: [(1, 2)].into(),
             deferred: hold_retention(&mut held, &defaults, true),
             ..Origin::default()

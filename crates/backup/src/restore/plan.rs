@@ -214,6 +214,12 @@ impl Plan {
         let topic = planner.topic(admin, selected, name, earlier).await?;
         match earlier {
             None if topic.partitions.is_empty() => return Ok(()),
+            None if planner.options.topics.is_empty() && planner.target.has_deleted(name, &topic.origin) => {
+                self.missing.push(format!(
+                    "The topic {name} was deleted after an earlier run had created it, and is left out. --topic {name} restores it."
+                ));
+                return Ok(());
+            }
             Some(earlier) if earlier.digest != topic.origin.digest => self.obstacles.push(format!(
                 "The restore of {name} began with other objects than the bucket has now, and cannot continue. Restore it \
                  under another name with --as. The unfinished topic may have records that the bucket no longer has."

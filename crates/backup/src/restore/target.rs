@@ -102,6 +102,14 @@ impl Target {
         self.topics.get(name)?.origin.as_ref()
     }
 
+    /// Whether the absent topic `name` was created with this origin by a whole restore that has finished another topic.
+    pub(super) fn has_deleted(&self, name: &str, origin: &Origin) -> bool {
+        let finished = self.topics.values().filter(|it| !it.is_in_progress);
+        finished
+            .flat_map(|it| &it.origin)
+            .any(|it| it.has_created(name, origin))
+    }
+
     /// The topics whose restore has not finished.
     pub(super) fn interrupted(&self) -> impl Iterator<Item = (&str, &Origin)> {
         let topics = self.topics.iter().filter(|it| it.1.is_in_progress);

@@ -206,3 +206,25 @@ fn a_sample_that_cannot_be_read_does_not_clear_a_topic_of_foreign_schemas() {
     );
     new.lose();
 }
+
+#[test]
+fn a_later_run_adds_an_excluded_topic_but_not_a_deleted_one() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(Site::start(1, bucket.path(), ""));
+    for topic in ["deleted", "excluded"] {
+        old.ok(&format!("topics --create --topic {topic}"));
+    }
+    old.await_backup("excluded");
+    old.lose();
+    let new = Site::start(1, bucket.path(), "ottla.backup.enable=false\n");
+    new.restore("--exclude excluded --execute").ok();
+    new.ok("topics --delete --topic deleted");
+    let (code, again) = new.restore_json("--execute");
+    assert_eq!(
+        (code, &again["result"]["topics"]),
+        (3, &json!(["excluded"])),
+        "{again:#}"
+    );
+    new.restore("--topic deleted --execute").ok();
+    new.lose();
+}

@@ -221,3 +221,27 @@ fn a_deleted_topic_gets_no_right_that_was_revoked_since_the_last_backup() {
     assert_has(&plan, &["0 ACLs", r#"ACL left out: ALLOW "User:bob""#]);
     site.lose();
 }
+
+#[test]
+fn an_acl_that_the_target_refuses_does_not_count_as_restored() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(secured(&bucket));
+    // A range of hosts needs this version.
+    let upgrade = "features --bootstrap-server {B} upgrade --release-version 4.4-IV1";
+    old.cluster.run(upgrade).ok();
+    for acl in [ALICE, BOB, &format!("{INTERN} --deny-host 10.0.0.0/8")] {
+        old.ok(&format!("acls --add {acl}"));
+    }
+    old.await_backup("orders");
+    old.lose();
+
+    let new = secured(&bucket);
+    for _ in 0..2 {
+        assert_has(&new.restore("--execute").err, &["Cannot create an ACL"]);
+    }
+    new.ok(&format!("acls --remove --force {BOB}"));
+    new.cluster.run(upgrade).ok();
+    new.restore("--execute").ok();
+    await_principals(&new, &["alice", "intern"]);
+    new.lose();
+}
