@@ -7,7 +7,7 @@ mod sharded_map;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ottla_types::{PartitionIndex, TopicId, TopicPartition};
+use ottla_types::{PartitionIndex, TopicId};
 
 use self::sharded_map::ShardedMap;
 use super::partition::Partition;
@@ -37,10 +37,6 @@ impl Partitions {
 
     pub(crate) fn by_name(&self, name: &str, index: i32) -> Option<&Arc<Partition>> {
         at(self.by_name.get(name)?, index)
-    }
-
-    pub(crate) fn contains(&self, name: &TopicPartition) -> bool {
-        self.by_name(&name.topic, name.partition.0).is_some()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Arc<Partition>> {

@@ -126,7 +126,7 @@ impl Directory {
         self.change_first_dirty(|offsets| offsets.remove(partition).is_some())
     }
 
-    /// Like [`Self::clear_offsets`], for a kept log. Its start is stored, so that no crash brings deleted records back.
+    /// Replaces the offsets of a partition with the `start` of its kept log, so that no crash brings deleted records back.
     pub(super) fn reset_offsets(
         &self,
         partition: &TopicPartition,
@@ -154,21 +154,16 @@ impl Directory {
 
     /// Writes the checkpoint files with the offsets of all partitions in this log directory.
     ///
-    /// Partitions whose logs are not opened yet keep the offsets that the files have (D2).
+    /// Partitions whose logs are not opened yet keep the offsets that the files have (D2). So do retired ones, since
+    /// the start after a crash may keep their directories for an undelete.
     pub(super) fn write_checkpoints(
         &self,
         hosted: &Partitions,
     ) -> Result<(), StorageDirectoryError> {
+        let retired = BTreeSet::from_iter(self.retired.lock().iter().map(|it| it.name()));
         let mut checkpoints = self.checkpoints.lock();
-        let unopened = |offsets: &PartitionOffsets| -> Vec<(TopicPartition, Offset)> {
-            let offsets = offsets.iter().filter(|(name, _)| !hosted.contains(name));
-            offsets
-                .map(|(name, offset)| (name.clone(), *offset))
-                .collect()
-        };
-        let mut recovery_points = unopened(&checkpoints.recovery_points);
-        let mut log_starts = unopened(&checkpoints.log_starts);
-        let mut high_watermarks = unopened(&checkpoints.high_watermarks);
+        let (mut recovery_points, mut log_starts) = (Vec::new(), Vec::new());
+        let mut high_watermarks = Vec::new();
         let inside = |partition: &&Arc<Partition>| {
             partition.directory() == self.id && !partition.is_retired()
         };
@@ -188,12 +183,21 @@ impl Directory {
             recovery_points.push((name.clone(), log.recovery_point()));
             high_watermarks.push((name, partition.checkpointed_high_watermark()));
         }
-        // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of
-        // them empty.
+        // This runs after the loop, so that a partition that is retired meanwhile is in at least one of the two lists.
+        let with_closed = |stored: &PartitionOffsets, open: Vec<_>| {
+            let closed = stored.iter().filter(|(name, _)| {
+                let partition = hosted.by_name(&name.topic, name.partition.0);
+                partition.is_none_or(|it| it.is_retired()) || retired.contains(*name)
+            });
+            let closed = closed.map(|(name, offset)| (name.clone(), *offset));
+            // Collecting all entries at once fills the nodes of the map; inserting one by one leaves half of
+            // them empty.
+            closed.chain(open).collect()
+        };
         let now = Checkpoints {
-            recovery_points: recovery_points.into_iter().collect(),
-            log_starts: log_starts.into_iter().collect(),
-            high_watermarks: high_watermarks.into_iter().collect(),
+            recovery_points: with_closed(&checkpoints.recovery_points, recovery_points),
+            log_starts: with_closed(&checkpoints.log_starts, log_starts),
+            high_watermarks: with_closed(&checkpoints.high_watermarks, high_watermarks),
             is_stale: false,
         };
         if *checkpoints == now {
