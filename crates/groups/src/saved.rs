@@ -17,7 +17,7 @@ use std::{
 };
 
 use ottla_protocol::saved_offsets::SavedGroup;
-use ottla_types::{Mono, Now, Offset, ProducerId, Saturate, TopicId, Uuid};
+use ottla_types::{Mono, Now, Offset, ProducerId, Saturate, TopicId, Uuid, WallMs};
 use ottla_wire::EncodeError;
 
 pub use record::is_saved_offset;
@@ -30,9 +30,9 @@ use crate::{
     record::{KeyValue, RecordFault, offset_record, offset_tombstone},
 };
 
-/// A batch is appended when it has this size.
+/// The size at which a batch is appended.
 const BATCH_BYTES: usize = 32 << 10;
-/// Ids are ordered as two signed numbers.
+/// The lowest topic id. Ids are ordered as two signed numbers.
 const LOWEST_ID: TopicId = Uuid([0x80, 0, 0, 0, 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0, 0]);
 /// The pause after a failed append.
 const RETRY: Duration = Duration::from_secs(1);
@@ -42,9 +42,9 @@ const RETRY: Duration = Duration::from_secs(1);
 pub enum TopicState {
     /// The topic exists under this name.
     Live(Arc<str>),
-    /// It is deleted, and can be undeleted.
+    /// The topic is deleted, and can be undeleted.
     Kept,
-    /// It is deleted for good.
+    /// The topic is deleted for good.
     Purged,
     /// The metadata does not mention the id.
     Unknown,
@@ -69,11 +69,11 @@ struct SavedOffset {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Stage {
-    /// Its record is missing or out of date.
+    /// The offset's saved record is missing or out of date.
     #[default]
     Changed,
     Written,
-    /// The deletion of its record is not committed yet.
+    /// The deletion of the offset's saved record is not committed yet.
     Leaving,
 }
 
@@ -122,7 +122,8 @@ impl SavedOffsets {
         }
     }
 
-    /// Notes a commit. One that was admitted before its topic's deletion may arrive after it, and is then saved too.
+    /// Schedules a review if a commit concerns a saved offset. A commit that was admitted before its topic's deletion
+    /// may arrive after it.
     pub(crate) fn note_commit(&mut self, key: &OffsetKey, topic: TopicId) {
         if !self.entries.is_empty() && self.entries.contains_key(&SavedKey::of(key, topic)) {
             self.review_at = Some(Mono::default());
@@ -191,20 +192,21 @@ impl Batch {
 }
 
 impl Coordinator {
-    /// Saves the offsets of kept topics, restores those of undeleted topics, and deletes those of purged ones. `removed`
-    /// has the topics that were just deleted, since old records of offsets have no topic id.
+    /// Saves the offsets of kept topics, restores those of undeleted topics, and deletes those of purged ones.
+    /// Some records of offsets have no topic id, so `deleted_since` finds the topic that had a name at the time of a
+    /// commit, if it was deleted since.
     ///
     /// The coordinator must be loaded, and `state_of` at least as new as the metadata of all earlier coordinators.
     #[doc(hidden)]
     pub fn review_offsets(
         &mut self,
         now: Now,
-        removed: &BTreeMap<Arc<str>, TopicId>,
+        deleted_since: &dyn Fn(&str, WallMs) -> Option<TopicId>,
         state_of: &mut dyn FnMut(TopicId) -> TopicState,
     ) {
         self.saved.review_at = None;
         let batch = &mut Batch::default();
-        for (key, kept) in self.offsets_without_topic(removed, state_of) {
+        for (key, kept) in self.offsets_without_topic(deleted_since, state_of) {
             let entry = self.offsets.entry(&key.group, &key.topic, key.partition);
             if let Some((topic, entry)) = kept.zip(entry) {
                 let saved_key = SavedKey::of(&key, topic);
@@ -228,28 +230,28 @@ impl Coordinator {
     /// The offsets that must leave their groups, each with its topic's id if it is to be saved.
     fn offsets_without_topic(
         &self,
-        removed: &BTreeMap<Arc<str>, TopicId>,
+        deleted_since: &dyn Fn(&str, WallMs) -> Option<TopicId>,
         state_of: &mut dyn FnMut(TopicId) -> TopicState,
     ) -> Vec<(OffsetKey, Option<TopicId>)> {
         let mut found = Vec::new();
         let groups = self.offsets.groups();
         let topics = groups.flat_map(|(group, topics)| topics.iter().map(move |it| (group, it)));
         for (group, (name, entries)) in topics {
-            let removed = removed.get(name).copied();
             for (&partition, entry) in entries {
                 let newest = entry
                     .undecided()
                     .last()
                     .map(|it| it.1)
                     .or_else(|| entry.latest());
+                let removed = || deleted_since(name, WallMs(newest?.commit_timestamp));
                 let id = match newest.map(|it| it.topic_id) {
-                    Some(TopicId::ZERO) => removed,
+                    Some(TopicId::ZERO) => removed(),
                     id => id,
                 };
                 let kept = match id.map(&mut *state_of) {
                     None => continue,
                     Some(TopicState::Live(current)) if current == *name => continue,
-                    Some(TopicState::Unknown) if removed.is_none() => continue,
+                    Some(TopicState::Unknown) if removed().is_none() => continue,
                     Some(TopicState::Live(_) | TopicState::Kept) => id,
                     Some(TopicState::Purged | TopicState::Unknown) => None,
                 };
@@ -316,7 +318,7 @@ impl Coordinator {
         if is_superseded || kind == GroupKind::Share {
             return;
         }
-        // A group without members and offsets has expired. An append can create only one group.
+        // The group may have expired while it had no offsets. It gets a new batch, since an append can create only one group.
         if kind == GroupKind::Missing {
             self.append_batch(now, batch);
             let mut group = Group::new(Arc::clone(&key.group), now.wall);

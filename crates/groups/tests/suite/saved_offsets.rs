@@ -1,7 +1,5 @@
 //! Offsets survive the deletion of their topic, with transactions, failed appends and moves of the coordinator.
 
-use std::collections::BTreeMap;
-
 use ottla_groups::{
     Call, CallDetails, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue,
     Now, Offset, Output, ProducerId, RequestToken, TopicId, TopicState, Uuid, is_saved_offset,
@@ -88,8 +86,7 @@ impl Host {
     }
 
     fn review(&mut self, fails: bool) {
-        let removed =
-            BTreeMap::from_iter((self.state == TopicState::Kept).then(|| ("a".into(), ID)));
+        let removed = |name: &str, _| (self.state == TopicState::Kept && name == "a").then_some(ID);
         self.coordinator
             .review_offsets(Now::default(), &removed, &mut |_| self.state.clone());
         self.settle(fails);

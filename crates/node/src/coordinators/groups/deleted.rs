@@ -3,12 +3,15 @@
 //! A review compares the offsets with the published image. It runs after the load too, so it does not matter which
 //! broker was the coordinator at a deletion, or whether there was one.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{cell::LazyCell, collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_groups::{GroupRequest, TopicState};
-use ottla_metadata::{Image, deleted};
+use ottla_metadata::{
+    Image,
+    deleted::{self, Note, State},
+};
 use ottla_protocol::saved_offsets::{GroupsQuestion, SavedGroup};
-use ottla_types::{Mono, Now, Offset, TopicId};
+use ottla_types::{Mono, Now, Offset, TopicId, WallMs};
 
 use super::Groups;
 use crate::topics::OFFSETS_TOPIC;
@@ -27,7 +30,7 @@ pub(super) struct Reviews {
     retry_at: Option<Mono>,
     /// The topics that were deleted since the last review.
     pub(super) removed: BTreeMap<Arc<str>, TopicId>,
-    /// The name and deadline of each announced undelete. A consumer may learn of it before this node does.
+    /// The name and deadline of each announced undelete. A consumer may see the topic before this node does.
     announced: BTreeMap<TopicId, (String, Mono)>,
 }
 
@@ -37,6 +40,23 @@ fn state_of(image: &Image, id: TopicId) -> TopicState {
         None if deleted::is_kept(image, id) => TopicState::Kept,
         None if deleted::is_purged(image, id) => TopicState::Purged,
         None => TopicState::Unknown,
+    }
+}
+
+/// The notes about deleted topics, by their names and the times of their deletions.
+struct Deletions(BTreeMap<(String, WallMs), Note>);
+
+impl Deletions {
+    fn of(image: &Image) -> Self {
+        let notes = deleted::notes(image).map(|it| ((it.name.clone(), it.deleted_at), it));
+        Self(notes.collect())
+    }
+
+    /// The first topic of this name that was deleted after `time`. A purged topic is left out, so that no offset is
+    /// deleted only because of a timestamp.
+    fn first_after(&self, name: &str, time: WallMs) -> Option<TopicId> {
+        let (_, note) = self.0.range((name.to_owned(), time)..).next()?;
+        (note.name == name && note.state != State::Purged).then_some(note.id)
     }
 }
 
@@ -70,17 +90,25 @@ impl Groups {
             self.reviews.retry_at = Some(now.mono + PUBLICATION_WAIT);
             return;
         }
+        let is_first = self.reviews.position.is_none();
         (self.reviews.position, self.reviews.retry_at) = (Some(image.position().offset), None);
         let announced = &mut self.reviews.announced;
         announced.retain(|id, (_, until)| now.mono < *until && deleted::is_kept(&image, *id));
         let removed = std::mem::take(&mut self.reviews.removed);
+        // Only the notes tell of deletions before the load.
+        let earlier = LazyCell::new(|| Deletions::of(&image));
+        let deleted_since = |name: &str, time| {
+            let missed = is_first.then(|| earlier.first_after(name, time));
+            missed.flatten().or_else(|| removed.get(name).copied())
+        };
         let mut states = BTreeMap::new();
-        self.coordinator.review_offsets(now, &removed, &mut |id| {
-            states
-                .entry(id)
-                .or_insert_with(|| state_of(&image, id))
-                .clone()
-        });
+        self.coordinator
+            .review_offsets(now, &deleted_since, &mut |id| {
+                states
+                    .entry(id)
+                    .or_insert_with(|| state_of(&image, id))
+                    .clone()
+            });
     }
 
     /// Whether `request` fetches offsets that are about to be restored. Without them, a consumer would reset its position.
