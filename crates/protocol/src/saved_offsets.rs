@@ -8,7 +8,8 @@ use ottla_types::{PartitionIndex, TopicId};
 pub struct GroupsQuestion {
     /// The deleted topic.
     pub topic: TopicId,
-    /// The name under which it is about to return. For up to 30 seconds, its groups then wait for their offsets in it.
+    /// The name under which the topic is about to return. For up to 30 seconds, an OffsetFetch for that name then waits
+    /// until the saved offsets are back.
     pub returns_as: Option<String>,
 }
 
@@ -28,9 +29,9 @@ pub struct GroupsReport {
 pub struct SavedGroup {
     /// The group id.
     pub id: String,
-    /// Whether it is a share group.
+    /// Whether the group is a share group.
     pub is_share: bool,
-    /// Whether it has members.
+    /// Whether the group has members.
     pub has_members: bool,
     /// The number of partitions with an offset.
     pub partitions: i32,

@@ -27,9 +27,9 @@ pub(crate) struct Placement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Source {
-    /// It has every committed record.
+    /// The copy has every committed record.
     Complete = b'c',
-    /// It may lack records.
+    /// The copy may lack records.
     Partial = b'p',
     /// There is no copy.
     Empty = b'e',
@@ -77,7 +77,7 @@ pub(crate) fn placements(image: &Image, id: TopicId) -> Option<Vec<Placement>> {
     text.split(' ').map(placement).collect()
 }
 
-/// The records that save a topic. A reassignment is cancelled, and its throttles are dropped.
+/// The records that save a topic's placements and settings, without the new replicas and throttles of a reassignment.
 pub(crate) fn save(image: &Image, topic: &Topic) -> Vec<VersionedRecord> {
     let word = |it: &Partition| {
         let replicas = it

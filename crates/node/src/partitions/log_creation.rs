@@ -282,7 +282,7 @@ impl HostedPartitions {
         for partition in pending.finish(finished) {
             let id = partition.id();
             self.retire_created(partition, out);
-            // The undelete has found this creation pending, and has queued none.
+            // The undelete queued no creation, since this cancelled one was still pending.
             if self.directories.is_undeleted(id.0) {
                 pending.state.lock().lacking_space.insert(id);
             }

@@ -32,9 +32,9 @@ use crate::fs::{FileSystem, remove_leftover};
 /// A kept replica.
 #[derive(Clone, Debug)]
 pub struct KeptReplica {
-    /// Its directory.
+    /// The replica's `-stray` directory.
     pub directory: PartitionDirectory,
-    /// The content of its file.
+    /// The contents of the replica's `ottla.kept`.
     pub file: KeptFile,
 }
 
@@ -54,9 +54,9 @@ pub struct KeptReplicas {
 #[derive(Debug, Default)]
 struct Root {
     path: PathBuf,
-    /// Never locked during I/O. A partition can have copies from several deletions.
+    /// The kept replicas, possibly several of one partition. The lock is never held during I/O.
     replicas: Mutex<BTreeMap<Key, Arc<KeptReplica>>>,
-    /// Held while a replica is erased or taken (K3).
+    /// The lock that is held while a replica is erased or brought back (K3).
     leaving: Mutex<()>,
     /// The number of replicas that were erased to free space.
     reclaimed: AtomicU64,
@@ -122,7 +122,7 @@ impl KeptReplicas {
                 path.display()
             );
         }
-        // The topic in the name may be shortened already, which gives the same name again.
+        // The file must be the one that was written for this directory (K1). Shortening a long topic name again changes nothing.
         parsed.filter(|it| {
             directory
                 .path
@@ -174,7 +174,7 @@ impl KeptReplicas {
         let Some(taken) = taken else {
             return Ok(None);
         };
-        // An operator may have removed it, which is no failure of the disk.
+        // An operator may have removed the directory, which is no failure of the disk.
         if self
             .fs
             .metadata(&replica.directory.path)
@@ -291,7 +291,7 @@ impl KeptReplicas {
     ) -> io::Result<()> {
         let marked = root.join(suffixed_name(&directory.partition, unique, Role::Deleted));
         let path = match self.fs.rename(&directory.path, &marked) {
-            // The new name may need a block. The remains of an interrupted removal show in their size.
+            // A full disk may refuse the new name. If the removal is then interrupted, the smaller size marks the copy as damaged.
             Err(error) if reclaiming::is_no_space(&error) => &directory.path,
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => self.fs.sync_dir(root).map(|()| &marked)?,

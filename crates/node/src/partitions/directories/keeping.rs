@@ -72,13 +72,14 @@ impl Directories {
             .is_some_and(|(note, _)| note.state.is_undeleted())
     }
 
-    /// Whether a topic is closed. Unlike its configuration, this changes before the roles of its partitions do.
+    /// Whether a topic is undeleted and not open yet. The answer changes before the roles of the topic's partitions do,
+    /// whereas their configuration changes afterwards.
     pub(crate) fn is_closed(&self, topic: TopicId) -> bool {
         self.latest()
             .is_some_and(|it| deleted::is_closed(&it.image, topic))
     }
 
-    /// The note for which a replica that is no longer served must be kept.
+    /// The note about a replica's topic, if the replica must be kept when it is no longer served.
     pub(super) fn reason_to_keep(&self, id: ReplicaId) -> Option<Note> {
         let (note, latest) = self.note(id.0)?;
         let is_kept = match note.state {
@@ -89,7 +90,7 @@ impl Directories {
         is_kept.then_some(note)
     }
 
-    /// The file for a closed log.
+    /// The contents of `ottla.kept` for a closed log.
     pub(super) fn kept_file(&self, note: &Note, log: &Log, high_watermark: Offset) -> KeptFile {
         let end = log.log_end_offset();
         KeptFile {
@@ -133,7 +134,7 @@ impl Directories {
         }
     }
 
-    /// Keeps a copy again whose log has turned out shorter than its `file` says (K3).
+    /// Returns a copy to the kept replicas as damaged, since its log is shorter than `file` says (K3).
     pub(super) fn keep_damaged(
         &self,
         dir_index: usize,
@@ -257,7 +258,7 @@ impl Directories {
         let id = (topic, name.partition);
         let is_closing =
             |it: &Directory| it.is_online() && it.retired.lock().iter().any(|it| it.id() == id);
-        // A partition stays among the retired ones until it is kept, so these come first.
+        // The retired partitions are searched first, since a partition leaves them only after it is kept.
         let closing = self
             .is_undeleted(topic)
             .then(|| self.all.iter().position(is_closing))
@@ -311,7 +312,8 @@ impl Directories {
         }
     }
 
-    /// Makes the kept copy of a partition its current replica, if there is one. Fails if K3 forbids to serve it.
+    /// Makes the kept copy of a partition its current replica, if there is one. Fails if the controller relies on
+    /// a copy that has shrunk or vanished (K3).
     pub(super) fn bring_back(
         &self,
         name: &TopicPartition,

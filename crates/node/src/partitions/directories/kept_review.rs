@@ -17,7 +17,7 @@ use crate::{
     support::with_causes,
 };
 
-/// Kept replicas leave a twentieth of a disk free, or this many bytes if that is less. The margin serves the journal,
+/// The free bytes that kept replicas leave on a disk, or a twentieth of it if that is less. The margin serves the journal,
 /// other processes, and file systems that report a lack of space only at a sync.
 const MARGIN: i64 = 1 << 30;
 
@@ -39,7 +39,7 @@ impl Directories {
     }
 
     /// Erases the replicas of purged topics in one log directory, and as many others as its free space requires. With
-    /// `now`, it erases the expired ones too, since a controller of another release purges nothing.
+    /// `now`, it erases the expired ones too, since Apache Kafka and older releases purge nothing as controllers.
     pub(crate) fn review_kept(
         &self,
         directory: &Directory,
@@ -83,7 +83,7 @@ impl Directories {
             let mut count = 0;
             for replica in replicas.iter().take_while(|_| is_purged || has_expired) {
                 let id = (topic, replica.directory.partition.partition);
-                // The replica of an undeleted topic may still be opened.
+                // An assigned replica of an undeleted topic needs its copy until its log is opened.
                 if !is_assigned(&latest.image, id, self.node)
                     || self.all.iter().any(|it| it.listed.contains(id))
                 {

@@ -14,7 +14,7 @@ use tracing::warn;
 use super::{KeptReplica, KeptReplicas, Root};
 use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
 
-/// Two directories count as one volume if their sizes are equal, and their free space differs by at most this.
+/// The largest difference in free space at which two directories on volumes of equal size count as on the same volume.
 const SAME_VOLUME_BYTES: u64 = 16 << 20;
 
 pub(super) fn is_no_space(error: &io::Error) -> bool {

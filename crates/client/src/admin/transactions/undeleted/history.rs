@@ -30,7 +30,7 @@ pub(super) enum Verdict {
 #[derive(Debug)]
 pub(super) struct History {
     topic: String,
-    /// A transaction that was complete before this time has its markers in the topic.
+    /// The time before which every complete transaction has its markers in the topic.
     since_ms: i64,
     producers: BTreeMap<i64, Producer>,
     /// The offset after the last replayed record of the current partition.
@@ -42,19 +42,19 @@ pub(super) struct History {
 #[derive(Debug, Default)]
 struct Producer {
     transactional_id: Option<String>,
-    /// A transaction that began after this time has no records in the topic.
+    /// The time after which no transaction with records in the topic began.
     until_ms: i64,
-    /// Whether compaction may have removed a transaction of interest.
+    /// Whether compaction may have removed one of the producer's transactions near the deletion.
     may_lack_some: bool,
     transactions: Vec<Transaction>,
 }
 
 #[derive(Debug)]
 struct Transaction {
-    /// The epoch of its records.
+    /// The producer epoch of the transaction's records.
     epoch: i16,
     has_own_epoch: bool,
-    /// Its partitions in the topic; `None` if only its completion is known.
+    /// The transaction's partitions in the topic; `None` if only its completion is known.
     partitions: Option<Vec<i32>>,
     state: i8,
 }
