@@ -10,7 +10,8 @@
 //! ```
 //!
 //! - D1 Only the active controller changes a note, and `Purged` is final.
-//! - D2 A note counts only while it agrees with the existence of its topic. Other controllers do not maintain notes.
+//! - D2 A note counts only while it agrees with the existence of its topic. Apache Kafka and older releases
+//!   delete topics without updating their notes.
 //! - D3 A note of an unknown version counts as absent, and is not removed.
 
 pub(crate) mod fields;
@@ -30,13 +31,13 @@ const LAST_UNDELETE: &str = "ottla.deleted.last.undelete";
 /// The stage of a deleted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// Brokers keep its replicas.
+    /// The topic is deleted, and brokers keep its replicas.
     Kept,
-    /// It is undeleted, but takes no records and applies no retention yet.
+    /// The topic is undeleted, but takes no records and applies no retention yet.
     Closed,
-    /// It is undeleted and in use.
+    /// The topic is undeleted and in use.
     Opened,
-    /// It has expired, was purged, or was never kept.
+    /// The topic has expired, was purged, or was never kept.
     Purged,
 }
 
@@ -63,26 +64,32 @@ impl State {
 pub struct Note {
     /// The topic's id.
     pub id: TopicId,
-    /// Its name at the deletion.
+    /// The topic's name at the deletion.
     pub name: String,
-    /// Its stage.
+    /// The topic's stage.
     pub state: State,
     /// The time of the deletion.
     pub deleted_at: WallMs,
-    /// The time at which it stops, or has stopped, being kept.
+    /// The time at which the topic stops, or has stopped, being kept.
     pub expires_at: WallMs,
     /// An offset in the metadata log that identifies the deletion.
     pub offset: Offset,
     /// The number of partitions.
     pub partitions: i32,
-    /// The highest leader epoch of its partitions.
+    /// The highest leader epoch of the topic's partitions.
     pub leader_epoch: LeaderEpoch,
     /// The highest partition epoch.
     pub partition_epoch: PartitionEpoch,
-    /// Whether it may have remote segments.
+    /// Whether the topic may have remote segments.
     pub is_tiered: bool,
     /// Whether a broker that keeps no deleted topics was registered at the deletion.
     pub had_other_brokers: bool,
+    /// Whether an undelete has accepted a loss, or has aborted a transaction whose outcome was unknown.
+    pub may_lack_records: bool,
+    /// The name under which the topic last took records. It differs from `name` only if a closed topic was deleted.
+    pub written_as: String,
+    /// The time of the deletion that ended the writes under `written_as`.
+    pub written_until: WallMs,
 }
 
 impl Note {
@@ -104,12 +111,15 @@ impl Note {
             partition_epoch: PartitionEpoch(words.next()?.parse().ok()?),
             is_tiered: words.next()?.parse().ok()?,
             had_other_brokers: words.next()?.parse().ok()?,
+            may_lack_records: words.next()?.parse().ok()?,
+            written_as: words.next()?.to_owned(),
+            written_until: WallMs(words.next()?.parse().ok()?),
         })
     }
 
     pub(crate) fn to_record(&self) -> VersionedRecord {
         let text = format!(
-            "1 {} {} {} {} {} {} {} {} {} {}",
+            "1 {} {} {} {} {} {} {} {} {} {} {} {} {}",
             self.state.word(),
             self.name,
             self.deleted_at.0,
@@ -119,7 +129,10 @@ impl Note {
             self.leader_epoch.0,
             self.partition_epoch.0,
             self.is_tiered,
-            self.had_other_brokers
+            self.had_other_brokers,
+            self.may_lack_records,
+            self.written_as,
+            self.written_until.0
         );
         record(self.id, &key(self.id), Some(&text))
     }
@@ -129,7 +142,7 @@ impl Note {
         record(self.id, &key(self.id), None)
     }
 
-    /// Whether the note counts (D2).
+    /// Whether the note's state agrees with the existence of its topic (D2).
     pub(crate) fn agrees_with(&self, image: &Image) -> bool {
         self.state.is_undeleted() == image.topics().by_id(self.id).is_some()
     }
@@ -176,13 +189,18 @@ pub fn is_purged(image: &Image, id: TopicId) -> bool {
     note(image, id).is_some_and(|it| it.state == State::Purged)
 }
 
-/// The topics whose notes were added, changed or removed between two images.
+/// The topics for which [`note`] may differ between two images.
 #[must_use]
 pub fn changes(old: &Image, new: &Image) -> Vec<TopicId> {
+    // A large deletion may write a note and the removal of its topic in different batches (D2).
+    let altered = old.topics().unshared(new.topics()).into_iter();
+    let removed = altered
+        .map(|it| it.id)
+        .filter(|id| new.topics().by_id(*id).is_none());
+    let mut ids = BTreeSet::from_iter(removed.filter(|id| has_note(new, *id)));
     if std::ptr::eq(old.configs(), new.configs()) {
-        return Vec::new();
+        return ids.into_iter().collect();
     }
-    let mut ids = BTreeSet::new();
     for (one, other) in [(old, new), (new, old)] {
         for (name, map) in shards(one) {
             let other = other.configs().of(ConfigKind::BROKER, name);
@@ -226,7 +244,7 @@ fn id_in(key: &str) -> Option<TopicId> {
     key.strip_prefix(NOTE)?.parse().ok()
 }
 
-/// Apache Kafka's controller parses the name of every broker resource as a number.
+/// The broker id that holds a topic's note. Apache Kafka's controller parses every broker resource's name as a number.
 fn shard_name(id: TopicId) -> String {
     let [.., last] = id.0;
     (-1000 - i32::from(last)).to_string()

@@ -5,9 +5,10 @@
 //! | API | request | response | right on the cluster |
 //! |---|---|---|---|
 //! | DescribeLogDirs v2+, to each broker | [`Question`] | [`Report`] | DESCRIBE, and ALTER to pin |
-//! | DeleteTopics v4+ without topics | [`Change`] | [`Outcome`] | ALTER |
+//! | DeleteTopics v4+ without topics | [`Change`] | [`Outcome`] | ALTER; DESCRIBE_CONFIGS is enough for [`Action::Describe`] |
 //!
-//! In WriteTxnMarkers, the tag marks the only markers that take effect in a closed topic. Its value is ignored.
+//! A topic is closed between its undelete and its opening. A WriteTxnMarkers request takes effect in a closed topic only
+//! with the tag, and in any other topic only without it. The tag's value is ignored there.
 //!
 //! A message starts with a version byte. Within a version, each struct may grow at its end.
 
@@ -25,11 +26,12 @@ pub const PAGE_TOPICS: usize = 2000;
 /// A request for the deleted topics that one broker knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Question {
-    /// The topic to report with its settings and copies. Zero lists all topics without these.
+    /// The topic to report with its settings and copies, even if it is open again. Zero lists all other deleted topics
+    /// without these details.
     pub topic: TopicId,
     /// The id after which the list starts.
     pub after: TopicId,
-    /// Whether the broker holds its copies of `topic` for five minutes. On a full disk they then go last.
+    /// Whether the broker holds its copies of `topic` for five minutes. A full disk erases pinned copies last.
     pub pin: bool,
 }
 
@@ -44,34 +46,42 @@ pub struct Report {
     pub has_more: bool,
 }
 
-/// A deleted topic, or one whose undelete is not finished.
+/// A deleted or undeleted topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeptTopic {
-    /// Its id.
+    /// The topic id.
     pub id: TopicId,
-    /// Its name at the deletion.
+    /// The topic's name at the deletion.
     pub name: String,
     /// The time of the deletion.
     pub deleted_at: WallMs,
+    /// The name under which the topic last took records.
+    pub written_as: String,
+    /// The time of the deletion that ended those writes.
+    pub written_until: WallMs,
     /// The time at which this broker erases its copies.
     pub expires_at: WallMs,
     /// The number of partitions.
     pub partitions: i32,
-    /// Whether it may have remote segments.
+    /// Whether the topic may have remote segments.
     pub is_tiered: bool,
     /// Whether a broker that keeps no deleted topics was registered at the deletion.
     pub had_other_brokers: bool,
-    /// Its current name, if it is undeleted and still closed.
+    /// Whether an undelete has accepted a loss, or has aborted a transaction whose outcome was unknown.
+    pub may_lack_records: bool,
+    /// The topic's current name, if it is undeleted.
     pub undeleted_as: Option<String>,
-    /// Whether it is purged or expired. It is reported only until this broker has erased its copies.
+    /// Whether the undelete is finished.
+    pub is_open: bool,
+    /// Whether the topic is purged or expired. Such a topic is reported only until this broker has erased its copies.
     pub is_purged: bool,
-    /// Whether this broker is still closing replicas of it. Ask again.
+    /// Whether this broker is still closing replicas of the topic, so that its copies are not all listed yet.
     pub is_pending: bool,
     /// The number of copies on this broker.
     pub copy_count: i32,
-    /// Their size.
+    /// The size of the copies on this broker.
     pub bytes: i64,
-    /// Its own settings, if the client may describe them.
+    /// The topic's own settings, if the client may describe them.
     pub settings: Vec<(String, String)>,
     /// The readable copies on this broker.
     pub copies: Vec<KeptCopy>,
@@ -80,7 +90,7 @@ pub struct KeptTopic {
 /// One replica of a deleted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeptCopy {
-    /// The broker that has it.
+    /// The broker that has the replica.
     pub broker: BrokerId,
     /// The partition.
     pub partition: PartitionIndex,
@@ -90,7 +100,7 @@ pub struct KeptCopy {
     pub end: Offset,
     /// The high watermark that the replica knew.
     pub high_watermark: Offset,
-    /// The leader epoch of its last records.
+    /// The leader epoch of the last record.
     pub last_epoch: LeaderEpoch,
     /// Whether the broker knows of no damaged or missing records.
     pub is_intact: bool,
@@ -101,7 +111,7 @@ pub struct KeptCopy {
 pub struct Change {
     /// The topic.
     pub topic: TopicId,
-    /// The action. Each can be repeated.
+    /// The action. Repeating it changes nothing more.
     pub action: Action,
 }
 
@@ -114,6 +124,10 @@ pub enum Action {
     Open,
     /// Erases the topic's copies and remote segments.
     Purge,
+    /// Sets [`KeptTopic::may_lack_records`] for a closed topic.
+    NoteLoss,
+    /// Changes nothing, and accepts any topic id.
+    Describe,
 }
 
 /// The terms of an undelete.
@@ -121,13 +135,11 @@ pub enum Action {
 pub struct Undelete {
     /// The name that the topic gets.
     pub name: String,
-    /// Settings that replace the saved ones, such as an unlimited retention.
-    pub settings: Vec<(String, String)>,
     /// The copies in the reports of all brokers.
     pub copies: Vec<KeptCopy>,
     /// The partitions that may come back with records missing.
     pub accept_loss: Vec<PartitionIndex>,
-    /// Whether only the plan is wanted. It needs no consent to a loss.
+    /// Whether only the plan is wanted. A plan needs no consent to a loss.
     pub validate_only: bool,
 }
 
@@ -140,6 +152,10 @@ pub struct Outcome {
     pub message: Option<String>,
     /// The plan of an undelete. Empty if the topic was undeleted before.
     pub partitions: Vec<PartitionPlan>,
+    /// For [`Action::Describe`]: whether the topic is closed.
+    pub is_closed: bool,
+    /// For [`Action::Describe`]: the controller's `ottla.deleted.topic.retention.ms`.
+    pub retention_ms: i64,
 }
 
 /// The source of one partition in an undelete.
@@ -147,7 +163,7 @@ pub struct Outcome {
 pub struct PartitionPlan {
     /// The partition.
     pub partition: PartitionIndex,
-    /// The copy that leads. Without one, the partition starts empty.
+    /// The copy of the first leader. Without one, the partition starts empty.
     pub source: Option<KeptCopy>,
     /// Whether the source has every committed record.
     pub is_complete: bool,

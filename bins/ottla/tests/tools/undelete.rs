@@ -1,7 +1,14 @@
 //! `ottla topics --list-deleted`, `--undelete` and `--purge`.
 
-use ottla_client::protocol::deleted_topics::{Action, Change, Question, Undelete};
+use std::fs;
+
+use ottla_client::{
+    ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig,
+    protocol::deleted_topics::{Action, Question, Undelete},
+};
+use ottla_operations::deleted::{Options, Plan};
 use ottla_test_wait::{block_on, until};
+use ottla_types::PartitionIndex;
 use serde_json::Value;
 
 use crate::harness::{Cluster, Ran};
@@ -38,6 +45,31 @@ fn deleted(cluster: &Cluster) -> Vec<Value> {
 fn delete(cluster: &Cluster) -> String {
     tool(cluster, "topics --delete --topic orders").ok();
     deleted(cluster)[0]["id"].as_str().unwrap().to_owned()
+}
+
+/// Runs only the controller's step of an undelete on one node, like a tool that is interrupted after it.
+fn begin_undelete(cluster: &Cluster, id: &str, name: &str, uses_copies: bool) {
+    block_on(async {
+        let (admin, topic) = (cluster.admin(), id.parse().unwrap());
+        let question = Question {
+            topic,
+            ..Question::default()
+        };
+        let mut copies = admin
+            .deleted_topics(1, question)
+            .await
+            .unwrap()
+            .remove(0)
+            .copies;
+        copies.retain(|_| uses_copies);
+        let action = Action::Undelete(Undelete {
+            name: name.to_owned(),
+            copies,
+            accept_loss: vec![PartitionIndex(0)],
+            validate_only: false,
+        });
+        admin.change_deleted_topic(topic, action).await.unwrap();
+    });
 }
 
 /// The offset of the group `consumer` or `share` in a topic with one partition.
@@ -148,31 +180,7 @@ fn an_interrupted_undelete_continues_and_a_purge_is_final() {
         "topics --purge --delete --topic orders",
         "can't be used",
     );
-    block_on(async {
-        let (admin, topic) = (cluster.admin(), first.parse().unwrap());
-        let mut kept = admin
-            .deleted_topics(
-                1,
-                Question {
-                    topic,
-                    ..Question::default()
-                },
-            )
-            .await
-            .unwrap();
-        let terms = Undelete {
-            name: "orders".to_owned(),
-            copies: kept.remove(0).copies,
-            ..Undelete::default()
-        };
-        admin
-            .change_deleted_topic(&Change {
-                topic,
-                action: Action::Undelete(terms),
-            })
-            .await
-            .unwrap();
-    });
+    begin_undelete(&cluster, &first, "orders", true);
     let out = tool(
         &cluster,
         "topics --undelete --topic orders --keep-retention --execute",
@@ -257,4 +265,139 @@ fn a_loss_needs_consent() {
         ran.code == Some(3) && ran.out.contains("LOSS") && ran.out.contains("Undeleted"),
         "{ran:?}"
     );
+}
+
+#[test]
+fn every_later_run_reports_the_loss_that_an_interrupted_one_has_accepted() {
+    let cluster = Cluster::up("--nodes 1");
+    produce(&cluster, "a\n");
+    begin_undelete(&cluster, &delete(&cluster), "orders", false);
+    delete(&cluster);
+    for (options, expected) in [
+        ("", "Add --execute"),
+        ("--execute", "Undeleted orders."),
+        ("--execute", "already"),
+    ] {
+        let ran = tool(
+            &cluster,
+            &format!("topics --undelete --topic orders --keep-retention {options}"),
+        );
+        assert_eq!(ran.code, Some(3), "{ran:?}");
+        assert!(
+            ran.out.contains(expected) && ran.out.contains("Records may be missing"),
+            "{ran:?}"
+        );
+    }
+    delete(&cluster);
+    tool(&cluster, "topics --undelete --topic orders --execute").ok();
+}
+
+#[test]
+fn a_commit_survives_the_deletion_of_a_topic_whose_undelete_is_not_finished() {
+    let cluster = Cluster::up_with("--nodes 1", "transaction.state.log.num.partitions=1");
+    produce(&cluster, "a\n");
+    let id = block_on(async {
+        let (client, id) = (
+            ClientConfig::new(cluster.bootstrap()).unwrap(),
+            TransactionConfig::new("writer"),
+        );
+        let producer = Producer::transactional(client, ProducerConfig::default(), id).unwrap();
+        producer.init_transactions().await.unwrap();
+        producer.begin_transaction().unwrap();
+        let record = ProduceRecord {
+            topic: "orders",
+            value: Some(b"b"),
+            ..ProduceRecord::default()
+        };
+        producer.send(&record).await.unwrap().wait().await.unwrap();
+        let id = delete(&cluster);
+        producer.commit_transaction().await.unwrap();
+        id
+    });
+    begin_undelete(&cluster, &id, "old", true);
+    tool(&cluster, "topics --delete --topic old").ok();
+    let out = tool(&cluster, "topics --undelete --topic old --execute").ok();
+    assert!(out.contains("was committed"), "{out}");
+}
+
+#[test]
+fn an_undelete_that_would_stop_at_a_missing_right_does_not_begin() {
+    let settings = AUTHORIZER.replace(
+        "super.users=User:ANONYMOUS",
+        "allow.everyone.if.no.acl.found=true",
+    );
+    let cluster = Cluster::up_with("--nodes 1", &settings);
+    produce(&cluster, "a\n");
+    delete(&cluster);
+    let undelete = "topics --undelete --topic orders --execute";
+    for (granted, reason) in [
+        ("Describe", "Read (to find"),
+        ("Read", "AlterConfigs (to turn"),
+    ] {
+        tool(
+            &cluster,
+            &format!(
+                "acls --add --allow-principal User:ANONYMOUS --operation {granted} --topic orders"
+            ),
+        )
+        .ok();
+        refused(&cluster, undelete, reason);
+        assert_eq!(deleted(&cluster)[0]["state"], "kept");
+    }
+    tool(&cluster, &format!("{undelete} --as old --keep-retention")).ok();
+}
+
+#[test]
+fn a_refused_undelete_leaves_no_acls_on_the_topic_that_took_the_name() {
+    let cluster = Cluster::up_with("--nodes 1", AUTHORIZER);
+    produce(&cluster, "a\n");
+    tool(
+        &cluster,
+        "acls --add --allow-principal User:alice --operation Read --topic orders",
+    )
+    .ok();
+    delete(&cluster);
+    block_on(async {
+        let (admin, selector) = (cluster.admin(), "orders".parse().unwrap());
+        let options = Options {
+            new_name: Some("other".to_owned()),
+            ..Options::default()
+        };
+        let plan = Plan::make(&admin, &selector, &options).await.unwrap();
+        assert_eq!(plan.acls.len(), 1);
+        tool(&cluster, "topics --create --topic other").ok();
+        plan.run(&admin, &[]).await.unwrap_err();
+    });
+    let acls = tool(&cluster, "acls --list").ok();
+    assert!(acls.contains("orders") && !acls.contains("other"), "{acls}");
+}
+
+#[test]
+fn no_loss_is_accepted_while_a_running_broker_has_not_reported_its_copies() {
+    let cluster = Cluster::up_with("--nodes 2 --voters 1", AUTHORIZER);
+    tool(
+        &cluster,
+        "topics --create --topic orders --replica-assignment 2",
+    )
+    .ok();
+    tool(&cluster, "topics --delete --topic orders").ok();
+    // Broker 2 gets no super user, so it lists its copies but refuses to pin and report them.
+    let rights = "--allow-principal User:ANONYMOUS --operation Describe --cluster --topic orders";
+    tool(&cluster, &format!("acls --add {rights}")).ok();
+    let path = cluster.directory().join("node-2.properties");
+    let settings = fs::read_to_string(&path).unwrap() + &AUTHORIZER.replace("ANONYMOUS", "nobody");
+    fs::write(path, settings).unwrap();
+    cluster.control("restart 2");
+    until("the return of broker 2", || {
+        block_on(async { cluster.admin().brokers().await.unwrap().len() == 2 })
+    });
+    // The tool may send its other requests to broker 2, which refuses them too.
+    until("the refusal", || {
+        let ran = tool(
+            &cluster,
+            "topics --undelete --topic orders --accept-loss --execute",
+        );
+        assert_eq!(ran.code, Some(1), "{ran:?}");
+        ran.err.contains("Broker(s) 2 are running")
+    });
 }

@@ -1,16 +1,18 @@
 //! The requests about deleted topics, which only Ottla answers. Other brokers cause UNSUPPORTED_VERSION.
 
 use ottla_protocol::{
-    deleted_topics::{Change, KeptTopic, Message, Outcome, PartitionPlan, Question, Report},
+    deleted_topics::{Action, Change, KeptTopic, Message, Outcome, Question, Report},
     messages::{
         DeleteTopicsRequest, DeleteTopicsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
-        ListGroupsRequest, ListGroupsResponse,
+        ListGroupsRequest, ListGroupsResponse, MetadataRequest, MetadataResponse,
+        metadata_request::MetadataRequestTopic,
     },
     saved_offsets::{GroupsQuestion, GroupsReport},
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, TopicId};
 use ottla_wire::UnknownTags;
 
+use super::acls::AclOperation;
 use crate::{Admin, ClientError, Reply};
 
 impl Admin {
@@ -39,22 +41,50 @@ impl Admin {
         }
     }
 
-    /// Asks the controller to undelete, open or purge a topic. Returns the plan of an undelete.
+    /// Sends the controller a request about a deleted or undeleted topic.
     #[doc(hidden)]
     pub async fn change_deleted_topic(
         &self,
-        change: &Change,
-    ) -> Result<Vec<PartitionPlan>, ClientError> {
+        topic: TopicId,
+        action: Action,
+    ) -> Result<Outcome, ClientError> {
         let request = DeleteTopicsRequest {
             timeout_ms: self.timeout_ms(),
-            unknown_tags: change.to_tags(),
+            unknown_tags: Change { topic, action }.to_tags(),
             ..DeleteTopicsRequest::default()
         };
         let outcome = self
             .call_node(None, "deleteTopics", request, read_outcome)
             .await?;
         ClientError::check(outcome.error, outcome.message.as_deref())?;
-        Ok(outcome.partitions)
+        Ok(outcome)
+    }
+
+    /// Those of the `wanted` rights that the user lacks on a topic, which need not exist.
+    #[doc(hidden)]
+    pub async fn missing_rights(
+        &self,
+        topic: &str,
+        wanted: &[AclOperation],
+    ) -> Result<Vec<AclOperation>, ClientError> {
+        let request = MetadataRequest {
+            topics: Some(vec![MetadataRequestTopic {
+                name: Some(topic.into()),
+                ..MetadataRequestTopic::default()
+            }]),
+            allow_auto_topic_creation: false,
+            include_topic_authorized_operations: true,
+            ..MetadataRequest::default()
+        };
+        let read = |reply: &Reply| {
+            let topics = reply.decode(MetadataResponse::decode)?.topics;
+            Ok(topics
+                .first()
+                .map_or(0, |it| it.topic_authorized_operations))
+        };
+        let bits: i32 = self.call_node(None, "metadata", request, read).await?;
+        let missing = wanted.iter().filter(|it| bits & (1 << it.0) == 0);
+        Ok(missing.copied().collect())
     }
 
     /// The groups of a deleted topic whose coordinator is `broker`.
@@ -84,7 +114,7 @@ fn read_page(reply: &Reply) -> Result<Report, ClientError> {
     ClientError::check(report.error, None).map(|()| report)
 }
 
-/// Fails only where a retry can help. Other retriable codes, such as UNKNOWN_TOPIC_ID, are final answers here.
+/// Reads the controller's answer, and fails only if a retry can help. UNKNOWN_TOPIC_ID, for example, is final here.
 fn read_outcome(reply: &Reply) -> Result<Outcome, ClientError> {
     let outcome: Outcome = message(&reply.decode(DeleteTopicsResponse::decode)?.unknown_tags)?;
     match outcome.error {

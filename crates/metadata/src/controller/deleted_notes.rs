@@ -8,7 +8,7 @@ use ottla_types::{LeaderEpoch, Saturate, TopicId, WallMs, system_topics::SystemT
 use super::{Controller, Draft};
 use crate::{
     ConfigKind, Consent, PartitionEpoch, Topic,
-    deleted::{Note, State, fields, has_note, stored_notes},
+    deleted::{self, Note, State, fields, has_note, stored_notes},
 };
 
 /// The most kept topics, and the most partitions in them. Beyond that the oldest are purged.
@@ -18,7 +18,7 @@ const MAX_KEPT_PARTITIONS: i64 = 500_000;
 /// deleted only while the note exists.
 const MAX_FINISHED: usize = 10_000;
 
-/// The bounds of the time between two reviews. The upper one covers steps of the wall clock.
+/// The bounds of the time between two reviews. The upper bound limits the delay after a step of the wall clock.
 pub(super) const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 
@@ -35,7 +35,7 @@ impl Controller {
     /// Adds the note about a topic whose removal follows.
     pub(super) fn note_deletion(&self, topic: &Topic, draft: &mut Draft) {
         let now = draft.moment.now.wall;
-        // The cluster creates topics with a fixed name again by itself.
+        // System topics are not kept, since the cluster creates them again by itself.
         let is_kept = self.expiry(now) > now && SystemTopic::named(&topic.name).is_none();
         let is_set = |key| {
             let value = self
@@ -46,6 +46,10 @@ impl Controller {
         };
         let partitions = || topic.partitions.values();
         let mut brokers = self.image.cluster().brokers();
+        // A closed topic still has the open transactions and the gaps of its previous deletion.
+        let unfinished =
+            deleted::note(&self.image, topic.id).filter(|it| it.state == State::Closed);
+        let unfinished = unfinished.as_ref();
         let note = Note {
             id: topic.id,
             name: topic.name.to_string(),
@@ -63,8 +67,12 @@ impl Controller {
                 .max()
                 .unwrap_or(PartitionEpoch(0)),
             is_tiered: is_set("remote.storage.enable") || is_set("remote.log.delete.on.disable"),
-            had_other_brokers: !brokers
-                .all(|it| Consent::of(it.incarnation_id).keeps_deleted_topics()),
+            had_other_brokers: unfinished.is_some_and(|it| it.had_other_brokers)
+                || !brokers.all(|it| Consent::of(it.incarnation_id).keeps_deleted_topics()),
+            may_lack_records: unfinished.is_some_and(|it| it.may_lack_records),
+            written_as: unfinished
+                .map_or_else(|| topic.name.to_string(), |it| it.written_as.clone()),
+            written_until: unfinished.map_or(now, |it| it.written_until),
         };
         draft.push(note.to_record());
         draft.extend(fields::clear(&self.image, topic.id));
@@ -93,6 +101,9 @@ impl Controller {
             partition_epoch: PartitionEpoch(i32::MAX),
             is_tiered: true,
             had_other_brokers: true,
+            may_lack_records: false,
+            written_as: id.to_string(),
+            written_until: now,
         };
         self.advance_note(note, State::Purged, draft);
         true

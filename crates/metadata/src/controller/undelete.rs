@@ -3,11 +3,12 @@
 //! - U1 The topic keeps its id, and its epochs continue above all that it has had.
 //! - U2 A partition's first leader has its best copy, and is alone in the ISR.
 //! - U3 A partition whose best copy may lack committed records comes back only with the caller's consent.
+//! - U4 The note records a possible loss before it happens, so that a resumed undelete reports it too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::{
-    deleted_topics::{Action, Change, KeptCopy, PartitionPlan, Undelete},
+    deleted_topics::{Action, Change, KeptCopy, Outcome, PartitionPlan, Undelete},
     metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
 };
 use ottla_types::{
@@ -16,8 +17,7 @@ use ottla_types::{
 
 use super::{Command, Controller, Draft, MAX_ATOMIC_RECORDS};
 use crate::{
-    ConfigKind, ConfigMap, ConfigResource, Consent, Partition, PartitionEpoch, Refusal,
-    VersionedRecord,
+    ConfigKind, Consent, Partition, PartitionEpoch, Refusal, VersionedRecord,
     deleted::{
         self, Note, Source, State,
         fields::{self, Placement},
@@ -26,11 +26,18 @@ use crate::{
 };
 
 impl Command for Change {
-    type Reply = Result<Vec<PartitionPlan>, Refusal>;
+    type Reply = Result<Outcome, Refusal>;
 
     fn decide(self, controller: &mut Controller, draft: &mut Draft) -> Self::Reply {
+        if self.action == Action::Describe {
+            return Ok(Outcome {
+                is_closed: deleted::is_closed(&controller.image, self.topic),
+                retention_ms: controller.effective.deleted_topic_retention_ms(),
+                ..Outcome::default()
+            });
+        }
         if self.action == Action::Purge && controller.purge_unknown(self.topic, draft) {
-            return Ok(Vec::new());
+            return Ok(Outcome::default());
         }
         let Some(note) = deleted::note(&controller.image, self.topic) else {
             let message = format!("No deleted topic has the id {}.", self.topic);
@@ -40,21 +47,33 @@ impl Command for Change {
         let current = current.map(|it| it.name.to_string()).unwrap_or_default();
         match (self.action, note.state) {
             (Action::Undelete(terms), State::Kept) => {
-                return controller.undelete(note, &terms, draft);
+                return Ok(Outcome {
+                    partitions: controller.undelete(note, &terms, draft)?,
+                    ..Outcome::default()
+                });
             }
             (Action::Purge, State::Kept) => controller.advance_note(note, State::Purged, draft),
             (Action::Open, State::Closed) => controller.advance_note(note, State::Opened, draft),
-            (Action::Purge, State::Purged) | (Action::Open, State::Opened) => {}
+            (Action::NoteLoss, State::Closed) => {
+                let note = Note {
+                    may_lack_records: true,
+                    ..note
+                };
+                draft.push(note.to_record());
+            }
+            (Action::Purge, State::Purged)
+            | (Action::Open, State::Opened)
+            | (Action::Describe, _) => {}
             (Action::Undelete(terms), State::Closed | State::Opened) if terms.name == current => {}
-            (Action::Undelete(_) | Action::Purge, State::Closed | State::Opened) => {
+            (_, State::Closed | State::Opened) => {
                 let message = format!("The topic was undeleted, and has the name '{current}'.");
                 return Err(Refusal::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));
             }
-            (Action::Open, State::Kept) => {
+            (Action::Open | Action::NoteLoss, State::Kept) => {
                 let message = format!("The topic '{}' is deleted. Undelete it first.", note.name);
                 return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
             }
-            (Action::Undelete(_) | Action::Open, State::Purged) => {
+            (_, State::Purged) => {
                 let message = format!(
                     "The deleted topic '{}' has expired, or was purged.",
                     note.name
@@ -62,20 +81,19 @@ impl Command for Change {
                 return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_ID, message));
             }
         }
-        Ok(Vec::new())
+        Ok(Outcome::default())
     }
 }
 
 impl Controller {
     fn undelete(
         &self,
-        note: Note,
+        mut note: Note,
         terms: &Undelete,
         draft: &mut Draft,
     ) -> Result<Vec<PartitionPlan>, Refusal> {
         self.check_nodes_undelete()?;
         self.check_undeleted_name(&note, &terms.name)?;
-        let settings = self.undeleted_settings(&note, terms)?;
         let placements = fields::placements(&self.image, note.id);
         let Some(placements) =
             placements.filter(|it| i32::try_from(it.len()) == Ok(note.partitions))
@@ -113,14 +131,16 @@ impl Controller {
             return Ok(plans);
         }
         check_consent(&plans, terms)?;
-        self.write_undeleted(&note, &terms.name, settings, &partitions, draft);
+        note.may_lack_records |= plans.iter().any(|it| !it.is_complete);
+        self.write_undeleted(&note, &terms.name, &partitions, draft);
         draft.extend(fields::save_sources(note.id, plans.iter().map(source_of)));
         self.advance_note(note, State::Closed, draft);
         draft.push(deleted::last_undelete_record(draft.next_offset()));
         self.fit_into_batches(draft).map(|()| plans)
     }
 
-    /// Refuses other nodes, which lose a topic whose removal and return reach them in one update.
+    /// Refuses the undelete while a node runs Apache Kafka or an older release. Such a node loses a topic whose removal
+    /// and return reach it in one update.
     fn check_nodes_undelete(&self) -> Result<(), Refusal> {
         let cluster = self.image.cluster();
         let voters = self.reports.voters.iter();
@@ -155,21 +175,6 @@ impl Controller {
             return Ok(self.effective.topic_policy().check_name(name)?);
         };
         Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
-    }
-
-    fn undeleted_settings(&self, note: &Note, terms: &Undelete) -> Result<ConfigMap, Refusal> {
-        let saved = deleted::settings(&self.image, note.id);
-        let mut settings = saved.clone();
-        settings.extend(terms.settings.iter().cloned());
-        if settings != saved {
-            let scope = ottla_config::Scope::Topic;
-            let entries =
-                ottla_config::entries_to_validate(&self.effective, scope, &saved, &settings);
-            self.check_configs(&ConfigResource::topic(&terms.name), &entries)?;
-            ottla_config::validate_topic_change(&saved, &settings)
-                .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
-        }
-        Ok(settings)
     }
 
     /// Chooses the best copy (U2). Among equal ones, that of the preferred leader wins.
@@ -258,7 +263,6 @@ impl Controller {
         &self,
         note: &Note,
         name: &str,
-        mut settings: ConfigMap,
         partitions: &[Partition],
         draft: &mut Draft,
     ) {
@@ -268,6 +272,7 @@ impl Controller {
             ..TopicRecord::default()
         };
         draft.push(VersionedRecord::new(MetadataRecord::TopicRecord(record), 0));
+        let mut settings = deleted::settings(&self.image, note.id);
         draft.extend(self.inherit_highest_id(name, &mut settings));
         for (key, value) in &settings {
             draft.push(config_record(ConfigKind::TOPIC, name, key, Some(value)));
@@ -294,7 +299,7 @@ impl Controller {
     }
 }
 
-/// Checks U3.
+/// Refuses a loss to which the caller has not consented (U3).
 fn check_consent(plans: &[PartitionPlan], terms: &Undelete) -> Result<(), Refusal> {
     let accepted = BTreeSet::from_iter(&terms.accept_loss);
     let mut lossy = plans

@@ -121,7 +121,7 @@ impl Topics {
     }
 
     /// The topics that `other` lacks or does not share, by name. The time depends on their number only.
-    pub(super) fn unshared<'a>(&'a self, other: &'a Self) -> Vec<&'a Arc<Topic>> {
+    pub(crate) fn unshared<'a>(&'a self, other: &'a Self) -> Vec<&'a Arc<Topic>> {
         let is_unshared = |topic: &&Arc<Topic>| {
             other
                 .by_id(topic.id)

@@ -159,15 +159,21 @@ impl MarkerState {
         marker: ProducerMarker,
     ) {
         let found = call.node.partitions().leader(topic, index);
-        if let Ok(partition) = &found
-            && partition.config().is_being_undeleted()
-            && call.node.directories().is_closed(partition.topic_id())
-        {
-            if !self.is_of_undelete {
-                // The marker may be of a later transaction than the one that was open at the deletion.
-                self.outcomes.insert(place, ErrorCode::NONE);
-                return;
-            }
+        let is_closed = found.as_ref().is_ok_and(|it| {
+            it.config().is_being_undeleted() && call.node.directories().is_closed(it.topic_id())
+        });
+        if found.is_ok() && is_closed != self.is_of_undelete {
+            // A coordinator's marker may be of a later transaction than the one that was open at the deletion. The
+            // marker of an undelete that another one has overtaken would end a transaction that began since.
+            let code = if is_closed {
+                ErrorCode::NONE
+            } else {
+                ErrorCode::INVALID_TXN_STATE
+            };
+            self.outcomes.insert(place, code);
+            return;
+        }
+        if is_closed {
             let verb = if marker.marker.committed {
                 "commits"
             } else {

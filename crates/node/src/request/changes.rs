@@ -44,6 +44,8 @@ impl Audited for m::DeleteTopicsRequest<'_> {
             let topic = format!("topic {}with id {topic}", name.unwrap_or_default());
             return match action {
                 Action::Undelete(it) if it.validate_only => Vec::new(),
+                Action::Describe => Vec::new(),
+                Action::NoteLoss => vec![format!("note a possible loss in the undeleted {topic}")],
                 Action::Undelete(it) => vec![format!("undelete {topic} as {}", it.name)],
                 Action::Open => vec![format!("open the undeleted {topic}")],
                 Action::Purge => vec![format!("purge the deleted {topic}")],

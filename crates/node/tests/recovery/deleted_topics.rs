@@ -6,8 +6,15 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::deleted;
-use ottla_protocol::deleted_topics::Action;
+use ottla_metadata::{Image, deleted};
+use ottla_protocol::{
+    deleted_topics::{Action, TAG},
+    messages::{
+        WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+        write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
+    },
+    metadata::{MetadataRecord, RemoveTopicRecord},
+};
 use ottla_storage::fs::{FileSystem as _, MemoryFileSystem};
 use ottla_testkit::{TestNode, batch, config, undelete};
 use ottla_types::{ErrorCode, PartitionIndex, TopicId};
@@ -224,4 +231,73 @@ fn a_pattern_protects_whole_names() {
     }
     assert_eq!(node.configure((4, ""), key, ""), OK);
     assert_eq!(node.delete_topic("orders"), OK);
+}
+
+/// `image` after the record that removes a topic, without the controller's note.
+fn without_topic(image: &Image, topic_id: TopicId) -> Image {
+    let record = MetadataRecord::RemoveTopicRecord(RemoveTopicRecord {
+        topic_id,
+        ..RemoveTopicRecord::default()
+    });
+    let mut next = image.clone();
+    next.apply(image.position(), &record).expect("a topic");
+    next
+}
+
+#[test]
+fn a_checkpoint_keeps_the_start_of_a_replica_that_is_not_kept_yet() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let mut node = start(&disk);
+    let id = node.create_topic("t", 1, &[]).topic_id;
+    assert_eq!(write(&mut node, "t", &["a", "b"]), OK);
+    assert_eq!(node.delete_records("t", 1), OK);
+    let (inner, now, out) = (Arc::clone(node.node()), node.now(), &mut Vec::new());
+    let unpublished = inner.prepare(now, without_topic(&inner.image(), id), out);
+    let directory = inner.directories().all()[0].id();
+    inner.checkpoint(now, directory, 0, out).expect("a disk");
+    drop((unpublished, inner, node));
+
+    let mut node = start(&disk);
+    assert_eq!(node.delete_topic("t"), OK);
+    assert_eq!(node.kept_copies(id)[0].start.0, 1);
+}
+
+#[test]
+fn a_note_counts_as_changed_when_the_removal_follows_in_a_later_batch() {
+    let _capture = capture();
+    let mut node = start(&MemoryFileSystem::new());
+    let id = node.create_topic("t", 1, &[]).topic_id;
+    let live = node.node().image();
+    assert_eq!(node.delete_topic("t"), OK);
+    let mut noted = Image::clone(&live);
+    for it in node.node().image().snapshot_records() {
+        if matches!(it.record, MetadataRecord::ConfigRecord(_)) {
+            noted.apply(live.position(), &it.record).expect("a setting");
+        }
+    }
+    assert!(!deleted::is_kept(&noted, id));
+    assert_eq!(deleted::changes(&noted, &without_topic(&noted, id)), [id]);
+}
+
+#[test]
+fn the_marker_of_a_late_undelete_is_refused_in_an_open_topic() {
+    let _capture = capture();
+    let mut node = start(&MemoryFileSystem::new());
+    let id = deleted_topic(&mut node, "t", "a");
+    node.undelete(id, "t");
+    let mut request = WriteTxnMarkersRequest::default();
+    request.markers.push(WritableTxnMarker {
+        producer_id: 7,
+        topics: vec![WritableTxnMarkerTopic {
+            name: "t".into(),
+            partition_indexes: vec![0],
+            ..Default::default()
+        }],
+        ..Default::default()
+    });
+    request.unknown_tags.push(TAG, &[1]);
+    let response = node.ask(1, &request);
+    let markers = response.read(WriteTxnMarkersResponse::decode).markers;
+    let code = markers[0].topics[0].partitions[0].error_code;
+    assert_eq!(code, ErrorCode::INVALID_TXN_STATE);
 }

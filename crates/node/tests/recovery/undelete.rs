@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use ottla_protocol::{
     deleted_topics::{Action, KeptCopy, Undelete},
-    messages::DeleteTopicsRequest,
+    messages::{
+        DeleteTopicsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
+        OffsetFetchResponse,
+        offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
+    },
 };
 use ottla_testkit::{
     undelete::{self, VERSION},
@@ -141,4 +145,87 @@ fn a_deletion_and_a_purge_reach_a_broker_through_a_snapshot() {
             cluster.wait_until("the record is back", |it| it.values(2, "t") == ["a"]);
         }
     }
+}
+
+#[test]
+fn an_offset_without_a_topic_id_follows_a_deletion_that_its_coordinator_has_missed() {
+    let _capture = capture();
+    let settings = [RETENTION, ("offsets.topic.num.partitions", "1")];
+    let mut cluster = Cluster::separate(2, 1, &settings);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(ottla_node::OFFSETS_TOPIC, &[2], &[]);
+    cluster.run_for(Duration::from_secs(1));
+    // The record of an offset with its own retention has no topic id.
+    let commit = |offset| OffsetCommitRequest {
+        group_id: "g".into(),
+        retention_time_ms: 86_400_000,
+        topics: vec![OffsetCommitRequestTopic {
+            name: "t".into(),
+            partitions: vec![OffsetCommitRequestPartition {
+                committed_offset: offset,
+                ..Default::default()
+            }],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let offsets_after_restart = |cluster: &mut Cluster| {
+        restart(cluster, 2);
+        cluster.run_for(Duration::from_secs(1));
+        let request = OffsetFetchRequest {
+            group_id: "g".into(),
+            topics: None,
+            ..Default::default()
+        };
+        let response = cluster.ask(2, 3, &request);
+        let topics = response.read(OffsetFetchResponse::decode).topics;
+        let offsets = topics
+            .iter()
+            .map(|it| format!("{}={}", it.name, it.partitions[0].committed_offset));
+        Vec::from_iter(offsets)
+    };
+    let response = cluster.ask(2, 2, &commit(7));
+    let topics = response.read(OffsetCommitResponse::decode).topics;
+    assert_eq!(topics[0].partitions[0].error_code, OK);
+    cluster.stop(2);
+    let id = delete(&mut cluster, 1);
+    cluster.create_topic("t", &[1], &[]);
+    let action = undelete::lossless("u", copies(&mut cluster, id, &[1]));
+    assert_eq!(change(&mut cluster, 1, id, action), OK);
+    assert_eq!(offsets_after_restart(&mut cluster), ["u=7"]);
+
+    // An offset in the newer topic of that name stays there.
+    cluster.ask(2, 2, &commit(3));
+    cluster.stop(2);
+    assert_eq!(offsets_after_restart(&mut cluster), ["t=3", "u=7"]);
+}
+
+#[test]
+fn the_controller_tells_its_retention_and_notes_a_loss_only_in_a_closed_topic() {
+    let _capture = capture();
+    let mut cluster = cluster();
+    let id = delete(&mut cluster, 1);
+    let steps = [
+        (Action::Describe, false),
+        (
+            undelete::lossless("t", copies(&mut cluster, id, &[1, 2])),
+            true,
+        ),
+        (Action::Open, false),
+    ];
+    for (action, is_closed) in steps {
+        assert_eq!(change(&mut cluster, 1, id, action), OK);
+        let outcome =
+            undelete::outcome(&cluster.ask(1, VERSION, &undelete::change(id, Action::Describe)));
+        assert_eq!(
+            (outcome.is_closed, outcome.retention_ms),
+            (is_closed, 3_600_000)
+        );
+        assert_eq!(
+            change(&mut cluster, 1, id, Action::NoteLoss) == OK,
+            is_closed
+        );
+    }
+    let topics = undelete::topics(&cluster.ask(1, VERSION, &undelete::question(id)));
+    assert!(topics[0].is_open && topics[0].may_lack_records);
 }

@@ -20,6 +20,8 @@ pub(super) struct Answers<T> {
     pub(super) given: Vec<(i32, T)>,
     /// A sentence for each other registered broker.
     pub(super) missing: Vec<String>,
+    /// The running brokers whose answers are missing or not settled.
+    pub(super) late: Vec<i32>,
 }
 
 /// Asks all running brokers. Fails if none answers.
@@ -38,21 +40,26 @@ where
     let mut missing = Vec::from_iter(fenced.iter().map(|it| format!("Broker {} is down.", it.id)));
     let calls = Vec::from_iter(running.iter().map(|it| timeout(ANSWER_TIME, ask(it.id))));
     let results = join_all(calls).await;
-    let late = || ClientError::Timeout("The request has timed out.".into());
-    let (mut given, mut first_error) = (Vec::new(), None);
+    let timed_out = || ClientError::Timeout("The request has timed out.".into());
+    let (mut given, mut late, mut first_error) = (Vec::new(), Vec::new(), None);
     for (node, result) in running.iter().zip(results) {
-        match result.unwrap_or_else(|_| Err(late())) {
+        match result.unwrap_or_else(|_| Err(timed_out())) {
             Ok(answer) => given.push((node.id, answer)),
             Err(error) => {
                 missing.push(format!("Broker {} gave no answer: {error}", node.id));
+                late.push(node.id);
                 first_error.get_or_insert(error);
             }
         }
     }
     if given.is_empty() {
-        return Err(first_error.unwrap_or_else(late));
+        return Err(first_error.unwrap_or_else(timed_out));
     }
-    Ok(Answers { given, missing })
+    Ok(Answers {
+        given,
+        missing,
+        late,
+    })
 }
 
 /// Repeats [`ask_all`] until the answers are settled or the time is over, and returns the last ones.
@@ -90,8 +97,10 @@ pub(super) async fn reports(
         };
         Ok(admin.deleted_topics(broker, question).await?.pop())
     };
-    ask_until(admin, ask, |all| {
-        all.iter().all(|it| is_settled(it.1.as_ref()))
-    })
-    .await
+    let are_settled =
+        |all: &[(i32, Option<KeptTopic>)]| all.iter().all(|it| is_settled(it.1.as_ref()));
+    let mut answers = ask_until(admin, ask, are_settled).await?;
+    let unsettled = answers.given.iter().filter(|it| !is_settled(it.1.as_ref()));
+    answers.late.extend(unsettled.map(|it| it.0));
+    Ok(answers)
 }

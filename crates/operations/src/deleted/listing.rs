@@ -18,9 +18,9 @@ const MAX_CANDIDATES: usize = 10;
 /// A deleted topic, as `NAME` or `NAME:ID`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Selector {
-    /// Its name at the deletion.
+    /// The topic's name at the deletion.
     pub name: String,
-    /// Its id, which tells topics of one name apart.
+    /// The topic's id, which tells topics of one name apart.
     pub id: Option<TopicId>,
 }
 
@@ -73,10 +73,11 @@ impl DeletedTopic {
         }
     }
 
-    /// The state in one word: `kept`, `undeleting` or `purging`.
+    /// The state in one word: `kept`, `undeleting`, `undeleted` or `purging`.
     #[must_use]
     pub const fn state(&self) -> &'static str {
         match self.kept.undeleted_as {
+            Some(_) if self.kept.is_open => "undeleted",
             Some(_) => "undeleting",
             None if self.kept.is_purged => "purging",
             None => "kept",
@@ -102,6 +103,8 @@ impl DeletedTopic {
         let kept = &mut self.kept;
         kept.expires_at = kept.expires_at.min(other.expires_at);
         kept.undeleted_as = kept.undeleted_as.take().or(other.undeleted_as);
+        kept.is_open |= other.is_open;
+        kept.may_lack_records |= other.may_lack_records;
         kept.is_purged &= other.is_purged;
         kept.is_pending |= other.is_pending;
         kept.copy_count = kept.copy_count.saturating_add(other.copy_count);
@@ -184,7 +187,7 @@ impl Listing {
 
 pub(super) fn not_kept(selector: &Selector) -> ClientError {
     refusal(format!(
-        "No deleted topic {selector} is kept; --list-deleted shows those that are. If it has expired or was purged, a \
-         backup may still have it."
+        "No deleted topic {selector} is kept, or you lack the right to describe it; --list-deleted shows the kept \
+         ones. If it has expired or was purged, a backup may still have it."
     ))
 }

@@ -4,21 +4,24 @@ use std::collections::BTreeSet;
 
 use ottla_client::{
     Admin, ClientError, ErrorCode,
-    admin::acls::{Acl, AclFilter, renaming},
+    admin::acls::{Acl, AclFilter, AclOperation, renaming},
 };
 use ottla_protocol::{
-    deleted_topics::{Action, Change, PartitionPlan, Undelete},
+    deleted_topics::{Action, PartitionPlan, Undelete},
     saved_offsets::SavedGroup,
 };
 use ottla_types::{
-    PartitionIndex,
+    PartitionIndex, TopicId,
+    system_topics::TRANSACTION_TOPIC,
     text::{Escaped, joined},
 };
 
 use super::{
     DeletedTopic, Listing, Result, Selector, brokers, groups::SavedGroups, listing::not_kept,
-    retention,
 };
+
+/// The start of Apache Kafka's message for a cluster that checks no rights. Open Policy Agent causes another one.
+const NO_AUTHORIZER: &str = "No Authorizer is configured";
 
 /// The choices of an undelete.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +39,7 @@ pub struct Options {
 pub struct Plan {
     /// The deleted topic.
     pub topic: DeletedTopic,
-    /// The name that it gets.
+    /// The name that the topic gets.
     pub name: String,
     /// The source of each partition. Empty if the controller refuses the undelete, or an earlier run has begun it.
     pub partitions: Vec<PartitionPlan>,
@@ -46,7 +49,7 @@ pub struct Plan {
     pub acls: Vec<Acl>,
     /// Facts to know before the run.
     pub notes: Vec<String>,
-    /// The parts that may not return, apart from records.
+    /// The parts that may not return, apart from those in [`Self::loss`].
     pub unknown: Vec<String>,
     /// The reasons why the plan cannot run.
     pub obstacles: Vec<String>,
@@ -54,25 +57,14 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Plans an undelete, and pins the topic's copies for a few minutes. `None` if the undelete is already complete.
+    /// Plans an undelete, and pins the topic's copies for a few minutes. The plan of a finished undelete has only
+    /// the topic, which is then open, and the unknown parts.
     ///
     /// # Errors
     /// If `selector` does not mean one kept topic, or the cluster cannot be asked.
-    pub async fn make(
-        admin: &Admin,
-        selector: &Selector,
-        options: &Options,
-    ) -> Result<Option<Self>> {
+    pub async fn make(admin: &Admin, selector: &Selector, options: &Options) -> Result<Self> {
         let name = options.new_name.as_ref().unwrap_or(&selector.name);
-        let listing = Listing::load(admin).await?;
-        let matching = listing.matching(selector);
-        if matching.is_empty() && is_back(admin, selector, options).await? {
-            return Ok(None);
-        }
-        let begun = matching
-            .into_iter()
-            .find(|it| it.kept.undeleted_as.as_ref() == Some(name));
-        let id = begun.map_or_else(|| listing.find(selector), Ok)?.kept.id;
+        let id = find(admin, selector, name).await?;
         let reports =
             brokers::reports(admin, id, true, |it| it.is_some_and(|it| !it.is_pending)).await?;
         let topic = DeletedTopic::merge(reports.given).pop();
@@ -87,12 +79,30 @@ impl Plan {
             obstacles: Vec::new(),
             keeps_retention: options.keeps_retention,
         };
-        plan.add_partitions(admin).await?;
         plan.add_groups(admin).await?;
+        if plan.topic.kept.is_open {
+            return Ok(plan);
+        }
+        plan.add_partitions(admin).await?;
+        if !reports.late.is_empty() && plan.loss().is_some() {
+            plan.obstacles.push(format!(
+                "Broker(s) {} are running and may have better copies, but have not reported them. Try again, or stop \
+                 these brokers to undelete without them.",
+                joined(&reports.late)
+            ));
+        }
+        if !plan.groups.is_empty() && plan.loss().is_some() {
+            let text = "The offsets of groups may lie beyond the ends of the copies. Reset those offsets before producers \
+                        continue, or their consumers may skip new records.";
+            plan.notes.push(text.to_owned());
+        }
         if plan.topic.kept.undeleted_as.is_none() && !options.skips_acls {
             plan.add_acls(admin).await?;
         }
-        Ok(Some(plan))
+        if plan.obstacles.is_empty() {
+            plan.check_rights(admin).await?;
+        }
+        Ok(plan)
     }
 
     /// The partitions that may come back without some of their records.
@@ -141,18 +151,21 @@ impl Plan {
         })
     }
 
-    pub(super) fn change(&self, accept_loss: &[PartitionIndex], validate_only: bool) -> Change {
+    /// Asks the controller for the undelete, or only for its plan.
+    pub(super) async fn submit(
+        &self,
+        admin: &Admin,
+        accept_loss: &[PartitionIndex],
+        validate_only: bool,
+    ) -> Result<Vec<PartitionPlan>> {
         let terms = Undelete {
             name: self.name.clone(),
             copies: self.topic.kept.copies.clone(),
             accept_loss: accept_loss.to_vec(),
             validate_only,
-            ..Undelete::default()
         };
-        Change {
-            topic: self.topic.kept.id,
-            action: Action::Undelete(terms),
-        }
+        let outcome = admin.change_deleted_topic(self.topic.kept.id, Action::Undelete(terms));
+        Ok(outcome.await?.partitions)
     }
 
     async fn add_partitions(&mut self, admin: &Admin) -> Result<()> {
@@ -165,7 +178,7 @@ impl Plan {
                 "An interrupted undelete has given the topic another name. Finish it with --as {}.",
                 Escaped(name)
             )),
-            None => match admin.change_deleted_topic(&self.change(&[], true)).await {
+            None => match self.submit(admin, &[], true).await {
                 Ok(partitions) => self.partitions = partitions,
                 Err(error) if error.code().is_some() => {
                     self.obstacles.push(self.explain(error).to_string())
@@ -197,7 +210,7 @@ impl Plan {
     async fn add_groups(&mut self, admin: &Admin) -> Result<()> {
         let saved = SavedGroups::load(admin, self.topic.kept.id, None).await?;
         self.unknown
-            .extend(saved.gap().into_iter().chain(self.unsaved_offsets()));
+            .extend(saved.gap().into_iter().chain(self.earlier_gaps()));
         self.groups = saved.groups;
         let is_active = |it: &SavedGroup| it.has_members && !it.is_share;
         if self.name == self.topic.kept.name && self.groups.iter().any(is_active) {
@@ -208,18 +221,69 @@ impl Plan {
         Ok(())
     }
 
-    pub(super) fn unsaved_offsets(&self) -> Option<String> {
-        let text = "At the deletion, some brokers ran Apache Kafka or an older Ottla, which save no offsets. The offsets of \
-                    share groups, and of groups that are not listed, are unknown.";
-        self.topic.kept.had_other_brokers.then(|| text.to_owned())
+    /// The parts that the deletion or an earlier undelete may have lost.
+    pub(super) fn earlier_gaps(&self) -> impl Iterator<Item = String> + use<> {
+        let kept = &self.topic.kept;
+        let offsets = kept.had_other_brokers.then_some(
+            "At the deletion, some brokers ran Apache Kafka or an older Ottla, which save no offsets. The offsets of \
+             share groups, and of groups that are not listed, are unknown.",
+        );
+        let records = kept.may_lack_records.then_some(
+            "Records may be missing: an earlier undelete has accepted a loss, or has aborted a transaction whose \
+             outcome was unknown.",
+        );
+        offsets.into_iter().chain(records).map(str::to_owned)
+    }
+
+    /// Checks the rights of the steps after the topic's return, whose failure would leave the topic closed.
+    async fn check_rights(&mut self, admin: &Admin) -> Result<()> {
+        let mut wanted = vec![AclOperation::READ];
+        wanted.extend((!self.keeps_retention).then_some(AclOperation::ALTER_CONFIGS));
+        let mut missing = admin.missing_rights(&self.name, &wanted).await?;
+        if !self.acls.is_empty() {
+            // The new name also gets the rights of the old one.
+            missing = admin
+                .missing_rights(&self.topic.kept.name, &missing)
+                .await?;
+        }
+        if !missing.is_empty() {
+            let names = missing.iter().map(|it| match *it {
+                AclOperation::READ => "Read (to find open transactions)",
+                _ => "AlterConfigs (to turn retention off, unless you add --keep-retention)",
+            });
+            self.obstacles.push(format!(
+                "You need more rights on the topic {}: {}.",
+                Escaped(&self.name),
+                joined(names)
+            ));
+        }
+        if !admin
+            .missing_rights(TRANSACTION_TOPIC, &[AclOperation::READ])
+            .await?
+            .is_empty()
+        {
+            self.notes.push(format!(
+                "You lack the right Read on {TRANSACTION_TOPIC}. If a transaction was open at the deletion, the topic \
+                 takes no records until a user with that right repeats the undelete."
+            ));
+        }
+        Ok(())
     }
 
     async fn add_acls(&mut self, admin: &Admin) -> Result<()> {
+        let old_name = &self.topic.kept.name;
         let existing = match admin.describe_acls(&AclFilter::default()).await {
-            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => return Ok(()),
+            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => {
+                if *old_name != self.name && !error.to_string().contains(NO_AUTHORIZER) {
+                    self.obstacles.push(format!(
+                        "{error} The readers of the two names cannot be compared. Check the policy for {}, and add --no-acls.",
+                        Escaped(&self.name)
+                    ));
+                }
+                return Ok(());
+            }
             result => BTreeSet::from_iter(result?),
         };
-        let old_name = &self.topic.kept.name;
         if !existing.iter().any(|it| renaming::covers(it, old_name)) {
             self.notes.push(format!(
                 "No ACL covers {}. ACLs that were deleted with the topic do not return, so create them first.",
@@ -235,17 +299,22 @@ impl Plan {
     }
 }
 
-/// Whether an earlier run has completed this undelete.
-async fn is_back(admin: &Admin, selector: &Selector, options: &Options) -> Result<bool> {
-    let name = options.new_name.as_ref().unwrap_or(&selector.name);
-    let live = admin
-        .list_topics()
-        .await?
-        .into_iter()
-        .find(|it| it.name == *name);
-    match (live, selector.id) {
-        (None, _) => Ok(false),
-        (Some(live), Some(id)) => Ok(live.id == id),
-        (Some(live), None) => retention::is_held(admin, name, live.id).await,
+/// The id of the topic that `selector` means. An undelete as `name` that an earlier run has begun comes first, then a
+/// deleted topic, then an undelete that is finished.
+async fn find(admin: &Admin, selector: &Selector, name: &str) -> Result<TopicId> {
+    let listing = Listing::load(admin).await?;
+    let matching = listing.matching(selector);
+    if !matching.is_empty() {
+        let begun = matching
+            .into_iter()
+            .find(|it| it.kept.undeleted_as.as_deref() == Some(name));
+        return Ok(begun.map_or_else(|| listing.find(selector), Ok)?.kept.id);
     }
+    let mut topics = admin.list_topics().await?.into_iter();
+    let live = topics.find(|it| it.name == name && selector.id.is_none_or(|id| id == it.id));
+    let id = live.ok_or_else(|| not_kept(selector))?.id;
+    let reports = brokers::reports(admin, id, false, |_| true).await?.given;
+    let mut reported = reports.into_iter().filter_map(|it| it.1);
+    let is_undeleted = reported.any(|it| it.name == selector.name);
+    is_undeleted.then_some(id).ok_or_else(|| not_kept(selector))
 }

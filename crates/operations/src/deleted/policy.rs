@@ -1,7 +1,7 @@
 //! [`DeletionPolicy`]: the effect that a deletion would have in a cluster.
 
 use ottla_client::{Admin, ConfigEntry, ConfigResource, ErrorCode};
-use ottla_protocol::deleted_topics::{Action, Change, Question, Undelete};
+use ottla_protocol::deleted_topics::{Action, Question};
 use ottla_types::{
     TopicId,
     system_topics::{Protection, SystemTopic},
@@ -23,9 +23,12 @@ const PROTECTED: &str = "ottla.protected.topics.pattern";
 
 /// The settings of the running brokers that concern deletions.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct DeletionPolicy {
     /// The shortest time for which a broker keeps a deleted topic. It is 0 for Apache Kafka.
-    pub retention_ms: i64,
+    brokers_retention_ms: i64,
+    /// A sentence for each broker whose settings are unknown.
+    pub unanswered: Vec<String>,
     protected: Option<(String, Regex)>,
     pub(super) has_bucket: bool,
 }
@@ -36,10 +39,9 @@ impl DeletionPolicy {
     /// # Errors
     /// If no broker shows them, as without DescribeConfigs on the cluster.
     pub async fn load(admin: &Admin) -> Result<Self> {
-        let answers = ask_all(admin, |broker| broker_settings(admin, broker))
-            .await?
-            .given;
-        let (retentions, entries): (Vec<_>, Vec<_>) = answers.into_iter().map(|it| it.1).unzip();
+        let answers = ask_all(admin, |broker| broker_settings(admin, broker)).await?;
+        let (retentions, entries): (Vec<_>, Vec<_>) =
+            answers.given.into_iter().map(|it| it.1).unzip();
         let values = |key| entries.iter().map(move |it| value(it, key));
         let protected = values(PROTECTED).flatten().next().map(|text| {
             let regex = Regex::new(&format!("^(?:{text})$"));
@@ -48,7 +50,8 @@ impl DeletionPolicy {
             regex.map(|it| (text.to_owned(), it))
         });
         Ok(Self {
-            retention_ms: retentions.into_iter().min().unwrap_or(0),
+            brokers_retention_ms: retentions.into_iter().min().unwrap_or(0),
+            unanswered: answers.missing,
             protected: protected.transpose()?,
             has_bucket: values(TIERING).any(|it| it == Some("true")),
         })
@@ -71,22 +74,24 @@ impl DeletionPolicy {
         })
     }
 
-    /// Whether all of `topics` could be undeleted after their deletion.
-    pub async fn keeps(&self, admin: &Admin, topics: &[String]) -> bool {
-        if self.retention_ms == 0 || topics.iter().any(|it| SystemTopic::named(it).is_some()) {
-            return false;
+    /// The time for which all of `topics` could be undeleted after their deletion. The controller's setting counts too.
+    ///
+    /// # Errors
+    /// If the controller cannot be asked.
+    pub async fn retention_ms(&self, admin: &Admin, topics: &[String]) -> Result<i64> {
+        if self.brokers_retention_ms == 0
+            || topics.iter().any(|it| SystemTopic::named(it).is_some())
+        {
+            return Ok(0);
         }
-        // The controller may still be Apache Kafka. Only Ottla's knows this request, and refuses the id.
-        let terms = Undelete {
-            validate_only: true,
-            ..Undelete::default()
-        };
-        let probe = Change {
-            topic: TopicId::ZERO,
-            action: Action::Undelete(terms),
-        };
-        let answer = admin.change_deleted_topic(&probe).await;
-        answer.err().and_then(|it| it.code()) != Some(ErrorCode::UNSUPPORTED_VERSION)
+        match admin
+            .change_deleted_topic(TopicId::ZERO, Action::Describe)
+            .await
+        {
+            Ok(controller) => Ok(controller.retention_ms.min(self.brokers_retention_ms)),
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(0),
+            Err(error) => Err(error),
+        }
     }
 }
 
@@ -101,8 +106,8 @@ async fn broker_settings(admin: &Admin, broker: i32) -> Result<(i64, Vec<ConfigE
     };
     let retention_ms = match admin.deleted_topics(broker, question).await {
         Ok(_) => value(&entries, RETENTION)
-            .and_then(|it| it.parse().ok())
-            .unwrap_or(DEFAULT_RETENTION_MS),
+            .map_or(Ok(DEFAULT_RETENTION_MS), str::parse)
+            .map_err(|error| refusal(format!("{RETENTION} cannot be read: {error}")))?,
         Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => 0,
         Err(error) => return Err(error),
     };

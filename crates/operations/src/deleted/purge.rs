@@ -1,7 +1,7 @@
 //! Erases a deleted topic before it expires.
 
 use ottla_client::Admin;
-use ottla_protocol::deleted_topics::{Action, Change};
+use ottla_protocol::deleted_topics::Action;
 use ottla_types::text::shell_word;
 
 use super::{DeletionPolicy, Listing, Result, Selector, brokers};
@@ -37,12 +37,7 @@ pub async fn purge(admin: &Admin, selector: &Selector) -> Result<Vec<String>> {
             )
         }
     };
-    admin
-        .change_deleted_topic(&Change {
-            topic,
-            action: Action::Purge,
-        })
-        .await?;
+    admin.change_deleted_topic(topic, Action::Purge).await?;
     let reports = brokers::reports(admin, topic, false, |it| it.is_none()).await?;
     let mut lines = vec![summary];
     for (broker, report) in reports.given {

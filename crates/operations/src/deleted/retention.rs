@@ -2,7 +2,8 @@
 //!
 //! The replaced values go into `ottla.restore.source`, from which `ottla restore --enable-retention` sets them again.
 
-use ottla_client::{Admin, AlterConfig, ConfigEntry, ConfigResource};
+use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource};
+use ottla_protocol::deleted_topics::KeptTopic;
 use ottla_types::{TopicId, system_topics::RESTORE_SOURCE};
 
 use super::Result;
@@ -19,17 +20,13 @@ const POLICY: &str = "cleanup.policy";
 const TIERED: &str = "remote.storage.enable";
 const UPLOADS_OFF: &str = "remote.log.copy.disable";
 
-fn mark(id: TopicId) -> String {
-    format!("version=1 topic={id}")
-}
-
 pub(super) async fn settings(
     admin: &Admin,
     resource: ConfigResource,
     keys: &[&str],
 ) -> Result<Vec<ConfigEntry>> {
     let mut results = admin.describe_config_keys(&[resource], keys).await;
-    results.pop().unwrap_or(Ok(Vec::new()))
+    results.pop().unwrap_or(Err(ClientError::Disconnected))
 }
 
 /// The value of a setting, unless it is empty.
@@ -42,10 +39,9 @@ pub(super) fn value<'a>(entries: &'a [ConfigEntry], key: &str) -> Option<&'a str
         .filter(|it| !it.is_empty())
 }
 
-/// Whether an undelete has turned the topic's retention off.
-pub(super) async fn is_held(admin: &Admin, name: &str, id: TopicId) -> Result<bool> {
-    let entries = settings(admin, ConfigResource::topic(name), &[RESTORE_SOURCE]).await?;
-    Ok(value(&entries, RESTORE_SOURCE).is_some_and(|it| it.starts_with(&mark(id))))
+/// Whether a restore or an undelete has turned the topic's retention off.
+pub(super) fn is_held(topic: &KeptTopic) -> bool {
+    topic.settings.iter().any(|(key, _)| key == RESTORE_SOURCE)
 }
 
 /// Turns retention off. Returns false if the topic has none.
@@ -61,7 +57,7 @@ pub(super) async fn hold(admin: &Admin, name: &str, id: TopicId) -> Result<bool>
     if held.is_empty() {
         return Ok(earlier.is_some());
     }
-    let mut words = vec![earlier.map_or_else(|| mark(id), str::to_owned)];
+    let mut words = vec![earlier.map_or_else(|| format!("version=1 topic={id}"), str::to_owned)];
     let own = Vec::from_iter(entries.iter().filter(|it| it.is_set_on(&topic)).cloned());
     words.extend(
         held.iter()

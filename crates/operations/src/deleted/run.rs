@@ -1,13 +1,30 @@
 //! The steps of an undelete. The topic stays closed to producers until the last one.
 
-use ottla_client::{Admin, ClientError, admin::transactions::TransactionOutcome};
-use ottla_protocol::deleted_topics::{Action, Change, KeptTopic};
+use ottla_client::{
+    Admin, ClientError, ErrorCode,
+    admin::{
+        acls::{Acl, AclFilter},
+        transactions::TransactionOutcome,
+    },
+};
+use ottla_protocol::deleted_topics::{Action, KeptTopic};
 use ottla_types::{
     PartitionIndex,
     text::{Escaped, Quoted, joined},
 };
 
 use super::{Plan, Result, brokers, groups::SavedGroups, refusal, retention};
+
+/// The most ACLs in one request, since a controller limits the records that a request writes.
+const ACLS_PER_REQUEST: usize = 1000;
+/// The errors with which the controller refuses an undelete. After any other error, it may have taken place.
+const REFUSALS: [ErrorCode; 5] = [
+    ErrorCode::TOPIC_ALREADY_EXISTS,
+    ErrorCode::UNKNOWN_TOPIC_ID,
+    ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE,
+    ErrorCode::POLICY_VIOLATION,
+    ErrorCode::INVALID_TOPIC_EXCEPTION,
+];
 
 /// The result of an undelete. Its texts are complete sentences.
 #[derive(Debug, Default)]
@@ -29,34 +46,60 @@ impl Plan {
         if !self.obstacles.is_empty() {
             return Err(refusal(self.obstacles.join(" ")));
         }
-        // The ACLs come first, since a closed topic can be read. A controller limits the records of one request.
-        for acls in self.acls.chunks(1000) {
+        if self.topic.kept.is_open {
+            return Err(refusal("The topic is undeleted already.".to_owned()));
+        }
+        SavedGroups::load(admin, self.topic.kept.id, Some(self.name.clone())).await?;
+        // The ACLs precede the topic, since a closed topic can be read.
+        for acls in self.acls.chunks(ACLS_PER_REQUEST) {
             admin
                 .create_acls(acls)
                 .await?
                 .into_iter()
                 .collect::<Result<()>>()?;
         }
-        SavedGroups::load(admin, self.topic.kept.id, Some(self.name.clone())).await?;
-        let changed = admin
-            .change_deleted_topic(&self.change(accept_loss, false))
-            .await;
-        changed.map_err(|error| self.explain(error))?;
+        if let Err(error) = self.submit(admin, accept_loss, false).await {
+            let is_refused = error.code().is_some_and(|it| REFUSALS.contains(&it));
+            let error = self.explain(error);
+            if is_refused {
+                self.delete_acls(admin).await.map_err(|cause| {
+                    let name = Escaped(&self.name);
+                    refusal(format!(
+                        "{error} Delete the new ACLs of {name} yourself: {cause}"
+                    ))
+                })?;
+            }
+            return Err(error);
+        }
         let mut result = Undeleted::default();
         match self.finish(admin, &mut result).await {
             Ok(()) => Ok(result),
-            // A later run cannot report the transactions that this one has ended.
+            // A later run cannot name the transactions that this one has ended.
             Err(error) => Err(refusal(format!(
-                "{error} {} is back, but takes no records until the undelete is repeated.{}",
+                "{} is back, but takes no records until the undelete is repeated.{} The undelete has stopped at this error: {error}",
                 Escaped(&self.name),
                 String::from_iter(result.unknown.iter().flat_map(|it| [" ", it]))
             ))),
         }
     }
 
+    /// Deletes the ACLs of a refused undelete, which would otherwise apply to another topic of that name.
+    async fn delete_acls(&self, admin: &Admin) -> Result<()> {
+        for acls in self.acls.chunks(ACLS_PER_REQUEST) {
+            let filters = Vec::from_iter(acls.iter().map(filter_of));
+            admin
+                .delete_acls(&filters)
+                .await?
+                .into_iter()
+                .try_for_each(|it| it.map(drop))?;
+        }
+        Ok(())
+    }
+
     async fn finish(&self, admin: &Admin, result: &mut Undeleted) -> Result<()> {
         let topic = self.topic.kept.id;
         self.wait_for_brokers(admin).await?;
+        result.is_retention_off = retention::is_held(&self.topic.kept);
         if !self.keeps_retention {
             result.is_retention_off = retention::hold(admin, &self.name, topic).await.map_err(
                 |error| {
@@ -70,7 +113,7 @@ impl Plan {
         let left = SavedGroups::outstanding(admin, topic).await?;
         result
             .unknown
-            .extend(left.gap().into_iter().chain(self.unsaved_offsets()));
+            .extend(left.gap().into_iter().chain(self.earlier_gaps()));
         if !left.groups.is_empty() {
             result.unknown.push(format!(
                 "The offsets of {} are not back yet. Their consumers wait until an open transaction ends, or the \
@@ -78,12 +121,7 @@ impl Plan {
                 joined(left.groups.iter().map(|it| Quoted(&it.id)))
             ));
         }
-        admin
-            .change_deleted_topic(&Change {
-                topic,
-                action: Action::Open,
-            })
-            .await?;
+        admin.change_deleted_topic(topic, Action::Open).await?;
         Ok(())
     }
 
@@ -100,10 +138,15 @@ impl Plan {
     }
 
     async fn end_transactions(&self, admin: &Admin, result: &mut Undeleted) -> Result<()> {
-        for ended in admin
-            .end_undeleted_transactions(&self.topic.kept, &self.name)
-            .await?
-        {
+        let all = admin.end_undeleted_transactions(&self.topic.kept, &self.name);
+        let all = all.await.map_err(|error| match error.code() {
+            Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) => refusal(format!(
+                "Ending the open transactions needs Read on the topic and on __transaction_state, and Write on the \
+                 transactional ids of those that are still running: {error}"
+            )),
+            _ => error,
+        })?;
+        for ended in all {
             let owner = match &ended.transactional_id {
                 Some(id) => Quoted(id).to_string(),
                 None => format!("producer {}", ended.producer_id),
@@ -128,4 +171,14 @@ impl Plan {
         }
         Ok(())
     }
+}
+
+/// The filter that matches only `acl`.
+fn filter_of(acl: &Acl) -> AclFilter {
+    let mut filter = AclFilter::default();
+    (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
+    (filter.operation, filter.permission) = (acl.operation, acl.permission);
+    filter.resource_name = Some(acl.resource_name.clone());
+    (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
+    filter
 }

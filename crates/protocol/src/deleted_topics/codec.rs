@@ -147,13 +147,13 @@ structs! {
     Question { topic, after, pin }
     Report { error, topics, has_more }
     KeptTopic {
-        id, name, deleted_at, expires_at, partitions, is_tiered, had_other_brokers, undeleted_as, is_purged,
-        is_pending, copy_count, bytes, settings, copies
+        id, name, deleted_at, written_as, written_until, expires_at, partitions, is_tiered, had_other_brokers,
+        may_lack_records, undeleted_as, is_open, is_purged, is_pending, copy_count, bytes, settings, copies
     }
     KeptCopy { broker, partition, start, end, high_watermark, last_epoch, is_intact }
     Change { topic, action }
-    Undelete { name, settings, copies, accept_loss, validate_only }
-    Outcome { error, message, partitions }
+    Undelete { name, copies, accept_loss, validate_only }
+    Outcome { error, message, partitions, is_closed, retention_ms }
     PartitionPlan { partition, source, is_complete, in_sync }
 }
 
@@ -228,6 +228,8 @@ impl Field for Action {
             }
             Self::Open => w.i8(1),
             Self::Purge => w.i8(2),
+            Self::NoteLoss => w.i8(3),
+            Self::Describe => w.i8(4),
         }
     }
 
@@ -236,6 +238,8 @@ impl Field for Action {
             0 => Field::get(r).map(Self::Undelete),
             1 => Ok(Self::Open),
             2 => Ok(Self::Purge),
+            3 => Ok(Self::NoteLoss),
+            4 => Ok(Self::Describe),
             _ => Err(MessageError::Unknown),
         }
     }

@@ -20,7 +20,7 @@ use crate::{
 };
 
 const FAILED: i32 = 1;
-/// Records or offsets are missing or unknown. All else is back, or can be.
+/// The exit code of an undelete or a plan in which records or offsets may be missing.
 const INCOMPLETE: i32 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ pub(super) async fn run(
     Ok(0)
 }
 
-/// Keeps the text of an error that has its own remedy.
+/// Converts an error without replacing a text that names its remedy.
 fn failure(error: ClientError) -> Exception {
     match error {
         ClientError::Argument(_)
@@ -156,19 +156,26 @@ async fn undelete(
         skips_acls: parsed.has("no-acls"),
         keeps_retention: parsed.has("keep-retention"),
     };
-    let Some(mut plan) = Plan::make(admin, selector, &options)
+    let mut plan = Plan::make(admin, selector, &options)
         .await
-        .map_err(failure)?
-    else {
-        let name = Escaped(options.new_name.as_ref().unwrap_or(&selector.name));
+        .map_err(failure)?;
+    if plan.topic.kept.is_open {
         match format {
-            Format::Text => io.out.line(format_args!(
-                "{name} is an undeleted topic already. Nothing was changed."
-            )),
-            Format::Json => output::json(&io.out, &json!({"plan": null, "result": null})),
+            Format::Text => {
+                let name = Escaped(&plan.name);
+                io.out.line(format_args!(
+                    "{name} is an undeleted topic already. Nothing was changed."
+                ));
+                print_all(&io.out, "UNKNOWN: ", &plan.unknown);
+            }
+            Format::Json => output::json(&io.out, &document(&plan, None)),
         }
-        return Ok(0);
-    };
+        return Ok(if plan.unknown.is_empty() {
+            0
+        } else {
+            INCOMPLETE
+        });
+    }
     let lossy = plan.lossy_partitions();
     if !lossy.is_empty() && !parsed.has("accept-loss") {
         plan.obstacles

@@ -8,7 +8,7 @@ mod history;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::{
-    deleted_topics::{KeptTopic, TAG},
+    deleted_topics::{Action, KeptTopic, TAG},
     hash::coordinator_partition,
     messages::{FetchResponse, fetch_request::FetchPartition},
 };
@@ -48,19 +48,20 @@ pub struct EndedTransaction {
 }
 
 /// The outcome of an [`EndedTransaction`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionOutcome {
-    /// It is committed, as at its coordinator.
+    /// The transaction is committed, as at its coordinator.
     Committed,
-    /// It is aborted, as at its coordinator.
+    /// The transaction is aborted, as at its coordinator.
     Aborted,
-    /// It is aborted here, and may have committed elsewhere.
+    /// The transaction is aborted here, and may have committed elsewhere.
     Unknown,
 }
 
 impl Admin {
     /// Ends the open transactions of an undeleted topic that is still closed. The producer of one that its coordinator
-    /// has not ended yet is fenced. With open transactions, the call needs READ on `__transaction_state`.
+    /// has not ended yet is fenced. The call needs READ on the topic. Open transactions need READ on
+    /// `__transaction_state`, and fencing needs WRITE on the transactional id.
     ///
     /// # Errors
     /// If a partition or the coordinators' log cannot be read, or a marker is refused. The call can be repeated.
@@ -79,7 +80,13 @@ impl Admin {
                 .filter(|it| it.transaction_start_offset.is_some());
             open.extend(producers.map(|it| (partition.partition.0, it)));
         }
-        if open.is_empty() {
+        // If another undelete has opened the topic meanwhile, these transactions may have begun since.
+        if open.is_empty()
+            || !self
+                .change_deleted_topic(topic.id, Action::Describe)
+                .await?
+                .is_closed
+        {
             return Ok(Vec::new());
         }
         let history = self.settled_history(topic, &open).await?;
@@ -102,8 +109,13 @@ impl Admin {
                 AbortSpec::of(TopicPartition::new(current_name, partition), &producer),
             ));
         }
-        // The unknown outcomes come last, since a second call cannot report what the first has ended.
-        ended.sort_by_key(|(it, _)| it.outcome);
+        if ended
+            .iter()
+            .any(|(it, _)| it.outcome == TransactionOutcome::Unknown)
+        {
+            self.change_deleted_topic(topic.id, Action::NoteLoss)
+                .await?;
+        }
         let mut tags = UnknownTags::default();
         tags.push(TAG, &[1]);
         for (transaction, spec) in &ended {
@@ -153,7 +165,7 @@ impl Admin {
         let is_all_listed = producer_ids
             .iter()
             .all(|id| listed.iter().any(|it| it.producer_id == *id));
-        let mut history = History::new(&topic.name, topic.deleted_at.0, open);
+        let mut history = History::new(&topic.written_as, topic.written_until.0, open);
         let count = self.transaction_log_partitions().await?;
         let holders = BTreeSet::from_iter(
             listed

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, ErrorCode};
+use ottla_client::{Admin, ClientError, ErrorCode};
 use ottla_operations::deleted::{self, DeletedTopic, DeletionPolicy, Options, Plan, Selector};
 use ottla_types::text::joined;
 
@@ -25,17 +25,33 @@ struct Page {
     list: Listing,
     /// False if no broker keeps deleted topics, as with Apache Kafka.
     is_supported: bool,
-    policy: Result<DeletionPolicy>,
+    policy: Result<Policy>,
     unanswered: Vec<String>,
     count: usize,
     bytes: i64,
     topics: Vec<DeletedTopic>,
 }
 
+struct Policy {
+    brokers: DeletionPolicy,
+    /// The time for which the brokers and the controller keep a deleted topic.
+    retention_ms: i64,
+}
+
+impl Policy {
+    async fn load(admin: &Admin, topics: &[String]) -> Result<Self, ClientError> {
+        let brokers = DeletionPolicy::load(admin).await?;
+        let retention_ms = brokers.retention_ms(admin, topics).await?;
+        Ok(Self {
+            brokers,
+            retention_ms,
+        })
+    }
+}
+
 pub(super) async fn page(visit: Visit) -> Result<Response> {
     let admin = visit.admin();
-    let (listing, policy) =
-        tokio::join!(deleted::Listing::load(admin), DeletionPolicy::load(admin));
+    let (listing, policy) = tokio::join!(deleted::Listing::load(admin), Policy::load(admin, &[]));
     let listing = match listing {
         Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => None,
         listing => Some(listing?),
@@ -74,7 +90,12 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
         ..Options::default()
     };
     let plan = Plan::make(admin, &selector, &options).await?;
-    let plan = plan.ok_or_else(|| Error::invalid("The topic is undeleted already."))?;
+    if plan.topic.kept.is_open {
+        let unknown = String::from_iter(plan.unknown.iter().flat_map(|it| [" ", it]));
+        return Err(Error::invalid(format!(
+            "The topic is undeleted already.{unknown}"
+        )));
+    }
     let lossy = plan.lossy_partitions();
     let loss = joined(lossy.iter().map(|it| it.0));
     let action = async {
@@ -194,22 +215,26 @@ pub(super) async fn with_consequences(change: Change, admin: &Admin, topics: &[S
         [_] => "The topic, its records and the offsets of its groups",
         _ => "These topics, their records and the offsets of their groups",
     };
-    let policy = match DeletionPolicy::load(admin).await {
+    let policy = match Policy::load(admin, topics).await {
         Ok(policy) => policy,
         Err(error) => {
             return change
                 .destructive(format!("{subject} will be deleted, perhaps for good."))
                 .unchecked(format!(
-                    "The brokers did not say whether they keep deleted topics: {error}"
+                    "The cluster did not say whether it keeps deleted topics: {error}"
                 ));
         }
     };
-    if let Some(reason) = topics.iter().find_map(|it| policy.refusal(it)) {
+    if let Some(reason) = topics.iter().find_map(|it| policy.brokers.refusal(it)) {
         return change.refused(Error::invalid(reason));
     }
-    if !policy.keeps(admin, topics).await {
+    if policy.retention_ms == 0 {
         return change.destructive(format!("{subject} will be deleted for good."));
     }
+    let unknown = policy.brokers.unanswered.iter();
+    let change = unknown.fold(change, |change, broker| {
+        change.unchecked(format!("{broker} Its copies may not be kept."))
+    });
     change.destructive(format!(
         "{subject} will be gone for clients at once. The data stays on disk for {}, or until a disk runs full. Until \
          then, you can undelete or purge it under Deleted topics.",

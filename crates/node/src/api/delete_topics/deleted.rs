@@ -1,10 +1,11 @@
 //! The undelete, opening and purge of a deleted topic, which Ottla's tools ask for in a tagged field.
 //!
-//! They need ALTER on the cluster, since another name escapes the ACLs of the topic.
+//! They need ALTER on the cluster, since another name escapes the ACLs of the topic. The question for the
+//! controller's state also passes with DESCRIBE_CONFIGS.
 
 use ottla_metadata::Refusal;
 use ottla_protocol::{
-    deleted_topics::{Change, Message, MessageError, Outcome, PartitionPlan},
+    deleted_topics::{Action, Change, Message, MessageError, Outcome},
     messages::{DeleteTopicsRequest, DeleteTopicsResponse},
 };
 use ottla_types::ErrorCode;
@@ -22,8 +23,16 @@ pub(super) fn handle(
     let invalid =
         |message: String| response(Err(Refusal::new(ErrorCode::INVALID_REQUEST, message)));
     let access = call.access();
+    let only_reads = change
+        .as_ref()
+        .is_ok_and(|it| it.action == Action::Describe);
     let (right, refused) = access.select([()], |()| {
-        access.allows(Operation::Alter, Resource::Cluster)
+        only_reads
+            && call
+                .access()
+                .probing()
+                .allows(Operation::DescribeConfigs, Resource::Cluster)
+            || access.allows(Operation::Alter, Resource::Cluster)
     });
     if !refused.is_empty() {
         let message = "An undelete or a purge needs the right ALTER on the cluster.";
@@ -51,18 +60,12 @@ pub(super) fn handle(
     })
 }
 
-fn response(decided: Result<Vec<PartitionPlan>, Refusal>) -> DeleteTopicsResponse<'static> {
-    let outcome = match decided {
-        Ok(partitions) => Outcome {
-            partitions,
-            ..Outcome::default()
-        },
-        Err(refusal) => Outcome {
-            error: refusal.code,
-            message: refusal.message,
-            partitions: Vec::new(),
-        },
-    };
+fn response(decided: Result<Outcome, Refusal>) -> DeleteTopicsResponse<'static> {
+    let outcome = decided.unwrap_or_else(|refusal| Outcome {
+        error: refusal.code,
+        message: refusal.message,
+        ..Outcome::default()
+    });
     DeleteTopicsResponse {
         unknown_tags: outcome.to_tags(),
         ..DeleteTopicsResponse::default()

@@ -55,7 +55,7 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
     };
     let mut topics = notes
         .iter()
-        .filter(|it| it.state != State::Opened)
+        .filter(|it| !is_list || it.state != State::Opened)
         .filter_map(|note| {
             let mut topic = summary(call, &image, note, closing.contains(&note.id));
             let is_erased = topic.is_purged && topic.copy_count == 0 && !topic.is_pending;
@@ -68,9 +68,16 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
                 }
                 topic.copies = directories
                     .describe_copies(note, |index, offsets| is_remote(call, note, index, offsets));
-                if may(Operation::DescribeConfigs, &note.name) {
-                    topic.settings.extend(deleted::settings(&image, note.id));
-                }
+            }
+            let name = topic.undeleted_as.as_ref().unwrap_or(&note.name);
+            if !is_list && may(Operation::DescribeConfigs, name) {
+                let current = image
+                    .configs()
+                    .topic(name)
+                    .filter(|_| note.state.is_undeleted());
+                let settings =
+                    current.map_or_else(|| deleted::settings(&image, note.id), |it| (**it).clone());
+                topic.settings.extend(settings);
             }
             Some(topic)
         });
@@ -88,6 +95,8 @@ fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> Kep
         id: note.id,
         name: note.name.clone(),
         deleted_at: note.deleted_at,
+        written_as: note.written_as.clone(),
+        written_until: note.written_until,
         expires_at: note
             .expires_at
             .min(WallMs(note.deleted_at.0.saturating_add(retention_ms))),
@@ -95,6 +104,8 @@ fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> Kep
         is_tiered: note.is_tiered,
         had_other_brokers: note.had_other_brokers,
         undeleted_as: image.topics().by_id(note.id).map(|it| it.name.to_string()),
+        may_lack_records: note.may_lack_records,
+        is_open: note.state == State::Opened,
         is_purged: note.state == State::Purged,
         is_pending,
         copy_count: replicas.len().saturate(),
