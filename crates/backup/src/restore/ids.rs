@@ -18,8 +18,8 @@ use crate::{
     archive::{self, Archive},
 };
 
-/// The rate at which the floor rises, which is above that at which a cluster gives out producer ids. At this rate since 1970, ids stay below the 48 bits that a restored
-/// batch has for them until the year 2108.
+/// The rate at which the floor rises, which is above that at which a cluster gives out producer ids. At this rate since
+/// 1970, ids stay below the 48 bits that a restored batch has for them until the year 2108.
 const PRODUCER_IDS_PER_MS: i64 = 64;
 /// The room for the blocks of producer ids that brokers hold.
 const PRODUCER_ID_GAP: i64 = 10_000_000;
