@@ -22,7 +22,7 @@ mod status;
 use std::{
     collections::BTreeMap,
     fmt,
-    sync::{Arc, OnceLock},
+    sync::{Arc, OnceLock, atomic::AtomicU64},
 };
 
 use ottla_metadata::{Image, Topic, deleted};
@@ -44,7 +44,7 @@ use crate::{
 
 pub use bucket::BucketUse;
 pub(crate) use catalogue::{SharedCatalogue, history_of, uploaded_end};
-pub(crate) use events::Event;
+pub(crate) use events::{Event, Sealed};
 pub(crate) use reads::throttle_of;
 pub(crate) use records::{RemoteRead, RemoteRecords};
 pub use status::{RemoteCounts, TieredPartition, TieringStatus};
@@ -67,6 +67,8 @@ pub(crate) struct RemoteLogs {
     reads: Mutex<Reads>,
     calls: Mutex<Calls>,
     bucket: Mutex<BucketState>,
+    /// The number of questions that writers of the backup have asked about remote segments.
+    backup_questions: AtomicU64,
     /// Events for the background work, which the messenger runs.
     events: Mutex<Vec<Event>>,
     /// The replies for the replica fetchers.
@@ -84,6 +86,7 @@ impl RemoteLogs {
             catalogue: RwLock::default(),
             calls: Mutex::default(),
             bucket: Mutex::default(),
+            backup_questions: AtomicU64::new(0),
             events: Mutex::default(),
             follower_replies: Mutex::default(),
             reports: Mutex::default(),

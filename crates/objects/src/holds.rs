@@ -10,6 +10,7 @@
 //! H1  while a cluster's backups have a lease, its brokers leave a note in place of deleting a segment
 //! H2  only a segment with a note is ever deleted on behalf of the backups, and its note goes last
 //! H3  the writer of the backups renews the lease, so that it outlasts the retention of the newest one
+//! H4  a broker ignores the note of a segment that its catalogue lists, as after a rollback of the disks
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, StoreError};
@@ -63,11 +64,14 @@ impl Note {
         })
     }
 
-    /// Deletes the objects of the segment, and then the note.
+    /// Deletes the objects of the segment, and then the note. Does nothing while the segment is in use (H4).
     ///
     /// # Errors
     /// When the store fails or refuses.
     pub async fn release(&self, bucket: &Bucket) -> Result<(), StoreError> {
+        if bucket.is_in_use(&self.segment) {
+            return Ok(());
+        }
         let mut name = self.segment.clone();
         // The manifest goes first, so that it never stands for missing objects.
         for kind in ObjectKind::ALL.into_iter().rev() {
@@ -185,7 +189,10 @@ impl Holds {
                 return Ok(count);
             }
             let notes = Vec::from_iter(page.iter().filter_map(|it| Note::parse(&it.key)));
-            for note in notes {
+            for note in notes
+                .iter()
+                .filter(|it| !self.bucket.is_in_use(&it.segment))
+            {
                 match note.release(&self.bucket).await {
                     Ok(()) => count += 1,
                     Err(error) if error.reason().is_transient() => return Err(error),

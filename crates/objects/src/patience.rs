@@ -15,7 +15,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// The limit while the store has never answered, since its address may be wrong.
 const FIRST_CONTACT_LIMIT: Duration = Duration::from_secs(5);
 
-/// Shared by all requests, so that they do not wait out the same outage one after another.
+/// The state of a bucket's retries. All requests share it, so that they do not wait out the same outage one after another.
 #[derive(Debug, Default)]
 pub(crate) struct Patience(Mutex<Contact>);
 

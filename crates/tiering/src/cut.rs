@@ -59,13 +59,13 @@ pub trait Field: Sized {
 /// A request for a [`CommitReport`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommitQuestion {
-    /// Changes nothing.
+    /// Asks only for the report.
     Report,
     /// Holds back new commits, until the release or the end of the lease.
     Hold {
-        /// Tells the holds of several writers apart.
+        /// A random number that tells the holds of several writers apart.
         id: i64,
-        /// At most [`MAX_LEASE_MS`].
+        /// The longest duration of the hold, at most [`MAX_LEASE_MS`].
         lease_ms: u32,
     },
     /// Ends the hold with this id. The report is from before its end.
@@ -94,11 +94,11 @@ pub struct CommitStamp {
     pub sequence: i64,
     /// The partitions of the commits that have begun, and still lack a marker.
     pub unfinished: Vec<TopicPartition>,
-    /// Whether one of those commits is so recent that it is worth waiting for.
+    /// Whether an unfinished commit is so recent that it is worth waiting for.
     pub is_draining: bool,
 }
 
-/// Asks a leader for the remote segments of a partition, and for the upload of a large tail.
+/// A request to a leader for the remote segments of a partition, and for the upload of a large tail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UploadQuestion {
     /// The id of the topic.

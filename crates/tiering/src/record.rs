@@ -16,11 +16,15 @@ use ottla_protocol::{
     },
 };
 use ottla_types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs};
-use ottla_wire::{DecodeError, EncodeError, Reader, Writer};
+use ottla_wire::{DecodeError, EncodeError, Reader, UnknownTags, Writer};
 
 use crate::{Change, RemoteSegment, SegmentState};
 
 const FRAME_VERSION: u32 = 1;
+/// The tags of [`RemoteSegment::last_checksum`] and [`RemoteSegment::retention`] in the record that starts an upload. Apache
+/// Kafka and earlier releases ignore them.
+const CHECKSUM_TAG: u32 = 0x4f57;
+const RETENTION_TAG: u32 = 0x4f58;
 
 /// Why a record of `__remote_log_metadata` cannot be read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -106,11 +110,25 @@ pub fn started_record(segment: &RemoteSegment) -> Result<Vec<u8>, RecordError> {
         custom_metadata: segment.custom_metadata.as_deref().map(Cow::Borrowed),
         remote_log_segment_state: state_id(SegmentState::CopyStarted),
         txn_index_empty: segment.is_txn_index_empty,
-        ..Default::default()
+        unknown_tags: own_tags(segment),
     };
     let mut writer = begin(StartRecord::TYPE);
     record.encode(&mut writer, 0)?;
     Ok(writer.into_vec())
+}
+
+fn own_tags(segment: &RemoteSegment) -> UnknownTags<'static> {
+    let mut tags = UnknownTags::default();
+    if let Some(checksum) = segment.last_checksum {
+        tags.push(CHECKSUM_TAG, &checksum.to_be_bytes());
+    }
+    if let Some((ms, bytes)) = segment.retention {
+        tags.push(
+            RETENTION_TAG,
+            [ms, bytes].map(i64::to_be_bytes).as_flattened(),
+        );
+    }
+    tags
 }
 
 /// Encodes the value of the record by which `broker` moves `segment` to `state`. It carries the segment's custom metadata.
@@ -213,7 +231,7 @@ fn read_start(reader: &mut Reader<'_>) -> Result<Event, RecordError> {
         .map(|entry| (LeaderEpoch(entry.leader_epoch), Offset(entry.offset)))
         .collect();
     let owner = &record.remote_log_segment_id.topic_id_partition;
-    let segment = RemoteSegment {
+    let mut segment = RemoteSegment {
         topic: Arc::from(&*owner.name),
         topic_id: owner.id,
         partition: PartitionIndex(owner.partition),
@@ -228,7 +246,17 @@ fn read_start(reader: &mut Reader<'_>) -> Result<Event, RecordError> {
         epochs: epochs.into_iter().collect::<Box<[_]>>().into_vec(),
         is_txn_index_empty: record.txn_index_empty,
         custom_metadata: (record.custom_metadata.as_deref()).map(Bytes::copy_from_slice),
+        last_checksum: None,
+        retention: None,
     };
+    for (tag, bytes) in record.unknown_tags.iter() {
+        let mut field = Reader::new(bytes);
+        match tag {
+            CHECKSUM_TAG => segment.last_checksum = Some(field.u32()?),
+            RETENTION_TAG => segment.retention = Some((field.i64()?, field.i64()?)),
+            _ => {}
+        }
+    }
     check_segment(&segment)?;
     Ok(Event::Started(segment))
 }

@@ -35,6 +35,13 @@ pub struct RemoteSegment {
     pub is_txn_index_empty: bool,
     /// The data that the store returned for the finished upload.
     pub custom_metadata: Option<Bytes>,
+    /// The checksum of its last batch, which tells apart logs with equal offsets and leader epochs. `None` if the uploader
+    /// has not recorded it, or compaction may have changed that batch.
+    #[doc(hidden)]
+    pub last_checksum: Option<u32>,
+    /// The `retention.ms` and `retention.bytes` that the uploader applied; `None` if it has not recorded them.
+    #[doc(hidden)]
+    pub retention: Option<(i64, i64)>,
 }
 
 impl RemoteSegment {
@@ -60,6 +67,8 @@ impl RemoteSegment {
             epochs: Vec::new(),
             is_txn_index_empty: false,
             custom_metadata: None,
+            last_checksum: None,
+            retention: None,
         }
     }
 

@@ -12,6 +12,7 @@ use crate::tiering::until;
 
 /// A round reads the clock for its time, for the check of that time, and then at the end of its cut.
 const READING_AT_CUT: usize = 3;
+const KEEP_DELETED: &str = "configs --alter --entity-type brokers --entity-default --add-config ottla.deleted.topic.retention.ms";
 
 #[track_caller]
 fn assert_sound(outcome: &Outcome) {
@@ -89,6 +90,22 @@ fn topics_that_are_created_replaced_or_truncated_during_a_round_are_exact() {
         ));
     }));
     assert_eq!(site.restored(&job, "created", 1), (0, "last".into()));
+}
+
+#[test]
+fn a_topic_that_is_undeleted_during_a_round_may_have_unended_transactions() {
+    let (site, mut job) = Site::start();
+    site.ok(&format!("{KEEP_DELETED}=86400000"));
+    site.ok("topics --create --topic back");
+    site.ok("topics --delete --topic back");
+    let found = marks(&overtaken_round(&site, &mut job, || {
+        site.ok("topics --undelete --topic back --execute");
+    }));
+    assert!(
+        found.starts_with("unproved-cut back: its undelete"),
+        "{found}"
+    );
+    assert_sound(&site.round(&mut job, &now));
 }
 
 #[test]
@@ -230,6 +247,51 @@ fn a_segment_of_an_abandoned_history_is_not_named_although_the_catalogue_has_it(
         assert!(marks(&site.round(&mut job, &now)).contains("records-lost tiered-0"));
     }
     assert_eq!(site.restored(&job, "tiered", 2).1, "current more");
+}
+
+#[test]
+fn an_abandoned_segment_is_recognized_although_its_epochs_batches_and_timestamps_fit() {
+    let ((mut site, mut job), earlier) = (Site::start(), now());
+    site.copy_disk("data", "snapshot");
+    site.upload(["k:abandoned", "k:abandoned"]);
+    site.copy_files("snapshot", "data", |it| {
+        !it.contains("__remote_log_metadata")
+    });
+    for value in ["current", "more"] {
+        site.produce_dated(value, earlier);
+    }
+    site.round(&mut job, &now);
+    assert_eq!(site.restored(&job, "tiered", 2), (0, "current more".into()));
+}
+
+#[test]
+fn the_note_of_a_deletion_in_older_metadata_deletes_no_segment_of_an_undeleted_topic() {
+    let (mut site, _) = Site::start();
+    site.ok(&format!("{KEEP_DELETED}=86400000"));
+    site.ok(
+        "topics --create --topic gone --config remote.storage.enable=true --config segment.ms=1",
+    );
+    site.produce("gone", "k:v");
+    let count = |site: &Site, topic: &str| site.objects(&format!("bucket/{topic}-")).len();
+    until(|| {
+        (count(&site, "gone") == 3)
+            .then_some(())
+            .ok_or_else(String::new)
+    });
+    site.ok("topics --delete --topic tiered,gone");
+    site.copy_disk("data", "snapshot");
+    site.ok("topics --undelete --topic tiered --accept-loss --execute");
+    site.upload(["k:first", "k:second"]);
+    let uploaded = count(&site, "tiered");
+
+    site.copy_files("snapshot", "data", |it| it.contains("__cluster_metadata"));
+    site.ok(&format!("{KEEP_DELETED}=0"));
+    until(|| {
+        (count(&site, "gone") == 0)
+            .then_some(())
+            .ok_or_else(String::new)
+    });
+    assert_eq!(count(&site, "tiered"), uploaded);
 }
 
 #[test]

@@ -4,7 +4,10 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_channel::{Receiver, Sender, bounded};
 use ottla_node::Node;
-use ottla_objects::identity::{Cluster, Traces};
+use ottla_objects::{
+    ObjectName,
+    identity::{Cluster, Traces},
+};
 use ottla_tiering::{METADATA_TOPIC, StoreError};
 use ottla_types::{TopicId, Uuid};
 
@@ -53,7 +56,7 @@ impl Cluster for NodeView {
     }
 
     fn record(&self, value: &str) {
-        // Fails only if the node is stopping.
+        // A full queue loses nothing, since the caller repeats the value until the metadata has it.
         drop(self.ids.0.try_send(value.to_owned()));
     }
 
@@ -67,6 +70,12 @@ impl Cluster for NodeView {
             segments: used.segments,
             has_other_brokers: image.cluster().brokers().count() > 1,
         })
+    }
+
+    fn may_read(&self, segment: &ObjectName) -> bool {
+        let partition = (segment.topic_id, segment.partition);
+        self.node()
+            .is_none_or(|it| it.may_read_segment(partition, segment.id))
     }
 
     fn report(&self, problem: Option<&StoreError>) {

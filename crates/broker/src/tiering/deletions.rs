@@ -26,7 +26,7 @@ const LEASE_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 #[derive(Clone, Debug)]
 pub(super) struct Deletions {
     segments: Arc<Segments>,
-    /// Only its metadata image is read, and never across a request to the store.
+    /// The source of the metadata image. It is never held during a request to the store.
     node: Weak<Node>,
     is_backup_enabled: bool,
     clock: Clock,

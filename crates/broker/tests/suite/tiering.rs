@@ -135,6 +135,31 @@ fn deleted_records_and_topics_leave_the_bucket() {
 }
 
 #[test]
+fn objects_that_cannot_be_deleted_hold_up_no_others() {
+    let pool = "remote.log.manager.expiration.thread.pool.size";
+    let mut tiered = Tiered::start(1, |it| it.set(pool, 1));
+    tiered.produce(20);
+    let local_start = tiered.fill();
+    // One thread works on eight deletions at a time.
+    let manifests = files(&tiered.bucket(), "rsm-manifest");
+    let (locked, free) = (&manifests[..8], &manifests[8]);
+    for path in locked {
+        fs::remove_file(path).unwrap();
+        fs::create_dir(path).unwrap();
+    }
+    let deleted = tiered.admin(async |it| it.delete_records(&[(partition(), local_start)]).await);
+    assert!(deleted[&partition()].is_ok());
+    eventually("the deletion of the next segment", || !free.exists());
+
+    for path in locked {
+        fs::remove_dir(path).unwrap();
+    }
+    eventually("the other deletions", || {
+        locked.iter().all(|it| !it.with_extension("log").exists())
+    });
+}
+
+#[test]
 fn tiering_is_turned_off_only_with_the_deletion_of_its_objects() {
     let mut tiered = Tiered::start(1, |it| it);
     let local_start = tiered.fill();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_tiering::StoreReply;
-use ottla_types::Now;
+use ottla_types::{Now, PartitionIndex, TopicId, Uuid};
 
 use crate::{
     node::Node,
@@ -35,6 +35,13 @@ impl Node {
     #[must_use]
     pub fn bucket_use(&self) -> Option<BucketUse> {
         self.remote.bucket_use()
+    }
+
+    /// Whether the catalogue lists a remote segment as finished, or its part for this partition cannot be read.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_read_segment(&self, partition: (TopicId, PartitionIndex), segment: Uuid) -> bool {
+        self.remote.may_read(partition, segment)
     }
 
     /// Asks the controller to set `ottla.tiering.bucket.id`. A refusal is logged.

@@ -15,7 +15,8 @@
 //!     broker has found them in its store, and its records do not contradict them
 //! U2  a leader uploads, expires and raises the log start only after it has read the catalogue to its end as the leader
 //! U3  a finished segment is deleted only if it ends before the log start of all live replicas, or if the controller's
-//!     current metadata shows that its topic is deleted for good or no longer tiered
+//!     current metadata shows that its topic is deleted for good or no longer tiered. A deletion waits if the
+//!     catalogue shows that the metadata may come from an older copy
 //! U4  an unfinished upload of another process is deleted only if it is an hour old and finished segments cover its
 //!     offsets, since it may finish at any time
 
@@ -366,7 +367,7 @@ fn on_event(
                 replicas.tell(id, |it| it.checked(turn, segment, result.err()));
             }
             Some(Caller::Deletion(segment)) => {
-                services.deletions.deleted(turn, segment, result.is_ok());
+                services.deletions.deleted(turn, segment, result.err());
             }
             None => {}
         },

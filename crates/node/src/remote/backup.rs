@@ -1,6 +1,6 @@
 //! The remote segments that a backup may name, and the choice between uploading a log's tail and leaving it to the backup.
 
-use std::ops::Range;
+use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_storage::Log;
 use ottla_tiering::{
@@ -18,6 +18,11 @@ const MAX_NEW_BYTES: u64 = 1 << 20;
 const MAX_TAIL_BYTES: u64 = 16 << 20;
 
 impl RemoteLogs {
+    /// A number that grows while a writer of the backup asks this broker for segments. Only such a writer copies tails.
+    pub(crate) fn backup_questions(&self) -> u64 {
+        self.backup_questions.load(Ordering::Relaxed)
+    }
+
     /// Answers a question about a partition that this broker leads. Subtracts the examined segments from `room`.
     pub(crate) fn upload_page(
         &self,
@@ -26,6 +31,7 @@ impl RemoteLogs {
         room: &mut usize,
         out: &mut Vec<Output>,
     ) -> Result<UploadPage, ErrorCode> {
+        self.backup_questions.fetch_add(1, Ordering::Relaxed);
         let (log, mut page) = (partition.log(), UploadPage::default());
         let start = question.offsets.start.max(log.log_start_offset());
         let end = question.offsets.end.min(log.log_end_offset());
@@ -40,10 +46,8 @@ impl RemoteLogs {
             .filter(|next| *room == 0 && *next < end);
         for mut span in spans {
             let segment = &span.segment;
-            // Epochs repeat if the metadata was rolled back, so the local records have the last word.
-            if !partition.contradicts(segment.end_offset, segment.max_timestamp)?
-                || span.offsets.end < segment.next_offset()
-            {
+            // Epochs repeat if the metadata was rolled back, so the segment is also compared with the local records.
+            if !partition.contradicts(segment)? || span.offsets.end < segment.next_offset() {
                 span.offsets.end = span.offsets.end.min(end);
                 page.spans.push(span);
             }

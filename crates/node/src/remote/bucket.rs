@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use ottla_metadata::Image;
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState};
-use ottla_types::{Mono, Saturate, text::Escaped};
+use ottla_types::{Mono, Uuid, text::Escaped};
 use tracing::{error, info};
 
-use super::RemoteLogs;
+use super::{PartitionId, RemoteLogs};
 use crate::context::has_metadata;
 
 /// The most segments that are looked up in a bucket without a marker.
@@ -32,14 +32,14 @@ pub struct BucketUse {
 }
 
 impl RemoteLogs {
-    /// Must get each image before it is published.
+    /// Notes whether the cluster has no catalogue yet. Must get each image before it is published.
     pub(crate) fn note_image(&self, image: &Image) {
         if has_metadata(image) && image.topics().by_name(METADATA_TOPIC).is_none() {
             self.bucket.lock().has_seen_beginning = true;
         }
     }
 
-    /// `None` while an unread part of the catalogue may have the only segments.
+    /// The cluster's use of a bucket; `None` while an unread part of the catalogue may have the only segments.
     pub(crate) fn bucket_use(&self) -> Option<BucketUse> {
         let is_new = self.bucket.lock().has_seen_beginning;
         let catalogue = self.catalogue.read();
@@ -53,12 +53,17 @@ impl RemoteLogs {
         };
         let step = finished().count().div_ceil(SAMPLES).max(1);
         let segments = Vec::from_iter(finished().step_by(step).map(|(it, _)| Arc::clone(it)));
-        let loaded: i32 = catalogue.current_as_of.len().saturate();
-        let is_loaded = loaded > 0 && loaded == catalogue.partition_count;
-        (is_new || is_loaded || !segments.is_empty()).then(|| BucketUse {
+        (is_new || catalogue.is_all_loaded() || !segments.is_empty()).then(|| BucketUse {
             segments,
             may_have_backup: !is_new && self.context.static_config().tiering().is_backup_enabled,
         })
+    }
+
+    /// Whether the catalogue lists a segment as finished, or its part for this partition cannot be read.
+    pub(crate) fn may_read(&self, id: PartitionId, segment: Uuid) -> bool {
+        let catalogue = self.catalogue.read();
+        let state = catalogue.log(id).and_then(|it| it.state(segment));
+        !catalogue.is_complete(id) || state == Some(SegmentState::CopyFinished)
     }
 
     pub(crate) fn report_bucket(&self, now: Mono, problem: Option<String>) {

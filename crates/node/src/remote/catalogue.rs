@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_storage::Log;
 use ottla_tiering::{Catalogue, History, RemoteLog, metadata_partition};
-use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex};
+use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, Saturate};
 
 use super::PartitionId;
 
@@ -37,6 +37,12 @@ impl SharedCatalogue {
 
     pub(crate) fn is_loaded(&self, id: PartitionId) -> bool {
         self.is_current(id, Mono(0))
+    }
+
+    /// Whether all partitions of the metadata topic are loaded.
+    pub(crate) fn is_all_loaded(&self) -> bool {
+        let loaded: i32 = self.current_as_of.len().saturate();
+        loaded > 0 && loaded == self.partition_count
     }
 
     /// Whether no skipped record can concern a partition, so that its segments may be deleted.

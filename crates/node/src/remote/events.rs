@@ -23,5 +23,12 @@ pub(crate) enum Event {
     /// A remote segment, and whether the local records contradict it.
     Compared(PartitionId, Uuid, Result<bool, ErrorCode>),
     /// The segment to upload; `None` if it is gone.
-    Sealed(PartitionId, Result<Option<Box<SealedSegment>>, String>),
+    Sealed(PartitionId, Result<Option<Box<Sealed>>, String>),
+}
+
+/// A segment that is ready for its upload.
+#[derive(Debug)]
+pub(crate) struct Sealed {
+    pub(crate) files: SealedSegment,
+    pub(crate) last_checksum: Option<u32>,
 }

@@ -48,7 +48,7 @@ impl Identity {
             Some(id) => id,
             None => mark(bucket, &traces).await?,
         };
-        // Another broker may have been faster.
+        // Another broker may have recorded an id meanwhile.
         if self.expected().is_none() {
             self.cluster.record(&id);
             // A broker that may not change the setting goes on, and looks for evidence again at its next start.
@@ -89,7 +89,8 @@ async fn own_marker(bucket: &Bucket, traces: &Traces) -> StoreResult<Option<Stri
     }
 }
 
-/// Most segments must be there. Some may have just expired, and a wrong location may have got some from an older release.
+/// Checks that the location has most of the sampled segments. Some may have just expired, and a wrong location may have got
+/// some from an older release.
 async fn check_segments(bucket: &Bucket, traces: &Traces) -> StoreResult<()> {
     let names = traces
         .segments
@@ -119,7 +120,7 @@ async fn check_backup(bucket: &Bucket, traces: &Traces) -> StoreResult<()> {
     }
 }
 
-/// The random part tells apart the locations of brokers that mark theirs at the same time.
+/// Writes a new marker, and returns its id. Its random part tells apart locations that are marked at the same time.
 async fn mark(bucket: &Bucket, traces: &Traces) -> StoreResult<String> {
     let id = format!("{}.{}", traces.incarnation, Uuid(random()?));
     bucket

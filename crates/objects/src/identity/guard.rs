@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::{Identity, NEW, POLL, UNUSED, is_id};
-use crate::{Bucket, error::StoreResult};
+use crate::{Bucket, ObjectName, error::StoreResult};
 
 /// The time for which a check of a cloud store counts for single objects. A directory can be unmounted at any moment.
 const RECENT: Duration = Duration::from_secs(1);
@@ -25,7 +25,7 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    /// Returns the id. Boxed, since the requests of a bucket and this check call each other.
+    /// Checks the marker, and returns its id. The future is boxed, since the requests of a bucket and this check call each other.
     fn check(&self) -> BoxFuture<'_, StoreResult<String>> {
         Box::pin(async {
             let check = async {
@@ -108,6 +108,12 @@ impl Bucket {
             }
             sleep(WATCH_INTERVAL).await;
         }
+    }
+
+    /// Whether the cluster of a guarded bucket may read this segment.
+    pub(crate) fn is_in_use(&self, segment: &ObjectName) -> bool {
+        let guard = self.guard.as_ref();
+        guard.is_some_and(|it| it.identity.cluster.may_read(segment))
     }
 
     pub(crate) async fn confirm(&self) -> StoreResult<()> {

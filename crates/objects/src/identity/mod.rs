@@ -17,7 +17,7 @@ use ottla_types::{TopicId, Uuid, text::Escaped};
 use parking_lot::Mutex;
 
 pub(crate) use self::guard::Guard;
-use crate::Bucket;
+use crate::{Bucket, ObjectName};
 
 /// The cluster-wide broker setting with the id.
 pub const SETTING: &str = "ottla.tiering.bucket.id";
@@ -39,6 +39,9 @@ pub trait Cluster: fmt::Debug + Send + Sync {
 
     /// The traces of an earlier use of a bucket. `None` until they are known.
     fn traces(&self) -> Option<Traces>;
+
+    /// Whether the catalogue lists this segment as finished, or cannot be read.
+    fn may_read(&self, segment: &ObjectName) -> bool;
 
     /// Reports why the location is refused, or that it is accepted.
     fn report(&self, problem: Option<&StoreError>);
@@ -65,11 +68,11 @@ pub struct Identity {
     claiming: tokio::sync::Mutex<()>,
 }
 
-/// The last id that this broker has used. It applies while the metadata has none.
+/// The last id of a bucket that this broker has used. It applies while the metadata has none.
 #[derive(Debug)]
 struct Known {
     id: String,
-    /// Whether it was chosen for the value [`NEW`] that the setting still has.
+    /// Whether the id was chosen for the value [`NEW`] that the setting still has.
     is_replacement: bool,
 }
 
@@ -107,7 +110,7 @@ pub fn is_id(setting: &str) -> bool {
     !["", NEW, UNUSED].contains(&setting)
 }
 
-/// The remedy comes before the details, since a report of the health cuts a long text.
+/// The error for a location that is not the cluster's. The remedy comes first, since the health report shortens long texts.
 fn wrong_bucket(bucket: &Bucket, lacks: impl fmt::Display) -> StoreError {
     let message = format_args!(
         "{} Mount the bucket, or correct its URL and prefix. Only if it is lost \

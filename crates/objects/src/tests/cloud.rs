@@ -88,8 +88,8 @@ fn answer(
     )?;
     let (status, body) = script(&head);
     seen.lock().push(head);
-    let headers =
-        "connection: close\r\netag: \"e\"\r\nlast-modified: Mon, 01 Jan 2024 00:00:00 GMT";
+    let headers = "connection: close\r\netag: \"e\"\r\nlast-modified: Mon, 01 Jan 2024 00:00:00 GMT\r\n\
+                   content-type: multipart/mixed; boundary=b";
     write!(
         stream,
         "HTTP/1.1 {status} S\r\n{headers}\r\ncontent-length: {}\r\n\r\n{body}",

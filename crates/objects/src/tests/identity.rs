@@ -10,7 +10,8 @@ use tempfile::tempdir;
 
 use super::{Local, contents, in_directory, indexes, parse, segment};
 use crate::{
-    Bucket, Segments,
+    Bucket, ObjectName, Segments,
+    holds::{Holds, Note},
     identity::{Cluster, Identity, Traces},
 };
 
@@ -19,6 +20,8 @@ struct Metadata {
     setting: Mutex<String>,
     traces: Traces,
     is_read_only: bool,
+    /// The ids of the segments in the catalogue.
+    listed: Mutex<Vec<Uuid>>,
 }
 
 impl Cluster for Metadata {
@@ -34,6 +37,10 @@ impl Cluster for Metadata {
 
     fn traces(&self) -> Option<Traces> {
         Some(self.traces.clone())
+    }
+
+    fn may_read(&self, segment: &ObjectName) -> bool {
+        self.listed.lock().contains(&segment.id)
     }
 
     fn report(&self, _: Option<&StoreError>) {}
@@ -163,4 +170,27 @@ async fn a_broker_that_may_not_record_the_id_keeps_its_marker() {
     );
     fs::remove_dir_all(root.path().join("ottla")).unwrap();
     assert!(!is_accepted(&bucket).await);
+}
+
+#[tokio::test]
+async fn a_note_deletes_no_segment_that_a_rollback_has_brought_back() {
+    let (root, cluster, segment) = (tempdir().unwrap(), cluster(|_| ()), segment(1, 9));
+    let (bucket, store) = (
+        broker(&cluster, root.path()),
+        in_directory(root.path(), "").1,
+    );
+    upload(&store, 1).await.unwrap();
+    let holds = Holds::new(bucket.clone(), "c", Uuid([1; 16]));
+    holds.note(&segment, 0).await.unwrap();
+    let notes = bucket.list(&holds.notes_prefix()).await.unwrap();
+
+    cluster.listed.lock().push(segment.id);
+    let note = Note::parse(&notes[0].key).unwrap();
+    note.release(&bucket).await.unwrap();
+    assert_eq!(holds.expire(&mut Some(Vec::new()), 1).await, Ok(0));
+    store.check(&segment).await.unwrap();
+
+    cluster.listed.lock().clear();
+    assert_eq!(holds.expire(&mut Some(Vec::new()), 1).await, Ok(1));
+    store.check(&segment).await.unwrap_err();
 }

@@ -153,6 +153,31 @@ async fn an_immutable_object_counts_as_written_only_with_the_same_contents() {
 }
 
 #[tokio::test]
+async fn the_deletion_of_a_locked_object_is_refused() {
+    macro_rules! batch {
+        ($status:literal) => {
+            concat!(
+                "--b\r\ncontent-id: 0\r\n\r\nHTTP/1.1 ",
+                $status,
+                "\r\n\r\n--b--\r\n"
+            )
+        };
+    }
+    let gcs = Server::start(|_| (403, "<Code>RetentionPolicyNotMet</Code>"));
+    let locked = Server::start(|_| (202, batch!("409 The blob is immutable due to a policy.")));
+    let busy = Server::start(|_| (202, batch!("503 The server is busy.")));
+    for (server, settings, cause) in [
+        (gcs, GCS, StoreCause::Refused),
+        (locked, AZURE, StoreCause::Refused),
+        (busy, AZURE, StoreCause::Busy),
+    ] {
+        let (bucket, _) = server.open(settings, "").unwrap();
+        let error = bucket.delete("k").await.unwrap_err();
+        assert_eq!(error.reason(), cause, "{error}");
+    }
+}
+
+#[tokio::test]
 async fn the_credentials_of_a_container_are_used_or_refused() {
     let server = Server::start(|_| {
         (

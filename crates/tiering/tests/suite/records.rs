@@ -30,6 +30,19 @@ fn a_started_record_has_kafkas_layout() {
 }
 
 #[test]
+fn the_last_checksum_and_the_retention_are_tagged_fields() {
+    let mut segment = example();
+    (segment.last_checksum, segment.retention) = (Some(0xfedc_ba98), Some((7, -1)));
+    let value = started_record(&segment).unwrap();
+    let tags = "03 000101 d79e01 04 fedcba98 d89e01 10 0000000000000007 ffffffffffffffff";
+    assert!(value.ends_with(&from_hex(tags)), "{value:x?}");
+    let mut catalogue = Catalogue::default();
+    catalogue.apply(&value).unwrap();
+    let log = catalogue.partition(segment.topic_id, segment.partition);
+    assert_eq!(**log.unwrap().segment(segment.id).unwrap().0, segment);
+}
+
+#[test]
 fn an_update_record_has_kafkas_layout() {
     let mut segment = example();
     segment.custom_metadata = Some(vec![0xab, 0xcd].into());

@@ -9,7 +9,7 @@ use std::{
 
 use ottla_backup::{BackupId, Job, ListedTopic, Outcome};
 use ottla_broker::{Broker, EmbeddedCluster};
-use ottla_client::{Admin, ClientConfig};
+use ottla_client::{Admin, ClientConfig, ProduceRecord, Producer, ProducerConfig};
 use ottla_objects::{Bucket, StoreSettings};
 use ottla_types::{WallMs, system_topics::CATALOGUE_TOPIC};
 use tempfile::TempDir;
@@ -94,6 +94,22 @@ impl Site {
             &records.replace(' ', "\n"),
         )
         .ok();
+    }
+
+    /// Writes one record with this timestamp to `tiered`.
+    pub(super) fn produce_dated(&self, value: &str, time: WallMs) {
+        let record = ProduceRecord {
+            topic: "tiered",
+            value: Some(value.as_bytes()),
+            timestamp: Some(time.0),
+            ..ProduceRecord::default()
+        };
+        block_on(async {
+            let connector = self.admin().cluster().connector().clone();
+            let producer = Producer::new(connector, ProducerConfig::default());
+            producer.send(&record).await.unwrap().wait().await.unwrap();
+            producer.close().await;
+        });
     }
 
     /// The first `count` values of a topic, as words.

@@ -39,7 +39,7 @@ impl Verdict {
         }
     }
 
-    /// Keeps the first reason of the widest kind.
+    /// Adds a doubt. The first one about all partitions wins; otherwise the partitions add up under the first reason.
     fn doubt(&mut self, reason: impl Into<String>, partitions: Option<&[TopicPartition]>) {
         let known = self.doubt.as_mut().map(|it| it.partitions.as_mut());
         match (known, partitions) {
@@ -65,7 +65,7 @@ impl Verdict {
         self.doubt(reason, None);
     }
 
-    /// A silent broker may know of elections that the others have missed.
+    /// Checks that all brokers have answered. A silent one may know of elections that the others have missed.
     pub(super) fn check_brokers(&mut self, silent: &[i32]) {
         if let Some(id) = silent.first().filter(|_| self.has_transactions) {
             self.blocked(format!("broker {id} did not answer"));
@@ -111,7 +111,7 @@ impl Verdict {
         }
     }
 
-    /// A part that could not be read is from another time than the others. So may be the answer of a former leader.
+    /// Checks that all groups and log ends were read from their current leaders. Any other value may be from another time.
     pub(super) fn check_reads(
         &mut self,
         request: &CutRequest,
@@ -164,7 +164,7 @@ impl Verdict {
         }
     }
 
-    /// Records in a partition that the cut lacks may be the output for offsets that it has.
+    /// Checks that the partitions outside the cut are empty. Their records may be the output for group offsets in the cut.
     pub(super) fn check_unlisted(&mut self, ends: PartitionResults<i64>) {
         for (partition, end) in ends.into_iter().filter(|it| !matches!(it.1, Ok(0))) {
             self.has_fault |= end.is_err();
@@ -176,7 +176,7 @@ impl Verdict {
     }
 }
 
-/// The partitions of users that the request lacks.
+/// The partitions of user topics that are in `metadata`, but not in `request`.
 pub(super) fn unlisted(request: &CutRequest, metadata: &ClusterMetadata) -> Vec<TopicPartition> {
     let topics = metadata
         .topics

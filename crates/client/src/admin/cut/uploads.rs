@@ -31,7 +31,7 @@ pub struct PartitionUploads {
 
 enum Answer {
     Page(UploadPage),
-    /// The request or the response had no room for it.
+    /// The request or the response had no room for the partition.
     Postponed,
     Unsupported,
 }

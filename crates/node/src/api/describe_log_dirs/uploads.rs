@@ -4,6 +4,7 @@ use ottla_protocol::messages::DescribeLogDirsResponse;
 use ottla_tiering::cut::{Field, MAX_QUESTIONS, UPLOADS_TAG, UploadPage, UploadQuestion};
 use ottla_types::ErrorCode;
 use ottla_wire::UnknownTags;
+use tracing::{debug, error};
 
 use crate::{
     admission::TopicKey,
@@ -26,10 +27,14 @@ pub(super) fn answer(call: &mut Call<'_>, tags: &UnknownTags<'_>) -> Option<Repl
 
 fn pages(call: &mut Call<'_>, questions: &[u8]) -> Result<Vec<u8>, ErrorCode> {
     let admitted = call.access().broker(questions)?;
-    let questions = Vec::<UploadQuestion>::decode(&admitted).ok();
-    let questions = questions.filter(|it| it.len() <= MAX_QUESTIONS);
+    let questions = Vec::<UploadQuestion>::decode(&admitted)
+        .inspect_err(|error| debug!("A request for remote segments is invalid: {error}"))
+        .map_err(|_| ErrorCode::INVALID_REQUEST)?;
+    if questions.len() > MAX_QUESTIONS {
+        return Err(ErrorCode::INVALID_REQUEST);
+    }
     let (mut pages, mut room) = (Vec::new(), MAX_SEGMENTS);
-    for question in questions.ok_or(ErrorCode::INVALID_REQUEST)? {
+    for question in questions {
         let topic = admitted.with(TopicKey::Id(question.topic));
         let page = match call.node.partitions().leader(topic, question.partition.0) {
             Ok(it) => call
@@ -46,5 +51,8 @@ fn pages(call: &mut Call<'_>, questions: &[u8]) -> Result<Vec<u8>, ErrorCode> {
             break;
         }
     }
-    pages.encode().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)
+    pages
+        .encode()
+        .inspect_err(|error| error!("The remote segments cannot be listed for the backup: {error}"))
+        .map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)
 }

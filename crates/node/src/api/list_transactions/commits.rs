@@ -6,6 +6,7 @@ use ottla_protocol::messages::ListTransactionsResponse;
 use ottla_tiering::cut::{COMMITS_TAG, CommitQuestion, CommitReport, Field};
 use ottla_types::ErrorCode;
 use ottla_wire::UnknownTags;
+use tracing::{debug, error};
 
 use crate::{
     coordinators::transactions::TransactionEvent,
@@ -25,7 +26,9 @@ pub(super) fn answer(call: &mut Call<'_>, tags: &UnknownTags<'_>) -> Option<Repl
 
 fn report(call: &mut Call<'_>, question: &[u8]) -> Result<Vec<u8>, ErrorCode> {
     let question = call.access().broker(question)?;
-    let question = CommitQuestion::decode(&question).map_err(|_| ErrorCode::INVALID_REQUEST)?;
+    let question = CommitQuestion::decode(&question)
+        .inspect_err(|error| debug!("A request for the state of commits is invalid: {error}"))
+        .map_err(|_| ErrorCode::INVALID_REQUEST)?;
     let coordinators = &call.node.coordinators().transactions;
     let (gate, now) = (&coordinators.settings().gate, call.now.mono);
     if let CommitQuestion::Hold { id, lease_ms } = question {
@@ -45,5 +48,8 @@ fn report(call: &mut Call<'_>, question: &[u8]) -> Result<Vec<u8>, ErrorCode> {
             .filter_map(|(place, it)| coordinators.has(place).then_some(it))
             .collect(),
     };
-    report.encode().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)
+    report
+        .encode()
+        .inspect_err(|error| error!("The commits cannot be reported to the backup: {error}"))
+        .map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)
 }

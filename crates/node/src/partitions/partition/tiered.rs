@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use ottla_records::{AnyBatch, any_batches};
+use ottla_records::{AnyBatch, BatchHeader, any_batches};
 use ottla_storage::{
     AbortedTransaction, LocalRetention, ReadError, RestartError, SealedSegment, SegmentSummary,
     StorageError,
 };
-use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, WallMs};
+use ottla_tiering::RemoteSegment;
+use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset};
 
 use super::{CopyError, Partition, is_journal_full, role::last_epoch};
 use crate::partitions::{output::Output, tiered::Tiering};
@@ -33,6 +34,12 @@ pub(crate) struct RemoteState<'a> {
     pub(crate) offset: Offset,
     pub(crate) leader_epochs: &'a [u8],
     pub(crate) producer_snapshot: &'a [u8],
+}
+
+/// The checksum of a batch that compaction has not changed. Replicas are compacted at different times.
+fn original_checksum(header: &BatchHeader) -> Option<u32> {
+    let is_whole = header.records_count() > header.last_offset_delta();
+    (is_whole && !header.has_delete_horizon()).then_some(header.crc())
 }
 
 impl Partition {
@@ -96,27 +103,37 @@ impl Partition {
         aborted.map_err(|error| self.storage_failed(&error))
     }
 
-    /// Whether the local batch at `last` shows that a segment with this last offset and largest timestamp has other records.
-    pub(crate) fn contradicts(
-        &self,
-        last: Offset,
-        max_timestamp: WallMs,
-    ) -> Result<bool, ErrorCode> {
+    /// Whether the local batch at the last offset of `segment` shows that the segment has other records than the log.
+    pub(crate) fn contradicts(&self, segment: &RemoteSegment) -> Result<bool, ErrorCode> {
+        Ok(self.header_at(segment.end_offset)?.is_some_and(|header| {
+            let checksums = segment.last_checksum.zip(original_checksum(&header));
+            header.last_offset() > segment.end_offset
+                || header.max_timestamp() > segment.max_timestamp.0
+                || checksums.is_some_and(|(remote, local)| remote != local)
+        }))
+    }
+
+    /// The value of [`RemoteSegment::last_checksum`] for a segment that ends with the offset `last`.
+    pub(crate) fn checksum_at(&self, last: Offset) -> Result<Option<u32>, ErrorCode> {
+        Ok(self.header_at(last)?.as_ref().and_then(original_checksum))
+    }
+
+    /// The header of the local batch that has `offset`; `None` if there is no intact one in the current format.
+    fn header_at(&self, offset: Offset) -> Result<Option<BatchHeader>, ErrorCode> {
         let log = self.log();
         let _request = log.begin_request()?;
-        let slice = match log.read(last, 1, log.log_end_offset(), true) {
+        let slice = match log.read(offset, 1, log.log_end_offset(), true) {
             Ok(slice) => slice,
-            Err(ReadError::OutOfRange { .. }) => return Ok(false),
+            Err(ReadError::OutOfRange { .. }) => return Ok(None),
             // The upload was verified, and may be the only intact copy.
-            Err(_) if !log.damaged_segments().is_empty() => return Ok(false),
+            Err(_) if !log.damaged_segments().is_empty() => return Ok(None),
             Err(error) => return Err(self.code_of(&error)),
         };
         let Some(Ok(AnyBatch::V2(batch))) = any_batches(&slice.data).next() else {
-            return Ok(false);
+            return Ok(None);
         };
-        let header = batch.header();
-        let exceeds = header.last_offset() > last || header.max_timestamp() > max_timestamp.0;
-        Ok(header.base_offset() <= last && exceeds && AnyBatch::V2(batch).check_crc().is_ok())
+        let header = *batch.header();
+        Ok((header.base_offset() <= offset && batch.check_crc().is_ok()).then_some(header))
     }
 
     /// Does the work, and returns the remaining segments. Waits for the disk.

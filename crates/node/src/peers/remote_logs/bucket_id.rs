@@ -33,7 +33,7 @@ pub(super) fn record(turn: &mut Turn<'_>, id: String) {
     );
 }
 
-/// The request is repeated for as long as the metadata lacks the id.
+/// Logs a failure. The request is repeated for as long as the metadata lacks the id.
 pub(super) fn on_answer(id: &str, result: &RequestResult) {
     let response = match result {
         RequestResult::Answered(answer) => answer.read(IncrementalAlterConfigsResponse::decode),

@@ -2,13 +2,15 @@
 //!
 //! Each gets DELETE_SEGMENT_STARTED, loses its objects, and gets DELETE_SEGMENT_FINISHED. If this broker stops in between,
 //! the partition's leader or the janitor finds the segment in the catalogue, and adds it again.
+//!
+//! A deletion that the store refuses, as under a retention lock, is set aside, so that it holds up no other.
 
 use std::{
     collections::{BTreeSet, VecDeque},
     sync::Arc,
 };
 
-use ottla_tiering::{RemoteSegment, SegmentState, StoreRequest};
+use ottla_tiering::{RemoteSegment, SegmentState, StoreError, StoreRequest};
 use ottla_types::{Mono, Uuid};
 
 use super::{Caller, POLL, Turn, writer::CatalogueWriter};
@@ -43,6 +45,10 @@ struct Deletion {
 pub(super) struct Deletions {
     active: Vec<Deletion>,
     waiting: VecDeque<(Arc<RemoteSegment>, Reason)>,
+    /// The deletions that have failed for another reason than an outage. They follow the waiting ones.
+    refused: VecDeque<Deletion>,
+    /// The end of the pause after a repeated refusal, which limits the requests however many deletions are refused.
+    refused_wait_until: Mono,
     ids: BTreeSet<Uuid>,
     next_step: Option<Mono>,
 }
@@ -69,16 +75,36 @@ impl Deletions {
     }
 
     /// Processes the store's reply. Its error is logged with the call.
-    pub(super) fn deleted(&mut self, turn: &Turn<'_>, id: Uuid, is_done: bool) {
-        let mut calling = self.active.iter_mut().filter(|it| it.is_calling);
-        if let Some(deletion) = calling.find(|it| it.segment.id == id) {
-            (deletion.is_calling, deletion.are_objects_gone) = (false, is_done);
-            if !is_done {
-                deletion.failures = deletion.failures.saturating_add(1);
-                deletion.not_before = turn.retry_at(deletion.failures);
-            }
-        }
+    pub(super) fn deleted(&mut self, turn: &Turn<'_>, id: Uuid, error: Option<StoreError>) {
         self.wake();
+        let mut active = self.active.iter_mut().enumerate();
+        let Some((index, deletion)) = active.find(|(_, it)| it.is_calling && it.segment.id == id)
+        else {
+            return;
+        };
+        (deletion.is_calling, deletion.are_objects_gone) = (false, error.is_none());
+        let Some(error) = error else { return };
+        deletion.failures = deletion.failures.saturating_add(1);
+        deletion.not_before = turn.retry_at(deletion.failures);
+        if !error.reason().is_transient() {
+            if deletion.failures > 1 {
+                self.refused_wait_until = deletion.not_before;
+            }
+            self.refused.push_back(self.active.remove(index));
+        }
+    }
+
+    /// The deletion that gets the next free place.
+    fn admit(&mut self, now: Mono) -> Option<Deletion> {
+        let new = self.waiting.pop_front().map(Deletion::new);
+        let is_due = self.next_retry().is_some_and(|at| at <= now);
+        new.or_else(|| self.refused.pop_front_if(|_| is_due))
+    }
+
+    /// The time from which the first refused deletion may be tried again.
+    fn next_retry(&self) -> Option<Mono> {
+        let first = self.refused.front()?;
+        Some(first.not_before.max(self.refused_wait_until))
     }
 
     pub(super) fn step(
@@ -96,7 +122,7 @@ impl Deletions {
         let mut active = std::mem::take(&mut self.active).into_iter();
         loop {
             let has_room = unfinished.len() < WINDOW.saturating_mul(turn.config.max_deletions);
-            let admitted = || self.waiting.pop_front_if(|_| has_room).map(Deletion::new);
+            let admitted = || has_room.then(|| self.admit(now))?;
             let Some(mut deletion) = active.next().or_else(admitted) else {
                 break;
             };
@@ -111,11 +137,12 @@ impl Deletions {
             .active
             .iter()
             .map(|it| it.not_before)
+            .chain(self.next_retry())
             .filter(|at| *at > now);
         self.next_step = retries
             .chain([now + POLL])
             .min()
-            .filter(|_| !self.active.is_empty());
+            .filter(|_| !self.active.is_empty() || !self.refused.is_empty());
     }
 }
 

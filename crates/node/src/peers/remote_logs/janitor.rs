@@ -6,9 +6,14 @@
 //! This broker's image may be older than the catalogue, and lack a new topic or setting. So the janitor first notes the
 //! segments, then asks the controller for the end of the metadata log, and decides when the image has reached it (U3).
 //!
-//! A topic's absence is no evidence of its deletion, since the metadata may come from an older copy.
+//! A topic's absence is no evidence of its deletion, since the metadata may come from an older copy. For the same reason,
+//! the note of a deletion does not count if the topic has uploaded segments in a later leader epoch: it was undeleted.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_metadata::{Image, deleted};
@@ -17,7 +22,7 @@ use ottla_protocol::messages::{
     describe_quorum_request::{PartitionData, TopicData},
 };
 use ottla_tiering::{RemoteSegment, SegmentState};
-use ottla_types::{ErrorCode, Mono, Offset, TopicId, text::Quoted};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, TopicId, text::Quoted};
 use tracing::{info, warn};
 
 use super::{
@@ -52,6 +57,8 @@ pub(super) struct Janitor {
     pub(super) removed: BTreeSet<TopicId>,
     /// The unknown topics that the log has named.
     reported: BTreeSet<TopicId>,
+    /// The highest leader epoch in the remote segments of each topic that the metadata lacks.
+    last_epochs: BTreeMap<TopicId, LeaderEpoch>,
 }
 
 /// The fate of a topic's segments.
@@ -60,7 +67,7 @@ enum Verdict {
     InUse,
     /// The topic is deleted, and may be undeleted.
     Kept,
-    /// Neither the topic nor its deletion is known.
+    /// Neither the topic nor its last deletion is known.
     Unknown,
     Delete(Reason),
 }
@@ -83,6 +90,7 @@ impl Janitor {
         let pause = turn.interval().max(POLL);
         (self.stage, self.next_step) = match self.stage {
             Stage::Searching => {
+                self.last_epochs = last_epochs(turn.image, catalogue);
                 self.suspects = self.suspects(turn, catalogue, deletions);
                 if self.suspects.is_empty() {
                     (Stage::Searching, Some(now + pause))
@@ -100,6 +108,7 @@ impl Janitor {
                 (self.stage, Some(now + POLL))
             }
             Stage::CatchingUp(_) => {
+                self.last_epochs = last_epochs(turn.image, catalogue);
                 let mut suspects = std::mem::take(&mut self.suspects);
                 // Another broker may have deleted some meanwhile.
                 suspects.retain(|it| {
@@ -133,13 +142,16 @@ impl Janitor {
         }
     }
 
-    /// A purge is final, so no undelete can follow the verdict to delete.
+    /// The fate of a topic's segments according to `image`. A purge is final, so no undelete can follow the verdict to delete.
     fn verdict(&self, image: &Image, id: TopicId) -> Verdict {
+        let is_outdated =
+            |note: deleted::Note| self.last_epochs.get(&id) > Some(&note.leader_epoch);
         match image.topics().by_id(id) {
             Some(topic) if is_tiering_abandoned(image, &topic.name) => {
                 Verdict::Delete(Reason::TieringOff)
             }
             Some(_) => Verdict::InUse,
+            None if deleted::note(image, id).is_some_and(is_outdated) => Verdict::Unknown,
             None if deleted::is_purged(image, id) => Verdict::Delete(Reason::Unneeded),
             None if deleted::has_note(image, id) => Verdict::Kept,
             None if self.removed.contains(&id) => Verdict::Delete(Reason::Unneeded),
@@ -161,6 +173,10 @@ impl Janitor {
         for (id, log) in catalogue.segments.partitions() {
             let verdict = self.verdict(turn.image, id.0);
             if verdict == Verdict::InUse || !catalogue.is_complete(id) || !is_own(id) {
+                continue;
+            }
+            // The evidence against a note may be in any part of the catalogue.
+            if verdict == Verdict::Delete(Reason::Unneeded) && !catalogue.is_all_loaded() {
                 continue;
             }
             if verdict == Verdict::Kept
@@ -197,7 +213,7 @@ impl Janitor {
                 self.reported.insert(id);
                 warn!(
                     "Keeping {count} remote segment(s) of topic {topic} with the id {id}, since the metadata has neither \
-                     that topic nor its deletion. `ottla restore` can recover the records, and `ottla topics --purge \
+                     that topic nor its last deletion. `ottla restore` can recover the records, and `ottla topics --purge \
                      --topic NAME:ID` deletes them."
                 );
             }
@@ -214,6 +230,19 @@ impl Janitor {
             }
         }
     }
+}
+
+fn last_epochs(image: &Image, catalogue: &SharedCatalogue) -> BTreeMap<TopicId, LeaderEpoch> {
+    let mut highest = BTreeMap::new();
+    let logs = catalogue.segments.partitions();
+    for ((id, _), log) in logs.filter(|((id, _), _)| image.topics().by_id(*id).is_none()) {
+        let epochs = log
+            .segments()
+            .filter_map(|(it, _)| Some(it.epochs.last()?.0));
+        let last = epochs.chain(highest.get(&id).copied()).max();
+        highest.extend(last.map(|it| (id, it)));
+    }
+    highest
 }
 
 fn describe_quorum() -> OutgoingRequest {

@@ -13,6 +13,11 @@ use crate::remote::TieredPartition;
 const MAX_MARKS: usize = 64;
 /// The time for which the upload of a segment may be due before it counts as overdue.
 const MAX_WAIT: Duration = Duration::from_secs(600);
+/// The time without a question from the backup's writer after which a leader no longer leaves its records to the backup. It
+/// covers four rounds. A writer of an earlier release never asks, and copies no records of tiered topics.
+const MAX_SILENCE: Duration = Duration::from_secs(120);
+/// The upload delay after that silence, unless `ottla.tiering.max.upload.delay.ms` is set.
+const DELAY_WITHOUT_WRITER: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(super) struct UploadLag {
@@ -20,6 +25,10 @@ pub(super) struct UploadLag {
     marks: VecDeque<(Offset, Mono)>,
     /// The end of the segment whose upload is due, and the time since which it is.
     due: Option<(Offset, Mono)>,
+    /// The number of the backup's questions at the last pass; `None` before the first pass in this role.
+    questions: Option<u64>,
+    /// The time without such a question. It grows by one interval with each pass, so a pause of this process does not count.
+    silence: Duration,
 }
 
 impl UploadLag {
@@ -38,6 +47,20 @@ impl UploadLag {
         }
     }
 
+    /// Gives the backup's writer the time to find a new leader.
+    pub(super) const fn expect_backup(&mut self) {
+        self.questions = None;
+    }
+
+    pub(super) fn observe_backup(&mut self, turn: &Turn<'_>) {
+        let questions = turn.node.remote().backup_questions();
+        self.silence = if self.questions.replace(questions) == Some(questions) {
+            self.silence.saturating_add(turn.interval())
+        } else {
+            Duration::ZERO
+        };
+    }
+
     fn lag(&self, now: Mono) -> Option<Duration> {
         self.marks.front().map(|(_, at)| now.since(*at))
     }
@@ -46,8 +69,11 @@ impl UploadLag {
     /// within a quarter of the delay, and two passes later a quarter is left for the upload. The delay of quiet
     /// partitions is no deadline, since the backup has their records.
     pub(super) fn is_urgent(&self, turn: &Turn<'_>) -> bool {
-        let wait = turn.config.max_upload_delay.map(|delay| delay * 3 / 8);
-        let wait = wait.or(turn.config.quiet_upload_delay);
+        let quiet = turn.config.quiet_upload_delay;
+        let lacks_writer = quiet.is_some() && self.silence >= MAX_SILENCE;
+        let delay = turn.config.max_upload_delay;
+        let delay = delay.or_else(|| lacks_writer.then_some(DELAY_WITHOUT_WRITER));
+        let wait = delay.map(|delay| delay * 3 / 8).or(quiet);
         wait.is_some() && self.lag(turn.now.mono) >= wait
     }
 

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use super::{
     POLL, Services, Turn,
     lag::UploadLag,
-    retention::{self, Checks},
+    retention::{self, Checks, ExpiryHold},
     tasks::DiskWork,
     upload::{self, Upload},
 };
@@ -72,6 +72,7 @@ pub(super) struct Replica {
     must_expire: bool,
     /// The problem that total retention has found last.
     gap: Option<String>,
+    hold: ExpiryHold,
     segments: Vec<SegmentSummary>,
     is_maintaining: bool,
     last_work: Maintenance,
@@ -100,6 +101,7 @@ impl Replica {
             next_pass: now,
             must_expire: false,
             gap: None,
+            hold: ExpiryHold::default(),
             segments: Vec::new(),
             is_maintaining: false,
             last_work: Maintenance::default(),
@@ -158,10 +160,7 @@ impl Replica {
             return;
         };
         match error {
-            None => turn.order(
-                &self.partition,
-                DiskWork::Compare(it.id, it.end_offset, it.max_timestamp),
-            ),
+            None => turn.order(&self.partition, DiskWork::Compare(Arc::clone(it))),
             Some(error) => self.checks.finished(turn, segment, Some(error.to_string())),
         }
     }
@@ -182,12 +181,13 @@ impl Replica {
         if self.role.replace(role) != Some(role) {
             (self.role_since, self.next_pass) = (now, now);
             self.wanted_end = Offset(0);
+            self.lag.expect_backup();
         }
         let is_active = self.is_active();
         let next = self.upload.advance(
             turn,
             (catalogue, services),
-            &self.partition,
+            (&self.partition, self.hold.limits(&self.partition)),
             is_active && role.1,
         );
         if !is_active {
@@ -199,6 +199,7 @@ impl Replica {
         if is_pass {
             self.next_pass = now + turn.interval();
             self.lag.observe(now, self.partition.log().log_end_offset());
+            self.lag.observe_backup(turn);
         }
         let mut report = self.new_report();
         let mut next = next.unwrap_or(self.next_pass).min(self.next_pass);
@@ -269,6 +270,7 @@ impl Replica {
         if std::mem::take(&mut self.is_new) && remote.is_some() {
             self.keeps_local_until = now + SETTLE_TIME;
         }
+        self.hold.observe(turn, &self.partition);
         let mut work = Maintenance::default();
         if now >= self.keeps_local_until && !tiering.is_copy_disabled {
             work.confirmed = self.checks.confirm(turn, services, &view);
@@ -297,7 +299,8 @@ impl Replica {
         if catalogue.is_complete(id) {
             // Total retention waits for the list of segments that the pass has ordered.
             if !self.is_maintaining && std::mem::take(&mut self.must_expire) {
-                let start = retention::new_log_start(turn.now.wall, &view, catalogue);
+                let start =
+                    retention::new_log_start(turn.now.wall, &view, catalogue, &mut self.hold);
                 self.gap = start.as_ref().err().cloned();
                 work.log_start = start.ok().flatten().map(|start| (start, epoch));
             }

@@ -1,11 +1,11 @@
 //! Local and total retention of a tiered replica.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ottla_tiering::{
     METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreRequest, retained_start,
 };
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Uuid, WallMs, text::Escaped};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, Uuid, WallMs, text::Escaped};
 use tracing::{info, warn};
 
 use super::{
@@ -13,7 +13,10 @@ use super::{
     deletions::{Deletions, Reason},
     replica::View,
 };
-use crate::remote::{SharedCatalogue, TieredPartition};
+use crate::{
+    partitions::Partition,
+    remote::{SharedCatalogue, TieredPartition},
+};
 
 /// The age at which an unfinished upload counts as abandoned. A former leader's upload may still run, and in Apache Kafka
 /// it then displaces the segment that covers it, so its deletion would leave those offsets unreadable there.
@@ -81,6 +84,10 @@ impl Checks {
         segment: Uuid,
         differs: Result<bool, ErrorCode>,
     ) {
+        // The result is for another log if the replica was removed and added again meanwhile.
+        if self.running.as_ref().is_none_or(|it| it.id != segment) {
+            return;
+        }
         let error = match differs {
             Ok(false) => None,
             Ok(true) => Some(format!(
@@ -116,6 +123,57 @@ impl Checks {
     }
 }
 
+/// The `retention.ms` and `retention.bytes` of a log.
+pub(super) type Limits = (i64, i64);
+
+fn limits_of(partition: &Partition) -> Limits {
+    let config = partition.config();
+    (config.retention_ms, config.retention_bytes)
+}
+
+/// The hold of total retention after a start with metadata that may come from an older copy.
+///
+/// Each upload records the retention. A shorter one that this replica has not seen being set, and that no leader has applied
+/// yet, may be such an old value. It waits for `ottla.deleted.topic.retention.ms`, or until an operator changes it.
+#[derive(Debug, Default)]
+pub(super) struct ExpiryHold {
+    /// The first retention that this replica has seen, and the time of that.
+    first: Option<(Limits, Mono)>,
+    is_trusted: bool,
+    /// The retention of the last upload, while the hold lasts.
+    held: Option<Limits>,
+}
+
+impl ExpiryHold {
+    pub(super) fn observe(&mut self, turn: &Turn<'_>, partition: &Partition) {
+        if !self.is_trusted {
+            let (now, limits) = (turn.now.mono, limits_of(partition));
+            let (first, since) = *self.first.get_or_insert((limits, now));
+            let longest = turn.node.config().deleted_topic_retention_ms().saturate();
+            self.is_trusted = limits != first || now.since(since) >= Duration::from_millis(longest);
+            self.held.take_if(|_| self.is_trusted);
+        }
+    }
+
+    /// The retention that an upload records. During a hold it is the earlier one, so that the next leader holds too.
+    pub(super) fn limits(&self, partition: &Partition) -> Limits {
+        self.held.unwrap_or_else(|| limits_of(partition))
+    }
+
+    /// Fails during the hold. `longer` is the retention of the last upload, if it keeps segments that would now expire.
+    fn check(&mut self, longer: Option<Limits>) -> Result<(), String> {
+        self.held = longer.filter(|_| !self.is_trusted);
+        self.is_trusted = self.held.is_none();
+        self.held.map_or(Ok(()), |(ms, bytes)| {
+            Err(format!(
+                "no remote segment expires, since its retention became shorter while this broker was down, as with \
+                 older metadata. It was retention.ms={ms} and retention.bytes={bytes}. Change either one to end the \
+                 wait, which otherwise lasts for ottla.deleted.topic.retention.ms"
+            ))
+        })
+    }
+}
+
 /// The treatment of a segment whose largest timestamp lies in the future.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum FutureTime {
@@ -143,11 +201,12 @@ fn expired_end(
     expired.last().map_or(Offset(0), |last| last.next_offset)
 }
 
-/// The offset to which a leader must raise the log start, or the description of a gap in the catalogue.
+/// The offset to which a leader must raise the log start, or the description of a gap in the catalogue or of a hold.
 pub(super) fn new_log_start(
     now: WallMs,
     view: &View<'_>,
     catalogue: &SharedCatalogue,
+    hold: &mut ExpiryHold,
 ) -> Result<Option<Offset>, String> {
     let (name, start) = (view.partition.name(), view.log_start);
     let lost_epochs = view.lost_epochs();
@@ -186,8 +245,11 @@ pub(super) fn new_log_start(
             .segments
             .iter()
             .filter(|it| it.base_offset >= remote_end);
-        let mut retained =
-            retained_start(&spans, local_only.map(|it| it.size).sum(), ms, bytes, now);
+        let local_bytes = local_only.map(|it| it.size).sum();
+        let start_under = |(ms, bytes)| retained_start(&spans, local_bytes, ms, bytes, now);
+        let mut retained = start_under((ms, bytes));
+        let recorded = spans.last().and_then(|it| it.segment.retention);
+        hold.check(recorded.filter(|it| start_under(*it) < retained))?;
         if view.tiering.is_copy_disabled && spans.is_empty() {
             retained = Some(expired_end(now, view, (ms, bytes), FutureTime::Stays));
         }

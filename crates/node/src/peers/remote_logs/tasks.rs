@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
-use ottla_types::{Now, Offset, Uuid, WallMs};
+use ottla_tiering::RemoteSegment;
+use ottla_types::{Now, Offset};
 
 use super::Turn;
 use crate::{
     partitions::{CoordinatorTask, Maintenance, Output, Partition, Task},
-    remote::{Event, RemoteLogs},
+    remote::{Event, RemoteLogs, Sealed},
     support::with_causes,
 };
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) enum DiskWork {
     Maintain(Maintenance),
     /// The preparation of the segment with this base offset for its upload.
     Seal(Offset),
-    /// The comparison of the log with the remote segment that has this id, last offset and largest timestamp.
-    Compare(Uuid, Offset, WallMs),
+    /// The comparison of the log with a remote segment.
+    Compare(Arc<RemoteSegment>),
 }
 
 #[derive(Debug)]
@@ -38,6 +39,21 @@ impl Turn<'_> {
     }
 }
 
+impl DiskTask {
+    fn seal(&self, base: Offset, out: &mut Vec<Output>) -> Result<Option<Box<Sealed>>, String> {
+        let sealed = self.partition.seal(base, out);
+        let Some(files) = sealed.map_err(|error| with_causes(&error))? else {
+            return Ok(None);
+        };
+        let checksum = self.partition.checksum_at(files.next_offset.plus(-1));
+        let last_checksum = checksum.map_err(|code| format!("the log cannot be read: {code}"))?;
+        Ok(Some(Box::new(Sealed {
+            files,
+            last_checksum,
+        })))
+    }
+}
+
 impl Task for DiskTask {
     fn partition(&self) -> &Arc<Partition> {
         &self.partition
@@ -45,18 +61,15 @@ impl Task for DiskTask {
 
     fn run(self: Box<Self>, now: Now, out: &mut Vec<Output>) {
         let id = self.partition.id();
-        let event = match self.work {
+        let event = match &self.work {
             DiskWork::Maintain(work) => {
-                let segments = self.partition.maintain(now, &work, out);
+                let segments = self.partition.maintain(now, work, out);
                 Event::Maintained(id, segments.map_err(|error| with_causes(&error)))
             }
-            DiskWork::Compare(segment, last, time) => {
-                Event::Compared(id, segment, self.partition.contradicts(last, time))
+            DiskWork::Compare(segment) => {
+                Event::Compared(id, segment.id, self.partition.contradicts(segment))
             }
-            DiskWork::Seal(base) => {
-                let sealed = self.partition.seal(base, out).map(|it| it.map(Box::new));
-                Event::Sealed(id, sealed.map_err(|error| with_causes(&error)))
-            }
+            DiskWork::Seal(base) => Event::Sealed(id, self.seal(*base, out)),
         };
         self.remote.notify(event, out);
     }

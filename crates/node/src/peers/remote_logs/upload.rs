@@ -19,7 +19,7 @@ use std::{
 
 use ottla_config::TieringConfig;
 use ottla_replication::Throttle;
-use ottla_storage::{SealedSegment, SegmentReader, SegmentSummary};
+use ottla_storage::{SegmentReader, SegmentSummary};
 use ottla_tiering::{
     RemoteSegment, SegmentData, SegmentIndexes, SegmentState, StoreError, StoreOutcome,
     StoreRequest,
@@ -27,10 +27,13 @@ use ottla_tiering::{
 use ottla_types::{Mono, Offset, Saturate, Uuid, WallMs, text::Escaped};
 use tracing::debug;
 
-use super::{Caller, POLL, Services, Turn, deletions::Reason, replica::View, tasks::DiskWork};
+use super::{
+    Caller, POLL, Services, Turn, deletions::Reason, replica::View, retention::Limits,
+    tasks::DiskWork,
+};
 use crate::{
     partitions::{Partition, ReadBound},
-    remote::{PartitionId, SharedCatalogue, throttle_of},
+    remote::{PartitionId, Sealed, SharedCatalogue, throttle_of},
 };
 
 /// The time for which an upload may hold its slot before it reaches the store.
@@ -131,7 +134,7 @@ enum Stage {
     #[default]
     Idle,
     Sealing(Offset),
-    Sealed(Box<SealedSegment>),
+    Sealed(Box<Sealed>),
     Starting(Arc<RemoteSegment>, Box<StoreRequest>),
     Copying(Arc<RemoteSegment>),
     Copied(Arc<RemoteSegment>, Result<StoreOutcome, StoreError>),
@@ -197,16 +200,14 @@ impl Upload {
         }
     }
 
-    pub(super) fn sealed(
-        &mut self,
-        turn: &Turn<'_>,
-        sealed: Result<Option<Box<SealedSegment>>, String>,
-    ) {
+    pub(super) fn sealed(&mut self, turn: &Turn<'_>, sealed: Result<Option<Box<Sealed>>, String>) {
         let Stage::Sealing(base) = self.stage else {
             return;
         };
         match sealed {
-            Ok(Some(sealed)) if sealed.base_offset == base => self.stage = Stage::Sealed(sealed),
+            Ok(Some(sealed)) if sealed.files.base_offset == base => {
+                self.stage = Stage::Sealed(sealed)
+            }
             // The list of segments was out of date.
             Ok(_) => (self.stage, self.not_before) = (Stage::Idle, turn.now.mono + POLL),
             Err(error) => self.fail(turn, error),
@@ -230,7 +231,7 @@ impl Upload {
         &mut self,
         turn: &mut Turn<'_>,
         (catalogue, services): (&SharedCatalogue, &mut Services),
-        partition: &Partition,
+        (partition, retention): (&Partition, Limits),
         is_leader: bool,
     ) -> Option<Mono> {
         let (now, id) = (turn.now.mono, partition.id());
@@ -247,9 +248,9 @@ impl Upload {
                 }
                 // The segment may have been replaced while this broker was a follower.
                 Stage::Sealed(sealed)
-                    if sealed.next_offset > partition.visible_end(ReadBound::LastStable) => {}
+                    if sealed.files.next_offset > partition.visible_end(ReadBound::LastStable) => {}
                 Stage::Sealed(sealed) => {
-                    self.stage = starting(turn, partition, *sealed);
+                    self.stage = starting(turn, partition, *sealed, retention);
                     continue;
                 }
                 Stage::Starting(segment, request)
@@ -313,12 +314,14 @@ impl Upload {
     }
 }
 
-fn starting(turn: &Turn<'_>, partition: &Partition, sealed: SealedSegment) -> Stage {
+fn starting(turn: &Turn<'_>, partition: &Partition, sealed: Sealed, retention: Limits) -> Stage {
     let (topic, id) = (
         Arc::clone(partition.topic_shared()),
         turn.node.random().uuid(),
     );
     let mut segment = RemoteSegment::new(topic, partition.topic_id(), partition.index(), id);
+    (segment.last_checksum, segment.retention) = (sealed.last_checksum, Some(retention));
+    let sealed = sealed.files;
     segment.start_offset = sealed.base_offset;
     segment.end_offset = sealed.next_offset.plus(-1);
     segment.max_timestamp = WallMs(sealed.max_timestamp);

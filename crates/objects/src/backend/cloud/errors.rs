@@ -27,7 +27,7 @@ const CODES: [(StoreCause, &[&str]); 3] = [
             "BadDigest",
         ],
     ),
-    // These say nothing about the object.
+    // These codes concern the bucket or the credentials, and say nothing about the object.
     (
         StoreCause::Unusable,
         &[
@@ -84,7 +84,8 @@ fn cause(error: &object_store::Error) -> StoreCause {
         return *cause;
     }
     let status = source::<RetryError>(error).and_then(RetryError::status);
-    match (error, status.map(|it| it.as_u16())) {
+    let in_batch = status_in_batch(&text);
+    match (error, status.map(|it| it.as_u16()).or(in_batch)) {
         (object_store::Error::NotFound { .. }, _)
             if text.contains("NoSuchBucket") || text.contains("ContainerNotFound") =>
         {
@@ -92,6 +93,8 @@ fn cause(error: &object_store::Error) -> StoreCause {
         }
         (object_store::Error::NotFound { .. }, _) => StoreCause::Missing,
         (object_store::Error::PermissionDenied { .. }, _) => StoreCause::Refused,
+        // An immutability policy and a legal hold give 409, and a lease on the blob gives 412.
+        _ if matches!(in_batch, Some(403 | 409 | 412)) => StoreCause::Refused,
         // The object ends before the range that its manifest names.
         (_, Some(416)) => StoreCause::Damaged,
         (_, Some(408 | 429 | 500 | 502..=599)) => StoreCause::Busy,
@@ -100,6 +103,13 @@ fn cause(error: &object_store::Error) -> StoreCause {
             Some(_) => StoreCause::NoAnswer,
         },
     }
+}
+
+/// The HTTP status of a deletion in Azure. The client sends it in a batch, and reports that status only as text.
+fn status_in_batch(text: &str) -> Option<u16> {
+    let (_, answer) = text.split_once("Bulk delete request failed")?;
+    let (_, status) = answer.rsplit_once("(code: ")?;
+    status.strip_suffix(')')?.parse().ok()
 }
 
 /// The error on one line, with its root cause. Of an XML response only the code and the message remain, since the other

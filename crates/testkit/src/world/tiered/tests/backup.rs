@@ -69,6 +69,20 @@ fn a_quiet_partition_stays_local_without_an_alarm_until_local_retention_applies(
 }
 
 #[test]
+fn a_quiet_partition_is_uploaded_soon_unless_the_writer_asks_for_its_segments() {
+    let settings = [&SETTINGS[..], &[("ottla.backup.enable", "true")]].concat();
+    let mut script = Script(Cluster::combined(1, &settings));
+    script.create(T, &[1], &[]);
+    script.write(T, 1);
+    for _ in 0..2 {
+        script.run_for(Duration::from_secs(70));
+        assert_eq!(listed(&mut script, 1), Ok(vec![]));
+    }
+    script.run_for(Duration::from_secs(125));
+    assert_eq!(script.stored(), 1);
+}
+
+#[test]
 fn a_quiet_partition_is_uploaded_after_a_day() {
     let settings = [&SETTINGS[..], &[("ottla.backup.enable", "true")]].concat();
     let mut script = Script(Cluster::combined(1, &settings));
@@ -76,6 +90,7 @@ fn a_quiet_partition_is_uploaded_after_a_day() {
     for (hours, segments) in [(23, 0), (1, 1), (1, 1)] {
         script.write(T, 1);
         script.run_for(A_WHILE);
+        listed(&mut script, 1).unwrap();
         script.pause(1, Duration::from_hours(hours));
         script.run_for(Duration::from_hours(hours) + 10 * A_WHILE);
         assert_eq!(script.stored(), segments);

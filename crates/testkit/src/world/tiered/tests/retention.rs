@@ -230,3 +230,36 @@ fn local_deletions_that_fill_the_journal_are_not_taken_for_a_full_disk() {
     script.wait_for_local_start(T, 160);
     assert_eq!(*script.partition(T), before);
 }
+
+#[test]
+fn a_retention_that_is_shorter_after_a_start_waits_for_a_change_or_a_day() {
+    let ends: [fn(&mut Script); 2] = [
+        |it| it.configure(Some(T), &[("retention.bytes", "2499")]),
+        |it| it.configure(None, &[("ottla.deleted.topic.retention.ms", "1000")]),
+    ];
+    for end_hold in ends {
+        let mut script =
+            Script::with_remote_records(&[("ottla.deleted.topic.retention.ms", "86400000")]);
+        script.stop(2);
+        script.stop(1);
+        script.configure(Some(T), &[("retention.bytes", "2500")]);
+        script.start_and_wait(1);
+        script.start_and_wait(2);
+        script.until("the hold is reported", |it| {
+            let mut problems = it
+                .status(1)
+                .partitions
+                .into_iter()
+                .filter_map(|it| it.problem);
+            problems.any(|it| it.contains("It was retention.ms=-1 and retention.bytes=-1"))
+        });
+        script.write(T, 2);
+        script.wait_for_local_start(T, 10);
+        script.elect(T, 2);
+        script.run_for(A_WHILE);
+        script.check_readable_from(T, 0);
+
+        end_hold(&mut script);
+        script.until("retention applies", |it| it.uploaded(T) == [6, 8]);
+    }
+}
