@@ -117,7 +117,7 @@ impl BackupId {
     }
 }
 
-/// The name of a later chunk begins with the folder of its topic.
+/// Whether a chunk was written in version 1. Later names begin with the folder of their topic.
 fn is_v1_chunk(name: &str) -> bool {
     !name.contains('/')
 }

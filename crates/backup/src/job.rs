@@ -35,9 +35,9 @@ use crate::{
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ListedTopic {
-    /// Its name.
+    /// The name of the topic.
     pub name: String,
-    /// Its id.
+    /// The id of the topic.
     pub id: TopicId,
     /// The number of its partitions.
     pub partitions: usize,
@@ -45,6 +45,8 @@ pub struct ListedTopic {
     pub replication_factor: i16,
     /// Whether its batches are copied even if it is not compacted.
     pub is_always_copied: bool,
+    /// Whether its undelete may be unfinished. Transactions that were open at its deletion may then lack their markers.
+    pub is_being_undeleted: bool,
 }
 
 impl ListedTopic {
@@ -62,6 +64,7 @@ impl ListedTopic {
             partitions,
             replication_factor,
             is_always_copied: false,
+            is_being_undeleted: false,
         }
     }
 }
@@ -110,11 +113,11 @@ pub struct Job {
     previous: State,
     /// The time of the newest state that this job has written or listed.
     newest_seen: Option<i64>,
-    /// That of the last [`Outcome`].
+    /// The last value of [`Outcome::complete_at`].
     complete_at: Option<i64>,
     pruner: Pruner,
     options: Options,
-    /// That of the last [`Round`].
+    /// The value of [`Round::next_checks`] after the last round that wrote a state.
     next_checks: BTreeMap<Key, usize>,
 }
 
@@ -259,7 +262,7 @@ impl Job {
     }
 }
 
-/// The time of the oldest part. A stale or incomplete one counts from its last good backup.
+/// The time of the oldest part of `state`. A stale or incomplete one counts from its last good backup.
 fn complete_at(state: &State) -> Option<i64> {
     let lacking = state
         .marks

@@ -65,7 +65,7 @@ pub(crate) struct TopicEntry {
     pub(crate) before_removal: Option<i64>,
     /// The time of the last backup that found its retention shortened.
     pub(crate) shortened_at: Option<i64>,
-    /// The time by which its allowance of pinned backups is whole again.
+    /// The time from which its mass removals may again pin the full number of backups in a row.
     pub(crate) pins_free_at: i64,
     pub(crate) part: PartName,
 }
@@ -103,7 +103,7 @@ pub(crate) struct Run {
     pub(crate) page: Option<PartName>,
 }
 
-/// A stored segment lacks its topic, which is that of the folder.
+/// The items of a [`Run`]. A stored segment lacks its topic, which is that of the folder.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Page {
     pub(crate) segments: Vec<NamedSegment>,

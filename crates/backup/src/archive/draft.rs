@@ -16,9 +16,9 @@ use crate::{
     state::{Chunk, Part, State, Topic, Version},
 };
 
-/// A page ends after one in this many items. The items decide, so that the other pages stay when a list changes at its ends.
+/// The mean number of items in a page. Their hashes choose its end, so that a change at the ends of a list keeps the other pages.
 const MEAN_PAGE_ITEMS: u64 = 128;
-/// A run of at most this many items is stored in the part of its topic.
+/// The most items of a run that is stored in the part of its topic, and not in a page.
 const MAX_INLINE_ITEMS: usize = 8;
 
 /// The parts of a state: the time in the name of each, by its folder and digest.
@@ -154,7 +154,7 @@ impl<'a> Draft<'a> {
         }))
     }
 
-    /// Returns the offsets, which belong in the parts of their topics.
+    /// Adds the part of the groups. Returns their offsets, which belong in the parts of their topics.
     fn add_groups(
         &mut self,
         state: &State,

@@ -194,7 +194,7 @@ impl Archive {
 }
 
 impl TopicPart {
-    /// Fails if a page is repeated, so that memory stays linear in the stored bytes.
+    /// The names of the pages. Fails if one is repeated, so that memory stays linear in the stored bytes.
     fn page_names(&self) -> Result<Vec<PartName>, StoreError> {
         let uses = self
             .runs

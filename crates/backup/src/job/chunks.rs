@@ -17,16 +17,16 @@ use crate::{
     state::{Anchor, Bounds, Chunk, ChunkSet, NamedSegment},
 };
 
-/// A chunk is closed at this size.
+/// The size at which a chunk is closed.
 pub(super) const CHUNK_BYTES: u64 = 8 << 20;
-/// A smaller last chunk is written again together with the next batches, so that a slow topic does not gain a chunk per round.
+/// The size below which the last chunk is written again with the next batches, so that a slow topic gains no chunk per round.
 const SMALL_CHUNK_BYTES: u64 = 128 << 10;
-/// This many adjacent chunks are merged if they fit into one.
+/// The number of adjacent chunks that are merged if they fit into one.
 const MERGED_CHUNKS: usize = 16;
-/// The set of a compacted topic is replaced at this age, or when it has twice its first size plus [`GROWTH_BYTES`].
+/// The age at which the set of a compacted topic is replaced. It is also replaced at twice its first size plus [`GROWTH_BYTES`].
 const SET_AGE_MS: i64 = 7 * 24 * 3_600_000;
 const GROWTH_BYTES: u64 = 1 << 20;
-/// The first pass over a log may take this long even if `delete.retention.ms` is shorter.
+/// The time that the first pass over a log may take, even if `delete.retention.ms` is shorter.
 const MIN_FIRST_PASS_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl ChunkSet {
         }
     }
 
-    /// Whether it has never reached the log end.
+    /// Whether the set has never reached the log end.
     pub(super) const fn is_in_first_pass(&self) -> bool {
         self.full_size == 0
     }
@@ -159,7 +159,7 @@ impl ChunkSet {
     }
 }
 
-/// Adds to one set in one round. The set stays valid whatever fails.
+/// The copy of batches to one set in one round. The set stays valid whatever fails.
 pub(super) struct Copier<'a> {
     pub(super) log: &'a Log<'a>,
     pub(super) set: &'a mut ChunkSet,

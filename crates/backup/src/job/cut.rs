@@ -36,7 +36,7 @@ pub(super) struct Wanted {
 #[derive(Debug, Default)]
 pub(super) struct Cut {
     pub(super) ended_at: i64,
-    /// Lacks the partitions that could not be read.
+    /// The offsets of the partitions that could be read.
     pub(super) bounds: BTreeMap<Key, Bounds>,
     pub(super) unproved: Option<Unproved>,
     pub(super) next_producer_id: Option<i64>,
@@ -45,7 +45,7 @@ pub(super) struct Cut {
 #[derive(Debug)]
 pub(super) struct Unproved {
     pub(super) reason: String,
-    /// Only transactions with one of these partitions may be incomplete; `None` if any may be.
+    /// The partitions whose transactions may be incomplete; `None` for all.
     pub(super) partitions: Option<BTreeSet<Key>>,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Unproved {
 pub(super) struct Uploads {
     /// Finished segments of the leader's history with their usable offsets, in ascending order. There may be gaps.
     pub(super) spans: Vec<(Arc<RemoteSegment>, Range<i64>)>,
-    /// False for a leader that does not list its segments.
+    /// Whether the leader lists its segments. Apache Kafka and earlier releases do not.
     pub(super) is_supported: bool,
 }
 

@@ -23,7 +23,7 @@ const ROLLED_BACK: &str =
     "the cluster's metadata went back to an earlier state, so topics, settings or ACLs may be lost";
 
 impl Round<'_> {
-    /// Whether the cluster's answers are current. A broker that is cut off from the controller also has old metadata.
+    /// Whether the controller answers. A broker that is cut off from the controller also has old metadata.
     async fn reaches_controller(&self) -> bool {
         let controller = self.admin.active_controller().await;
         self.succeeded(controller.context("confirm that the metadata is current"))

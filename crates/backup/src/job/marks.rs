@@ -136,7 +136,7 @@ impl<'a> Marks<'a> {
         }
     }
 
-    /// A fault of all partitions becomes one mark.
+    /// Marks the partitions that are not exact. A fault that all of them share becomes one mark for the topic.
     fn add_partitions(&mut self, topic: &Topic, statuses: &BTreeMap<Key, Status>) {
         let faults = (0..).zip(&topic.partitions).map(|(index, partition)| {
             let status = statuses.get(&(topic.id, index));
@@ -155,7 +155,7 @@ impl<'a> Marks<'a> {
         }
     }
 
-    /// A restore creates all its topics before it copies a record. So while they are empty, others may be missing.
+    /// Marks the topics that are being restored. A restore creates all topics first, so while they are empty, some may be missing.
     fn add_restores(&mut self, state: &State) {
         let closed = state.topics.iter().filter(|topic| {
             let settings = topic.settings.as_ref();

@@ -22,7 +22,7 @@ use crate::{
     state::{Anchor, ChunkSet, NamedSegment, Partition, State, Topic},
 };
 
-/// The check of an unchanged log reads about this much per round. A larger anchor is checked less often.
+/// The bytes per round that the check of an unchanged log may read on average. A larger anchor is checked less often.
 const IDLE_CHECK_BYTES: usize = 4 << 10;
 /// The rounds between two checks of an unchanged log whose anchor may have to be read from remote storage.
 const REMOTE_CHECK_ROUNDS: usize = 3000;
@@ -46,7 +46,7 @@ pub(super) struct Policy {
 }
 
 impl Policy {
-    /// `None` if the settings were never read. While the clock is behind, the age of a set is unknown.
+    /// The policy of a topic; `None` if its settings were never read. While the clock is behind, the age of a set is unknown.
     pub(super) fn of(topic: &Topic, is_clock_behind: bool) -> Option<Self> {
         let settings = &topic.settings.as_ref()?.value;
         let keep_ms = settings
@@ -64,7 +64,7 @@ impl Policy {
 /// The result for one partition, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Status {
-    /// It has the contents of an earlier cut.
+    /// The log was not read, so the partition has the contents of an earlier cut.
     Unread,
     /// Some offsets before the cut are not copied.
     Partial,
@@ -81,7 +81,7 @@ pub(super) struct Task<'a> {
     /// The rounds until the next check of an unchanged log; `None` if this job has never checked it.
     pub(super) next_check: Option<usize>,
     pub(super) status: Status,
-    /// What happened to the records of the previous backup, if the log has lost them.
+    /// The description of the loss, if the log has lost records of the previous backup.
     pub(super) loss: Option<String>,
     pub(super) failure: Option<Failure>,
 }
@@ -287,7 +287,7 @@ impl Task<'_> {
         })
     }
 
-    /// A backup of version 1 has no anchors. Its last chunk has the batch.
+    /// The anchor of the previous backup. Version 1 has none, so the last batch of its last chunk takes that place.
     async fn anchor(&mut self) -> Result<Option<Anchor>, StoreError> {
         let partition = &mut *self.partition;
         let last = partition.set.as_ref().and_then(|it| it.chunks.last());
@@ -367,8 +367,8 @@ impl Task<'_> {
         }
     }
 
-    /// The leader chooses segments by their leader epochs, which an abandoned history can share. So a segment from before the
-    /// last change of history must end with the batch that the leader has on its disk.
+    /// Whether a listed segment belongs to the log's present history. An abandoned history can have the same leader epochs, and
+    /// older uploads have no checksum. So a segment from before the last change of history must end like the leader's batch.
     async fn is_of_this_history(
         &self,
         named: &NamedSegment,

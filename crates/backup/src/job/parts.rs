@@ -84,7 +84,7 @@ impl Round<'_> {
         Ok(all)
     }
 
-    /// `listed` has the topics of `state`, in their order.
+    /// Reads the settings of the topics. `listed` has the topics of `state`, in their order.
     pub(super) async fn read_settings(&self, state: &mut State, listed: &[ListedTopic]) {
         let resources = Vec::from_iter(listed.iter().map(|it| ConfigResource::topic(&it.name)));
         let results = self.admin.describe_each_config(&resources, false).await;

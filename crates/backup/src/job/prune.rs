@@ -28,7 +28,7 @@ use self::{commit::Base, named::Named, scrub::Scrub, sweep::Sweep};
 use crate::{Context, Error, archive::Archive, state::State};
 
 const HOUR_MS: i64 = 3_600_000;
-/// All states stay for this long, and so do objects that no state names.
+/// The age up to which all states stay, and also the objects that no state names.
 const RECENT_MS: i64 = HOUR_MS / 4;
 /// The most time by which another job's state may be ahead of a new one (P3).
 const MAX_LEAD_MS: i64 = 10_000;
@@ -115,7 +115,7 @@ impl Pruner {
         problem.or_else(|| self.sweep.take_refusal(now))
     }
 
-    /// Returns whether the next pass can wait.
+    /// Deletes expired states and one page of unused objects. Returns whether the next pass can wait.
     async fn pass(&mut self, archive: &Archive, newest: &State) -> Result<bool, Error> {
         let added = std::mem::take(&mut self.added);
         let mut index = archive.index().await.context("list the backups")?;

@@ -25,7 +25,7 @@ const CONCURRENT_LARGE_COPIES: usize = 8;
 
 #[derive(Debug, Default)]
 pub(super) struct Copied {
-    /// A partition that is absent was not read.
+    /// The result for each partition. One that is absent was not read.
     pub(super) statuses: BTreeMap<Key, Status>,
     pub(super) losses: Vec<(Key, String)>,
     pub(super) next_checks: Vec<(Key, usize)>,
@@ -105,7 +105,7 @@ impl Round<'_> {
         .await;
     }
 
-    /// A partition whose records are not backed up needs no task, and only gets its bounds.
+    /// The tasks of the partitions in `bounds`. A partition whose records are not backed up has none, and only gets its bounds.
     fn tasks<'a>(
         &'a self,
         state: &'a mut State,

@@ -26,7 +26,7 @@ use crate::{
     state::{MarkKind, Part, State, Version},
 };
 
-/// The clocks of two brokers may differ by this much without a report.
+/// The largest difference between the clocks of two writers that is not reported.
 const MAX_CLOCK_LAG_MS: i64 = 10_000;
 const MAX_CUTS: usize = 3;
 
@@ -41,10 +41,10 @@ pub(super) struct Round<'a> {
     pub(super) budget: Duration,
     /// The time of the new state.
     pub(super) time: i64,
-    /// The objects that are missing or damaged in the bucket.
+    /// The chunks and segments that are missing or damaged in the bucket.
     pub(super) lost_chunks: &'a BTreeSet<String>,
     pub(super) lost_segments: &'a BTreeSet<Uuid>,
-    /// For each log whose history this job has checked, the rounds until it checks again although nothing has changed.
+    /// The number of rounds until the history of each unchanged log is checked again. A log is absent until its first check.
     pub(super) next_checks: BTreeMap<Key, usize>,
     pub(super) problems: RefCell<Vec<Error>>,
 }
@@ -109,7 +109,7 @@ impl Round<'_> {
             scope.apply(&mut state);
             self.read_settings(&mut state, scope.topics()).await;
             let mut cut = self.cut(&mut state, previous).await;
-            // These follow the cut, so that no record is newer than the rules that guard it.
+            // The ACLs and quotas are read after the cut, so that no record is newer than the rules that guard it.
             self.read_cluster_settings(&mut state, &mut marks).await;
             // The cut asks by name, so it holds only for the topics whose ids are the same before and after it.
             let Some((before, after)) = before.zip(self.succeeded(self.metadata(&scope).await))
@@ -144,6 +144,10 @@ impl Round<'_> {
                 Box::pin(self.check_offset_logs(&mut state, &after, &mut marks)).await;
                 if let Some(unproved) = &cut.unproved {
                     marks.add_unproved(unproved);
+                }
+                for topic in scope.topics().iter().filter(|it| it.is_being_undeleted) {
+                    let detail = "its undelete may not have ended the transactions that were open at its deletion";
+                    marks.add(MarkKind::UnprovedCut, Some(topic.id), None, detail);
                 }
                 break;
             }

@@ -43,7 +43,7 @@ impl Scope {
         &self.topics
     }
 
-    /// Returns whether a topic or a partition was added or removed.
+    /// Follows the changes in `metadata`. Returns whether a topic or a partition was added or removed.
     pub(super) fn update(&mut self, metadata: &ClusterMetadata) -> bool {
         let mut has_changed = false;
         self.topics.retain_mut(|topic| {
@@ -56,6 +56,7 @@ impl Scope {
                 has_changed |= shape != (topic.id, topic.partitions);
                 if topic.id != found.id {
                     topic.replication_factor = replication_factor(found);
+                    topic.is_being_undeleted = has_had_elections(found);
                 }
                 (topic.id, topic.partitions) = shape;
             }
@@ -75,6 +76,7 @@ impl Scope {
             let (count, factor) = (found.partitions.len(), replication_factor(found));
             let mut topic = ListedTopic::new(name.to_string(), found.id, count, factor);
             topic.is_always_copied = topic.name == self.registry_topic;
+            topic.is_being_undeleted = has_had_elections(found);
             self.topics.push(topic);
             has_changed = true;
         }
@@ -110,6 +112,11 @@ impl Scope {
 
 fn exists(topic: &TopicMetadata) -> bool {
     topic.id != TopicId::ZERO && !topic.partitions.is_empty()
+}
+
+/// Whether a leader epoch is above 0. Of the topics that appear during a round, that tells the undeleted from the created ones.
+fn has_had_elections(topic: &TopicMetadata) -> bool {
+    topic.partitions.iter().any(|it| it.leader_epoch > 0)
 }
 
 fn replication_factor(topic: &TopicMetadata) -> i16 {

@@ -52,7 +52,7 @@ const MIN_MAX_AGE: Duration = Duration::from_secs(20);
 /// The most problems and topics that one line of the log names.
 const SHOWN_ITEMS: usize = 5;
 
-/// Dropping it ends the thread. A backup that is under way leaves only chunks, which a later one prunes.
+/// The handle of the thread, which ends when this is dropped. A backup that is under way leaves only chunks, which a later one prunes.
 #[derive(Debug)]
 pub(super) struct Thread(Option<(oneshot::Sender<()>, JoinHandle<()>)>);
 
@@ -127,7 +127,7 @@ struct View {
 }
 
 impl View {
-    /// `None` unless this broker is active, and the cluster has a topic.
+    /// The current view; `None` unless this broker is active, and the cluster has a topic.
     fn of(shared: &Shared) -> Option<Self> {
         let node = shared.serving_node()?;
         let image = node.image();
@@ -171,6 +171,7 @@ fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
         let mut listed = ListedTopic::new(name, topic.id, count, factor.max(1).saturate());
         listed.is_always_copied = *topic.name == *shared.config.admin.registry_topic
             || ottla_metadata::system_topics::find(&image, &topic.name).is_some();
+        listed.is_being_undeleted = ottla_metadata::deleted::is_closed(&image, topic.id);
         listed
     });
     Some(listed.collect())
@@ -258,7 +259,8 @@ impl<'a> Writer<'a> {
         self.publish();
     }
 
-    /// A failed listing counts as no. The round then fails too, and reports the cause.
+    /// Whether another broker has written a state since the last look. A failed listing counts as no: the round then fails too,
+    /// and reports the cause.
     async fn has_other_writer(&mut self) -> bool {
         match &mut self.job {
             Some(job) => job.has_other_writer().await.unwrap_or(false),

@@ -19,7 +19,7 @@ use crate::{
     manifest::{Folder, Page, PartName, Root, TopicPart},
 };
 
-/// A chunk is at most this much younger than the first state that names it.
+/// The longest time between the start of a round and the writing of its last chunk.
 const MAX_ROUND_MS: i64 = HOUR_MS;
 
 type Place = (Folder, PartName);
@@ -37,7 +37,7 @@ fn widen<K: Ord>(spans: &mut BTreeMap<K, Span>, key: K, time: i64) {
 #[derive(Debug)]
 pub(super) struct KnownRoot {
     stamp: Stamp,
-    /// `None` unless it is readable and of version 2.
+    /// The value of [`Root::running_ms`]; `None` unless the root is readable and of version 2.
     pub(super) running_ms: Option<i64>,
     pub(super) error: Option<StoreError>,
 }
@@ -224,7 +224,7 @@ impl Named {
         Ok(live)
     }
 
-    /// Returns false if some are left for the next pass.
+    /// Reads the links of the `parts` that are not known yet. Returns false if some are left for the next pass.
     async fn read_parts(
         &mut self,
         archive: &Archive,

@@ -11,13 +11,13 @@ use crate::{
     state::{Partition, Settings, State, Topic},
 };
 
-/// A mass removal takes at least one in this many offsets of a partition.
+/// The divisor of a partition's offsets that gives the size of the smallest mass removal.
 const MASS_DIVISOR: i64 = 10;
-/// The removals of one topic pin this many backups in a row, and then one per [`PIN_INTERVAL_MS`]. Otherwise a topic that is
-/// purged all the time, as by Kafka Streams, would pin them all.
+/// The number of backups in a row that the removals of one topic may pin, before one per [`PIN_INTERVAL_MS`]. Otherwise a
+/// topic that is purged all the time, as by Kafka Streams, would pin them all.
 const PIN_BURST: i64 = 16;
 const PIN_INTERVAL_MS: i64 = 6 * HOUR_MS;
-/// For this long after its retention was shortened, no removal from a topic counts as routine.
+/// The time after a topic's retention was shortened in which no removal counts as routine.
 const SHORTENED_MS: i64 = HOUR_MS;
 
 /// Whether `base` is the last backup before the deletion of a topic, or before a mass removal of records. Continues the

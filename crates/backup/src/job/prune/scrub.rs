@@ -17,11 +17,11 @@ use crate::{
     state::{NamedSegment, State},
 };
 
-/// One pass reads at most this many objects of each kind, and makes as many listings of segments.
+/// The most objects of each kind that one pass reads, and the most listings of segments that it makes.
 const CHECKED_OBJECTS: usize = 16;
-/// One pass reads no further chunk after this many bytes.
+/// The number of bytes after which a pass reads no further chunk.
 const CHECKED_BYTES: u64 = 8 << 20;
-/// One request lists this many keys, which is enough for the three objects of each of this many segments.
+/// The number of keys in one listing, which has room for the three objects of each of [`LISTED_SEGMENTS`] segments.
 const LISTED_KEYS: usize = 1000;
 const LISTED_SEGMENTS: usize = 300;
 

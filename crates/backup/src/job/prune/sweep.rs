@@ -12,7 +12,7 @@ use crate::{
     archive::{Archive, CONCURRENT_REQUESTS, Index, Marker, Object},
 };
 
-/// A page has this many keys for each new object, within the bounds below.
+/// The number of keys in a page for each new object, between [`MIN_PAGE_KEYS`] and [`MAX_PAGE_KEYS`].
 const KEYS_PER_NEW_OBJECT: usize = 10;
 const MIN_PAGE_KEYS: usize = 10_000;
 const MAX_PAGE_KEYS: usize = 200_000;
@@ -70,7 +70,7 @@ impl Sweep {
         )))
     }
 
-    /// Returns the number of deletions that the store has refused.
+    /// Runs the deletions, and returns the number of those that the store has refused.
     async fn run_all(
         &mut self,
         deletions: impl Iterator<Item = impl Future<Output = Result<(), StoreError>>>,

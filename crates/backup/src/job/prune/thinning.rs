@@ -11,10 +11,11 @@ use ottla_tiering::StoreCause;
 use super::{HOUR_MS, RECENT_MS, named::Named};
 
 const DAY_MS: i64 = 24 * HOUR_MS;
-/// Up to each age, the length of the periods whose first state stays. Each length is a multiple of the previous one.
+/// The age up to which each tier applies, and the length of its periods, whose first state stays. Each length is a multiple
+/// of the previous one.
 const TIERS: [(i64, i64); 3] = [(RECENT_MS, 1), (2 * DAY_MS, HOUR_MS), (60 * DAY_MS, DAY_MS)];
 const LAST_PERIOD_MS: i64 = 7 * DAY_MS;
-/// A longer time between two rounds counts as this long, so that neither a jump of the clock nor an outage expires all states.
+/// The most age that the time between two rounds can add, so that neither a jump of the clock nor an outage expires all states.
 pub(super) const MAX_STEP_MS: i64 = 2 * HOUR_MS;
 
 /// The times of the states before `newest` that are not kept, in ascending order.
