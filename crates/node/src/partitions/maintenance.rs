@@ -78,11 +78,16 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
         self.delete_cancelled_copies(directory);
-        self.in_directory(directory, out, |directory| {
+        let mut has_retired_journal = false;
+        let outcome = self.in_directory(directory, out, |directory| {
+            let was_ready = directory.journal().is_ready();
             let removed = self.directories.remove_retired(directory);
             let reviewed = self.directories.review_kept(directory, None);
+            has_retired_journal = was_ready && !directory.journal().is_ready();
             removed.and(reviewed)
-        })
+        });
+        out.extend(has_retired_journal.then_some(Output::KeepJournal(directory)));
+        outcome
     }
 
     /// Implements [`Node::remove_deleted`](crate::Node::remove_deleted).

@@ -15,7 +15,7 @@ use ottla_protocol::{
     },
     metadata::{MetadataRecord, RemoveTopicRecord},
 };
-use ottla_storage::fs::{FileSystem as _, MemoryFileSystem};
+use ottla_storage::fs::{Crash, FileSystem as _, MemoryFileSystem};
 use ottla_testkit::{TestNode, batch, config, undelete};
 use ottla_types::{ErrorCode, PartitionIndex, TopicId};
 
@@ -146,6 +146,33 @@ fn expiry_purge_and_a_retention_of_zero_are_final() {
             ErrorCode::UNKNOWN_TOPIC_ID
         );
     }
+}
+
+#[test]
+fn a_purge_leaves_no_record_in_the_journal() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let config = || config(&[RETENTION, ("ottla.journal.bytes", "1")]);
+    let mut node = TestNode::start(Arc::new(disk.clone()), config()).expect("a start");
+    let is_in_journal = |value: &str| {
+        let journal = disk.read(Path::new("/data/ottla.journal"));
+        journal.is_ok_and(|it| String::from_utf8_lossy(&it).contains(value))
+    };
+    node.create_topic("other", 1, &[]);
+    for value in ["a", "b"] {
+        assert_eq!(write(&mut node, "other", &[value]), OK);
+    }
+    let id = deleted_topic(&mut node, "salaries", "secret");
+    assert!(is_in_journal("secret"));
+    assert_eq!(node.change_deleted(id, Action::Purge).error, OK);
+    assert!(!is_in_journal("secret"));
+    for value in ["c", "later"] {
+        assert_eq!(write(&mut node, "other", &[value]), OK);
+    }
+    assert!(is_in_journal("later") && !is_in_journal("secret"));
+
+    let disk = Arc::new(disk.crash(Crash::LoseUnsynced));
+    let mut node = TestNode::start(disk, config()).expect("a start");
+    assert_eq!(node.read_all("other", 0).1.len(), 4);
 }
 
 #[test]

@@ -74,7 +74,9 @@ impl Directories {
             let (topic, name) = (first.file.topic, &first.directory.partition.topic);
             let note = deleted::note(&latest.image, topic);
             let is_purged = note.as_ref().is_some_and(|it| it.state == State::Purged);
-            let deleted_at = note.map_or(first.file.deleted_at, |it| it.deleted_at);
+            let deleted_at = note
+                .as_ref()
+                .map_or(first.file.deleted_at, |it| it.deleted_at);
             let expires_at = deleted_at
                 .0
                 .saturating_add(latest.config.deleted_topic_retention_ms());
@@ -92,6 +94,10 @@ impl Directories {
                 }
             }
             if count > 0 {
+                if is_purged && note.is_some_and(|it| it.expires_at.0 < expires_at) {
+                    // The journal has the bytes of a purged topic until other commits overwrite them, so it is replaced.
+                    log_dir.journal().give_up();
+                }
                 info!(
                     "Erased {count} replica(s) of the deleted topic {name} with topic id {topic} in {}: it has \
                      expired, or was purged.",
@@ -168,7 +174,7 @@ impl Directories {
         let bytes: u64 = replicas.iter().map(|it| it.file.bytes).sum();
         let text = format!(
             "{} replica(s) of deleted topics take {} MiB, until they expire or the disk needs the space. \
-             `ottla topics --list-deleted` shows them.",
+             `ottla topics --list-deleted` shows the topics that can be undeleted.",
             replicas.len(),
             bytes.div_ceil(1 << 20)
         );
