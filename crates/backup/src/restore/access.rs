@@ -120,6 +120,7 @@ async fn add_missing(
         stored,
         earlier,
         existing: &in_force,
+        is_other_cluster: !plan.is_own_backup,
     };
     let of_topics = of_topics(plan, inputs, &rules, is_repeated);
     in_force.extend(of_topics);
@@ -297,7 +298,7 @@ fn of_topics(
         let rules = Rules {
             stored,
             earlier,
-            existing,
+            ..*rules
         };
         let (acls, obstacle) = rules.of_topic(&topic.source_name, &topic.name);
         new.extend(acls);

@@ -139,8 +139,14 @@ impl Backup {
         } else if request.options.until.is_some() {
             backup.next = backup.load_next(series, request, &point, notes).await?;
         }
+        notes.extend(earlier::short_retentions(&point, &backup.base));
         if !backup.is_named {
             notes.extend(earlier::notes(series, request, &point, &backup.base).await?);
+        } else if let Some(newest) = series.times.last().filter(|it| **it > last) {
+            notes.push(format!(
+                "The bucket has later backups, up to that of {}. Their records and topics are not restored.",
+                utc(*newest)
+            ));
         }
         Ok(backup)
     }

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_types::text::joined;
+
 use super::{
     choice::Request,
     series::{Point, Series, Unreadable},
@@ -14,6 +16,8 @@ use crate::{
     utc,
 };
 
+const DAY_MS: i64 = 24 * 3_600_000;
+
 /// A note with the option for each such restore point. `base` is the state of `point`.
 pub(super) async fn notes(
     series: &mut Series<'_>,
@@ -21,7 +25,7 @@ pub(super) async fn notes(
     point: &Point,
     base: &State,
 ) -> Result<Vec<String>, Error> {
-    let mut notes = namesakes(series, base).await?;
+    let mut notes = namesakes(series, request, base).await?;
     let recorded = BTreeMap::from_iter(
         point
             .topics
@@ -37,21 +41,54 @@ pub(super) async fn notes(
         }
         notes.extend(times.into_iter().map(|time| {
             format!(
-                "Retention or DeleteRecords has removed records of {} that the backup of {} still has. To restore them, add {}",
+                "Retention or DeleteRecords has removed records of {} that the backup of {} still has. To restore them, {}",
                 topic.name,
                 utc(time),
-                series.option(time)
+                remedy(series, request, &topic.name, time)
             )
         }));
     }
     Ok(notes)
 }
 
+/// The way to restore a topic from the restore point of `time`. In a whole restore, that point would set all topics back.
+fn remedy(series: &Series<'_>, request: Request<'_>, topic: &str, time: i64) -> String {
+    match request.options.topics.is_empty() {
+        true => format!(
+            "run another restore with --topic={topic} --as NEW_NAME {}",
+            series.option(time)
+        ),
+        false => format!("add {}", series.option(time)),
+    }
+}
+
+/// A note for each topic whose retention was shortened, perhaps by mistake, in the day before `point`.
+pub(super) fn short_retentions(point: &Point, base: &State) -> Vec<String> {
+    let notes = point.topics.iter().filter_map(|entry| {
+        let time = entry.shortened_at.filter(|it| point.time.saturating_sub(*it) < DAY_MS)?;
+        let settings = &base.topic(entry.id)?.settings.as_ref()?.value;
+        let keys = ["cleanup.policy", "retention.ms", "retention.bytes"].into_iter();
+        let values = keys.filter_map(|key| Some(format!("{key}={}", settings.get(key)?)));
+        Some(format!(
+            "The retention of {} was changed shortly before {}, and this backup has {}. If that was a mistake, add \
+             --config KEY=VALUE, or the restored records are deleted again.",
+            entry.name,
+            utc(time),
+            joined(values)
+        ))
+    });
+    notes.collect()
+}
+
 fn first_seen(topic: &Topic) -> i64 {
     topic.partitions.first().map_or(0, |it| it.seen_at)
 }
 
-async fn namesakes(series: &mut Series<'_>, base: &State) -> Result<Vec<String>, Error> {
+async fn namesakes(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    base: &State,
+) -> Result<Vec<String>, Error> {
     let ids = BTreeMap::from_iter(base.topics.iter().map(|it| (&it.name, it.id)));
     let youngest = base.topics.iter().map(first_seen).fold(0, i64::max);
     let mut found = BTreeMap::new();
@@ -78,11 +115,11 @@ async fn namesakes(series: &mut Series<'_>, base: &State) -> Result<Vec<String>,
         if !erased.contains(&topic.id) {
             notes.push(format!(
                 "The topic {} was deleted and created again, and this plan has the new one. The deleted one had {} at {}. To \
-                 restore it, add {}",
+                 restore it, {}",
                 topic.name,
                 count(topic.offsets, "offset"),
                 utc(time),
-                series.option(time)
+                remedy(series, request, &topic.name, time)
             ));
         }
     }

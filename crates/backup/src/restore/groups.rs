@@ -160,6 +160,10 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
         }
         plan.effects.groups.push(group);
     }
+    if plan.effects.groups.iter().any(|it| it.is_share) {
+        let text = "Share groups continue at their start offsets. They get later records again, even acknowledged ones.";
+        plan.notes.push(text.to_owned());
+    }
     Ok(())
 }
 
@@ -201,9 +205,17 @@ impl GroupPlan {
     /// Leaves out the partitions of unfinished topics in which the group has an offset (E3). Returns a note if one differs.
     fn keep(&mut self, existing: &ExistingGroup, inputs: &Inputs<'_>) -> Option<String> {
         let mut differences = Vec::new();
-        let offsets = existing.offsets.iter();
-        for (partition, kept) in
-            offsets.filter(|it| inputs.target.topics.contains_key(&*it.0.topic))
+        let is_unfinished = |topic: &str| {
+            inputs
+                .target
+                .topics
+                .get(topic)
+                .is_some_and(|it| it.is_in_progress)
+        };
+        for (partition, kept) in existing
+            .offsets
+            .iter()
+            .filter(|it| is_unfinished(&it.0.topic))
         {
             let stored = self
                 .offsets

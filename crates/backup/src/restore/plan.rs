@@ -306,6 +306,14 @@ fn conflict(
             format!("was restored from the backup {other}")
         }
         Some(earlier) if earlier.until == until => return None,
+        // An age such as `2h` means another time in each run.
+        Some(Origin {
+            until: Some(time), ..
+        }) if existing.is_in_progress => {
+            return Some(format!(
+                "The restore of {name} was interrupted. Continue it with --until {time}"
+            ));
+        }
         Some(Origin {
             until: Some(time), ..
         }) => format!("is from a restore with --until {time}"),
@@ -364,6 +372,12 @@ impl Planner<'_> {
         };
         settings.extend(given);
         let mut notes = notes::of_topic(selected.listed.zip(self.backup));
+        let is_own =
+            backup.is_some_and(|it| self.target.backup_id.as_ref() == Some(&it.archive.id));
+        if is_own && !self.target.has_id(selected.id) && self.options.until.is_none() {
+            let text = "If `ottla topics --list-deleted` shows this topic, --undelete also brings back the records that no backup has.";
+            notes.push(text.to_owned());
+        }
         let namesake = self.target.topics.get(&selected.name);
         if name != selected.name && namesake.is_some_and(|it| it.id != selected.id) {
             notes.push(

@@ -25,7 +25,7 @@ pub struct RetentionPlan {
 #[derive(Debug)]
 struct Retention {
     deferred: BTreeMap<String, Option<String>>,
-    /// The limits that were set after the restore, and stay.
+    /// The limits that stay: those that were set after the restore, and those that an undelete found unlimited.
     kept: BTreeMap<String, Option<String>>,
 }
 
@@ -130,7 +130,7 @@ impl fmt::Display for RetentionPlan {
             let kept = retention
                 .kept
                 .iter()
-                .map(|it| format!("{} (kept, since it was set after the restore)", show(it)));
+                .map(|it| format!("{} (kept as it is)", show(it)));
             let settings = retention.deferred.iter().map(show).chain(kept);
             writeln!(f, "{name}: {}", Escaped(joined(settings)))?;
         }

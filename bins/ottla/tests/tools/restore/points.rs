@@ -8,6 +8,7 @@ use tempfile::TempDir;
 use super::{
     keyed, next_of, s3, set_offset, settings,
     site::{AUTHORIZER, Site, TIERED, files, record, send},
+    target::assert_has,
 };
 use crate::replicas::block_on;
 
@@ -160,4 +161,34 @@ fn a_plan_reads_only_its_topic_and_names_refused_segments_and_later_uploads() {
         }
     }
     panic!("no backup has only the first record");
+}
+
+#[test]
+fn a_plan_shows_the_consequences_of_the_restore_points_that_it_offers() {
+    let bucket = TempDir::new().unwrap();
+    let old = Site::start(1, bucket.path(), "");
+    old.ok("topics --create --topic prices --config cleanup.policy=compact");
+    old.ok(&format!("topics --create --topic orders {TIERED}"));
+    old.produce(["a", "b"].map(|it| record("orders", 0, it)));
+    set_offset(&old, "billing", "orders:0", 1);
+    old.await_backup("orders");
+    let preview = old.restore("--topic orders").out;
+    assert_has(&preview, &["is the source", "the offsets of 1 group"]);
+    old.ok("configs --alter --topic orders --add-config retention.ms=600000");
+    old.await_backup("orders");
+    let deleted =
+        json!({"version": 1, "partitions": [{"topic": "orders", "partition": 0, "offset": 2}]});
+    fs::write(old.cluster.directory().join("delete"), deleted.to_string()).unwrap();
+    old.ok("delete-records --offset-json-file delete");
+    old.await_backup("orders");
+    old.lose();
+
+    let new = Site::start(1, bucket.path(), "");
+    let plan = new.restore("").ok();
+    assert_has(&plan, &["another restore with --topic=orders --as"]);
+    let earlier = new
+        .restore(option_in(&plan, "DeleteRecords has removed"))
+        .ok();
+    assert_has(&earlier, &["has later backups", "retention.ms=600000"]);
+    new.lose();
 }

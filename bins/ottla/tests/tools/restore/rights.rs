@@ -245,3 +245,27 @@ fn an_acl_that_the_target_refuses_does_not_count_as_restored() {
     await_principals(&new, &["alice", "intern"]);
     new.lose();
 }
+
+#[test]
+fn the_readers_of_the_target_do_not_get_the_topic_of_another_cluster() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(secured(&bucket));
+    old.ok(&format!("acls --add {BOB}"));
+    old.await_backup("orders");
+    old.lose();
+
+    let new = secured(&bucket);
+    new.ok(&format!("acls --add {ALICE}"));
+    await_principals(&new, &["alice"]);
+    for options in ["", "--topic orders", "--topic orders --as orders-2"] {
+        let refused = new.restore(&format!("{options} --execute"));
+        assert_eq!(refused.code, Some(1), "{refused:?}");
+        assert_has(&refused.out, &["let User:alice read orders"]);
+    }
+    new.ok("acls --add --deny-principal User:alice --operation Read --topic orders");
+    until(|| {
+        let ran = new.restore("--execute");
+        (ran.code == Some(0)).then_some(()).ok_or(ran.out)
+    });
+    new.lose();
+}

@@ -18,6 +18,7 @@ pub fn for_new_name(
         stored: &stored,
         earlier: &[],
         existing,
+        is_other_cluster: false,
     };
     rules.of_topic(name, new_name)
 }
@@ -35,8 +36,12 @@ pub fn covers(acl: &Acl, topic: &str) -> bool {
 
 /// Whether the ACL allows the principal of `reader` to read from its host.
 fn lets_read(acl: &Acl, reader: &Acl) -> bool {
-    acl.permission == Permission::ALLOW
-        && [AclOperation::READ, AclOperation::ALL].contains(&acl.operation)
+    acl.permission == Permission::ALLOW && decides_reading(acl, reader)
+}
+
+/// Whether the ACL allows or denies the principal of `reader` to read from its host.
+fn decides_reading(acl: &Acl, reader: &Acl) -> bool {
+    [AclOperation::READ, AclOperation::ALL].contains(&acl.operation)
         && (acl.principal == reader.principal || acl.principal == "User:*")
         && (acl.host == reader.host || acl.host == "*")
 }
@@ -50,6 +55,8 @@ pub struct Rules<'a> {
     pub earlier: &'a [Acl],
     /// Those of the target.
     pub existing: &'a BTreeSet<Acl>,
+    /// Whether the source is another cluster, to which the target's ACLs have never applied.
+    pub is_other_cluster: bool,
 }
 
 impl Rules<'_> {
@@ -73,21 +80,25 @@ impl Rules<'_> {
             });
         let new = BTreeSet::from_iter(literal.filter(|it| !existing.contains(it)));
 
-        let current = Vec::from_iter(
-            self.stored
-                .iter()
-                .chain(existing)
-                .filter(|it| covers(it, name)),
-        );
+        let mut current = Vec::from_iter(self.stored.iter().filter(|it| covers(it, name)));
+        // The readers of another cluster's topic are unknown if it had no ACLs.
+        if !self.is_other_cluster || current.is_empty() {
+            current.extend(existing.iter().filter(|it| covers(it, name)));
+        }
         let present = Vec::from_iter(existing.iter().filter(|it| covers(it, new_name)));
-        let is_new_reader =
-            |acl: &Acl| lets_read(acl, acl) && !current.iter().any(|it| lets_read(it, acl));
+        let is_denied = |acl: &Acl| {
+            let mut rules = present.iter().copied().chain(&new);
+            rules.any(|it| it.permission == Permission::DENY && decides_reading(it, acl))
+        };
+        let is_new_reader = |acl: &Acl| {
+            lets_read(acl, acl) && !current.iter().any(|it| lets_read(it, acl)) && !is_denied(acl)
+        };
         let readers = present.iter().filter(|it| is_new_reader(it));
         let readers = BTreeSet::from_iter(readers.map(|it| &it.principal));
         let obstacle = if !readers.is_empty() {
             Some(format!(
-                "Existing ACLs let {} read {new_name}, but not {name}. Choose another name with --as, or set up the ACLs of \
-                 {new_name} yourself and use --no-acls.",
+                "Existing ACLs let {} read {new_name}, but not its source {name}. Choose another name with --as, deny them \
+                 Read on {new_name}, or set up its ACLs yourself and use --no-acls.",
                 joined(readers)
             ))
         } else if new.is_empty()
@@ -131,6 +142,7 @@ mod tests {
                 stored: &stored,
                 earlier: &[],
                 existing: &existing,
+                is_other_cluster: false,
             };
             let (acls, obstacle) = rules.of_topic("orders", new_name);
             assert_eq!(obstacle, None);
@@ -155,6 +167,7 @@ mod tests {
                 stored: &[],
                 earlier,
                 existing: &BTreeSet::new(),
+                is_other_cluster: false,
             };
             rules.of_topic("pay", "pay")
         };
@@ -170,6 +183,7 @@ mod tests {
             stored: &[],
             earlier: &[],
             existing: &existing,
+            is_other_cluster: false,
         };
         let obstacle = rules.of_topic("secret", "app-copy").1.unwrap();
         assert!(
