@@ -52,7 +52,18 @@ impl Command for Change {
                     ..Outcome::default()
                 });
             }
-            (Action::Purge, State::Kept) => controller.advance_note(note, State::Purged, draft),
+            (Action::Purge, State::Kept | State::Purged) => {
+                // An operator's purge also covers records from after this deletion, which older metadata does not know.
+                let leader_epoch = LeaderEpoch(i32::MAX);
+                controller.advance_note(
+                    Note {
+                        leader_epoch,
+                        ..note
+                    },
+                    State::Purged,
+                    draft,
+                );
+            }
             (Action::Open, State::Closed) => controller.advance_note(note, State::Opened, draft),
             (Action::NoteLoss, State::Closed) => {
                 let note = Note {
@@ -61,9 +72,7 @@ impl Command for Change {
                 };
                 draft.push(note.to_record());
             }
-            (Action::Purge, State::Purged)
-            | (Action::Open, State::Opened)
-            | (Action::Describe, _) => {}
+            (Action::Open, State::Opened) | (Action::Describe, _) => {}
             (Action::Undelete(terms), State::Closed | State::Opened) if terms.name == current => {}
             (_, State::Closed | State::Opened) => {
                 let message = format!("The topic was undeleted, and has the name '{current}'.");
