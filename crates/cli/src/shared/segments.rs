@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Display, sync::Arc};
 
 use futures_util::{StreamExt as _, stream};
 use ottla_records::{AnyBatch, BatchError};
-use ottla_tiering::{RemoteSegment, SegmentStore, StoreError, StoreErrorKind};
+use ottla_tiering::{RemoteSegment, SegmentStore, StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{Offset, Saturate};
 
 use crate::{io::Sink, print::progress};
@@ -32,11 +32,7 @@ pub(crate) struct Checks {
 
 /// Whether `error` says something about the segment, as opposed to the store or this user's keys.
 pub(crate) fn is_fault(error: &StoreError) -> bool {
-    match error.kind() {
-        StoreErrorKind::NotFound => true,
-        StoreErrorKind::Corrupt => !error.to_string().contains(" the key pair "),
-        _ => false,
-    }
+    matches!(error.reason(), StoreCause::Missing | StoreCause::Damaged)
 }
 
 pub(crate) async fn check_all(

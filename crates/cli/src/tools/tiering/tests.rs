@@ -8,7 +8,7 @@ use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_tiering::{
     MemorySegments, RemoteSegment, SegmentIndexes,
     SegmentState::{self, CopyFinished, CopyStarted, DeleteFinished, DeleteStarted},
-    StoreError, StoreErrorKind, started_record, update_record,
+    StoreCause, StoreError, StoreErrorKind, started_record, update_record,
 };
 use ottla_types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid, WallMs};
 use serde_json::Value;
@@ -65,7 +65,7 @@ fn covered(log_start: i64, gaps: &[(i64, i64)]) -> Coverage {
 }
 
 /// A tiered topic with one finished segment, whose check has failed with `error`.
-fn evidence(error: Option<(StoreErrorKind, &str)>) -> (Evidence, Arc<RemoteSegment>) {
+fn evidence(error: Option<(StoreCause, &str)>) -> (Evidence, Arc<RemoteSegment>) {
     let first = segment(1, 0..10, &[(0, 0)]);
     let mut catalogue = View {
         partition_count: 1,
@@ -78,7 +78,7 @@ fn evidence(error: Option<(StoreErrorKind, &str)>) -> (Evidence, Arc<RemoteSegme
         partitions: Vec::new(),
         is_tiered: Ok(true),
     };
-    let failed = error.map(|(kind, text)| (Arc::clone(&first), StoreError::new(kind, text)));
+    let failed = error.map(|(cause, text)| (Arc::clone(&first), StoreError::because(cause, text)));
     let evidence = Evidence {
         started_ms: NOW_MS,
         catalogue,
@@ -114,20 +114,20 @@ fn verdict(evidence: &Evidence) -> String {
     Vec::from_iter(words.filter_map(Value::as_str)).join(" ")
 }
 
-const GONE: Option<(StoreErrorKind, &str)> = Some((StoreErrorKind::NotFound, "gone"));
+const GONE: Option<(StoreCause, &str)> = Some((StoreCause::Missing, "gone"));
 
 #[test]
 fn only_an_answer_about_the_segment_is_a_fault() {
-    let keyless = "Cannot use x: it needs the key pair \"a\"";
     for (error, expected) in [
         (None, "healthy"),
         (GONE, "failing missing-object"),
         (
-            Some((StoreErrorKind::Corrupt, "short")),
+            Some((StoreCause::Damaged, "short")),
             "failing damaged-object",
         ),
-        (Some((StoreErrorKind::Corrupt, keyless)), "unknown"),
-        (Some((StoreErrorKind::Unavailable, "503")), "unknown"),
+        (Some((StoreCause::KeyPair, "no key")), "unknown"),
+        (Some((StoreCause::UnknownVersion, "later")), "unknown"),
+        (Some((StoreCause::Busy, "503")), "unknown"),
     ] {
         assert_eq!(verdict(&evidence(error).0), expected);
     }
