@@ -45,6 +45,8 @@ pub struct ListedTopic {
     pub replication_factor: i16,
     /// Whether its batches are copied even if it is not compacted.
     pub is_always_copied: bool,
+    /// Whether it was deleted and has come back, so that earlier backups may have it.
+    pub is_undeleted: bool,
     /// Whether its undelete may be unfinished. Transactions that were open at its deletion may then lack their markers.
     pub is_being_undeleted: bool,
 }
@@ -64,6 +66,7 @@ impl ListedTopic {
             partitions,
             replication_factor,
             is_always_copied: false,
+            is_undeleted: false,
             is_being_undeleted: false,
         }
     }
@@ -191,6 +194,13 @@ impl Job {
         {
             self.previous = state;
             self.next_checks.clear();
+        }
+        let undeleted = topics.iter().filter(|it| it.is_undeleted).map(|it| it.id);
+        let recalled = self
+            .pruner
+            .recall(&self.archive, undeleted.collect(), &times);
+        if let Some(state) = Box::pin(recalled).await? {
+            self.previous = state;
         }
         let connector = admin.cluster().connector();
         let mut round = Round {

@@ -109,6 +109,28 @@ fn a_topic_that_is_undeleted_during_a_round_may_have_unended_transactions() {
 }
 
 #[test]
+fn a_topic_that_is_undeleted_with_a_loss_is_marked() {
+    let (mut site, mut job) = Site::start();
+    site.ok(&format!("{KEEP_DELETED}=86400000"));
+    for topic in ["short", "whole"] {
+        site.ok(&format!("topics --create --topic {topic}"));
+        site.produce(topic, "k:a");
+    }
+    let good = site.round(&mut job, &now);
+    site.ok("topics --delete --topic short,whole");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_files("nothing", "data", |it| it.contains("/short-0."));
+    site.ok("topics --undelete --topic whole --execute");
+    site.ends_with(3, "topics --undelete --topic short --accept-loss --execute");
+
+    let outcome = site.round(&mut job, &now);
+    let expected = "records-lost short-0: the log end fell from offset 1 to 0";
+    assert_eq!(marks(&outcome), expected);
+    assert_eq!(outcome.marks[0].before_loss, good.complete_at);
+    assert_eq!(site.restored(&job, "whole", 1), (0, "a".to_owned()));
+}
+
+#[test]
 fn a_rollback_is_marked_although_offsets_and_epochs_repeat() {
     let (mut site, mut job) = Site::start();
     site.ok("topics --create --topic plain");

@@ -155,13 +155,12 @@ async fn check_cuts(
     count: usize,
     offline: Option<TopicPartition>,
 ) {
-    let (request, mut pauses) = (request(admin, "second").await, Vec::new());
+    let (request, mut held) = (request(admin, "second").await, 0);
     let expected = offline.map(|it| Some(BTreeSet::from([it])));
-    while pauses.len() < count {
+    while held < count {
         let acknowledged = stages.each_ref().map(|it| it.acknowledged.get());
         let cut = admin.cut(&request).await.unwrap();
         if cut.doubt.clone().map(|it| it.partitions) != expected {
-            eprintln!("{:?}", cut.doubt);
             continue;
         }
         let [first, second] = stages.each_ref().map(|it| it.count_in(&cut));
@@ -170,14 +169,8 @@ async fn check_cuts(
             first >= acknowledged[0] && second >= acknowledged[1],
             "{cut:?}"
         );
-        pauses.extend(Some(cut.held_for).filter(|it| !it.is_zero()));
+        held += usize::from(!cut.held_for.is_zero());
     }
-    pauses.sort();
-    eprintln!(
-        "Holds: median {:?}, longest {:?}",
-        pauses[count / 2],
-        pauses[count - 1]
-    );
 }
 
 #[test]

@@ -56,7 +56,11 @@ impl<'a> Marks<'a> {
     ) {
         let known = self.earlier.get(&topic);
         let is_kept = |time: &i64| self.kept.binary_search(time).is_ok();
-        let previous = known.and(Some(self.previous.time)).filter(is_kept);
+        // The previous state may have taken the topic from an earlier one, as after an undelete.
+        let read = topic.and_then(|it| self.previous.topic(it)?.settings.as_ref());
+        let read_at = read.map(|it| it.read_at).filter(is_kept);
+        let time = read_at.unwrap_or(self.previous.time);
+        let previous = known.and(Some(time)).filter(is_kept);
         // An unproved cut has all records, and in a mixed cluster every backup may have one.
         let related = known.into_iter().flatten().filter(|it| {
             (it.kind == MarkKind::UnprovedCut) == (kind == MarkKind::UnprovedCut)

@@ -171,6 +171,8 @@ fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
         let mut listed = ListedTopic::new(name, topic.id, count, factor.max(1).saturate());
         listed.is_always_copied = *topic.name == *shared.config.admin.registry_topic
             || ottla_metadata::system_topics::find(&image, &topic.name).is_some();
+        let note = ottla_metadata::deleted::note(&image, topic.id);
+        listed.is_undeleted = note.is_some_and(|it| it.state.is_undeleted());
         listed.is_being_undeleted = ottla_metadata::deleted::is_closed(&image, topic.id);
         listed
     });

@@ -83,6 +83,13 @@ impl Site {
         .ok()
     }
 
+    #[track_caller]
+    pub(super) fn ends_with(&self, code: i32, line: &str) {
+        let line = format!("{line} --bootstrap-server {{B}}");
+        let ran = run(self.cluster.bootstrap_servers(), &line);
+        assert_eq!(ran.code, Some(code), "{ran:?}");
+    }
+
     /// Writes the words of `records`, which have the form `key:value`.
     pub(super) fn produce(&self, topic: &str, records: &str) {
         let mut line = format!("console-producer --bootstrap-server {{B}} --topic {topic}");
@@ -167,6 +174,8 @@ impl Site {
     pub(super) fn round(&self, job: &mut Job, clock: &dyn Fn() -> WallMs) -> Outcome {
         let mut topics = self.topics();
         topics.retain(|it| !it.name.starts_with("__"));
+        // This only makes the job look for a new topic in its earlier backups.
+        topics.iter_mut().for_each(|it| it.is_undeleted = true);
         block_on(async {
             job.round(&self.admin(), &topics, Duration::from_secs(600), clock)
                 .await

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_tiering::StoreError;
+use ottla_types::TopicId;
 
 use super::{HOUR_MS, MAX_LEAD_MS, Pruner, pins, thinning::MAX_STEP_MS};
 use crate::{
@@ -75,6 +76,30 @@ impl Pruner {
         let base = Box::pin(Base::load(archive, root, times, problems)).await;
         let base = base.map_err(|error| unreadable("", time, &error))?;
         Ok(Some(self.base.insert(base).state.clone()))
+    }
+
+    /// The state to continue from, with the last backups of `undeleted` topics that it lacks; `None` if nothing changes.
+    pub(in crate::job) async fn recall(
+        &mut self,
+        archive: &Archive,
+        mut undeleted: BTreeSet<TopicId>,
+        times: &[i64],
+    ) -> Result<Option<State>, Error> {
+        let Some(base) = &mut self.base else {
+            return Ok(None);
+        };
+        undeleted.retain(|it| base.state.topic(*it).is_none());
+        if undeleted.is_empty() {
+            return Ok(None);
+        }
+        let added = base
+            .add_earlier(archive, undeleted, times, times.len())
+            .await;
+        let state = base.state.clone();
+        // After a failure, the next round loads the base again.
+        self.base.take_if(|_| added.is_err());
+        added.context("read the last backup of an undeleted topic")?;
+        Ok(Some(state))
     }
 
     /// Ensures that a lease exists before the round learns of any segment. The commit gives it an expiry.
@@ -220,15 +245,33 @@ impl Base {
                 &part.error,
             ));
         }
-        let mut wanted = BTreeSet::from_iter(damaged.iter().filter_map(|it| it.topic));
-        let mut sources = vec![root.time];
-        // An earlier copy of a topic lets the round notice records that the cluster has lost since.
-        for time in times
-            .iter()
-            .rev()
-            .filter(|it| **it < root.time)
-            .take(MAX_FALLBACKS)
-        {
+        state.version = Version::V2;
+        let parts = parts
+            .into_iter()
+            .map(|(folder, it)| ((folder, it.digest), it.time));
+        let mut base = Self {
+            sources: vec![root.time],
+            root,
+            state,
+            parts: parts.collect(),
+        };
+        let wanted = damaged.iter().filter_map(|it| it.topic).collect();
+        base.add_earlier(archive, wanted, times, MAX_FALLBACKS)
+            .await?;
+        Ok(base)
+    }
+
+    /// Adds the `wanted` topics from the newest of up to `limit` earlier states that have them. The round then notices
+    /// records that the cluster has lost since.
+    async fn add_earlier(
+        &mut self,
+        archive: &Archive,
+        mut wanted: BTreeSet<TopicId>,
+        times: &[i64],
+        limit: usize,
+    ) -> Result<(), StoreError> {
+        let end = times.partition_point(|it| *it < self.root.time);
+        for time in times[..end].iter().rev().take(limit) {
             if wanted.is_empty() {
                 break;
             }
@@ -236,22 +279,19 @@ impl Base {
                 Err(error) if is_unreadable(&error) => continue,
                 result => result?,
             };
+            if earlier.topics.iter().all(|it| !wanted.contains(&it.id)) {
+                continue;
+            }
+            let erased = archive.erased(*time).await?;
+            wanted.retain(|it| !erased.contains(it));
             let (found, _) = archive
                 .load_readable(&earlier, |it| wanted.contains(&it.id))
                 .await?;
             wanted.retain(|it| found.topic(*it).is_none());
-            sources.extend(found.topics.first().map(|_| *time));
-            state.topics.extend(found.topics);
+            self.sources.extend(found.topics.first().map(|_| *time));
+            self.state.topics.extend(found.topics);
         }
-        state.version = Version::V2;
-        let parts = parts
-            .into_iter()
-            .map(|(folder, it)| ((folder, it.digest), it.time));
-        Ok(Self {
-            root,
-            state,
-            parts: parts.collect(),
-            sources,
-        })
+        self.sources.sort_unstable_by(|a, b| b.cmp(a));
+        Ok(())
     }
 }
