@@ -1,0 +1,88 @@
+//! A bucket in a directory, and its key pairs.
+
+use std::{collections::BTreeMap, fs, path::PathBuf};
+
+use aws_lc_rs::{
+    encoding::AsDer as _,
+    rsa::{KeySize, PrivateDecryptingKey},
+};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use ottla_backup::restore::Source;
+use ottla_objects::{Bucket, Segments, StoreSettings};
+use tempfile::TempDir;
+
+pub(crate) const PAIRS: [&str; 2] = ["first", "second"];
+
+/// A directory with the files of all [`PAIRS`].
+pub(crate) fn key_pairs() -> TempDir {
+    let directory = TempDir::new().unwrap();
+    for id in PAIRS {
+        let key = PrivateDecryptingKey::generate(KeySize::Rsa2048).unwrap();
+        let write = |half: &str, der: &[u8]| {
+            let (label, text) = (half.to_uppercase(), BASE64_STANDARD.encode(der));
+            let pem = format!("-----BEGIN {label} KEY-----\n{text}\n-----END {label} KEY-----\n");
+            fs::write(directory.path().join(format!("{id}.{half}")), pem).unwrap();
+        };
+        write("private", key.as_der().unwrap().as_ref());
+        write("public", key.public_key().as_der().unwrap().as_ref());
+    }
+    directory
+}
+
+#[derive(Clone)]
+pub(crate) struct Store {
+    pub(crate) directory: PathBuf,
+    pub(crate) keys: PathBuf,
+    /// The configured key pairs. The last one encrypts.
+    pub(crate) pairs: &'static [&'static str],
+}
+
+impl Store {
+    pub(crate) fn url(&self) -> String {
+        format!("file://{}", self.directory.display())
+    }
+
+    /// The settings of the encryption, without the prefix `rsm.config.`.
+    pub(crate) fn encryption(&self) -> BTreeMap<String, String> {
+        let mut all = BTreeMap::new();
+        let mut set =
+            |key: &str, value: &str| all.insert(format!("encryption.{key}"), value.to_owned());
+        for id in self.pairs {
+            set("enabled", "true");
+            set("key.pairs", &self.pairs.join(","));
+            set("key.pair.id", id);
+            for half in ["private", "public"] {
+                let file = self.keys.join(format!("{id}.{half}"));
+                set(
+                    &format!("key.pairs.{id}.{half}.key.file"),
+                    file.to_str().unwrap(),
+                );
+            }
+        }
+        all
+    }
+
+    fn settings(&self) -> StoreSettings {
+        let mut all = self.encryption();
+        all.insert("url".to_owned(), self.url());
+        StoreSettings::parse(&all).unwrap()
+    }
+
+    pub(crate) fn bucket(&self) -> Bucket {
+        Bucket::open(&self.settings()).unwrap()
+    }
+
+    pub(crate) fn source(&self) -> Source {
+        let bucket = self.bucket();
+        Source::new(bucket.clone(), Segments::new(bucket, &self.settings()))
+    }
+
+    /// The times of the kept backups of one cluster, in ascending order.
+    pub(crate) fn times(&self, backup: &str) -> Vec<i64> {
+        let states = fs::read_dir(self.directory.join(format!("ottla/backup/{backup}/states")));
+        let names = states.unwrap().map(|it| it.unwrap().file_name());
+        let mut times = Vec::from_iter(names.filter_map(|it| it.to_str()?.parse().ok()));
+        times.sort_unstable();
+        times
+    }
+}
