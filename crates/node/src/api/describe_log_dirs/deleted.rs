@@ -2,7 +2,7 @@
 //!
 //! The request needs DESCRIBE on the cluster, and ALTER to pin. A topic is named only to a client that may describe it.
 
-use std::{ops::Range, time::Duration};
+use std::{cell::Cell, ops::Range, time::Duration};
 
 use ottla_metadata::{
     Image,
@@ -66,8 +66,14 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
                 if question.pin {
                     directories.kept().pin(note.id, call.now.mono + PIN_TIME);
                 }
-                topic.copies = directories
-                    .describe_copies(note, |index, offsets| is_remote(call, note, index, offsets));
+                // A copy can be judged only with its remote segments, which are unknown shortly after a start.
+                let is_loading = Cell::new(false);
+                topic.copies = directories.describe_copies(note, |index, offsets| {
+                    let answer = is_remote(call, note, index, offsets);
+                    is_loading.update(|it| it || answer.is_none());
+                    answer == Some(true)
+                });
+                topic.is_pending |= is_loading.get() && call.node.config().tiering().is_enabled;
             }
             let name = topic.undeleted_as.as_ref().unwrap_or(&note.name);
             if !is_list && may(Operation::DescribeConfigs, name) {
@@ -119,12 +125,22 @@ fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> Kep
     }
 }
 
-/// Whether the catalogue has segments for all `offsets`. A broker without undelete removes those of a deleted topic.
-fn is_remote(call: &Call<'_>, note: &Note, index: PartitionIndex, offsets: Range<Offset>) -> bool {
+/// Whether the catalogue has segments for all `offsets`; `None` until it is loaded.
+///
+/// A broker without undelete removes those of a deleted topic.
+fn is_remote(
+    call: &Call<'_>,
+    note: &Note,
+    index: PartitionIndex,
+    offsets: Range<Offset>,
+) -> Option<bool> {
     let catalogue = call.node.remote().catalogue().read();
     let id = (note.id, index);
-    let log = catalogue.log(id).filter(|_| catalogue.is_loaded(id));
-    let finished = log
+    if !catalogue.is_loaded(id) {
+        return offsets.is_empty().then_some(true);
+    }
+    let finished = catalogue
+        .log(id)
         .into_iter()
         .flat_map(RemoteLog::segments)
         .filter(|it| it.1 == SegmentState::CopyFinished);
@@ -137,7 +153,7 @@ fn is_remote(call: &Call<'_>, note: &Note, index: PartitionIndex, offsets: Range
             note.name
         );
     }
-    reached >= offsets.end
+    Some(reached >= offsets.end)
 }
 
 fn first_uncovered(start: Offset, mut ranges: Vec<Range<Offset>>) -> Offset {

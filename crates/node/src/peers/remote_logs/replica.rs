@@ -101,7 +101,7 @@ impl Replica {
             next_pass: now,
             must_expire: false,
             gap: None,
-            hold: ExpiryHold::default(),
+            hold: ExpiryHold::new(now, partition),
             segments: Vec::new(),
             is_maintaining: false,
             last_work: Maintenance::default(),

@@ -135,20 +135,29 @@ fn limits_of(partition: &Partition) -> Limits {
 ///
 /// Each upload records the retention. A shorter one that this replica has not seen being set, and that no leader has applied
 /// yet, may be such an old value. It waits for `ottla.deleted.topic.retention.ms`, or until an operator changes it.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct ExpiryHold {
     /// The first retention that this replica has seen, and the time of that.
-    first: Option<(Limits, Mono)>,
+    first: (Limits, Mono),
     is_trusted: bool,
     /// The retention of the last upload, while the hold lasts.
     held: Option<Limits>,
 }
 
 impl ExpiryHold {
+    /// Notes the retention at once, so that a change while the catalogue is loading counts as an operator's.
+    pub(super) fn new(now: Mono, partition: &Partition) -> Self {
+        Self {
+            first: (limits_of(partition), now),
+            is_trusted: false,
+            held: None,
+        }
+    }
+
     pub(super) fn observe(&mut self, turn: &Turn<'_>, partition: &Partition) {
         if !self.is_trusted {
             let (now, limits) = (turn.now.mono, limits_of(partition));
-            let (first, since) = *self.first.get_or_insert((limits, now));
+            let (first, since) = self.first;
             let longest = turn.node.config().deleted_topic_retention_ms().saturate();
             self.is_trusted = limits != first || now.since(since) >= Duration::from_millis(longest);
             self.held.take_if(|_| self.is_trusted);
