@@ -180,7 +180,11 @@ fn a_broker_whose_heartbeat_has_timed_out_is_fenced_early_only_if_it_is_dead() {
     for late in 0..4 {
         for (listener, is_alive) in [(Plaintext, true), (Ssl, true), (Plaintext, false)] {
             let mut scene = Scene::new(Plaintext, &[listener]);
-            scene.controller.now.mono = scene.controller.now.mono + Duration::from_secs(6);
+            // A jump of the clock past a periodic task would count as a suspension of the controller.
+            for _ in 0..60 {
+                scene.controller.now.mono = scene.controller.now.mono + Duration::from_millis(100);
+                scene.controller.turn();
+            }
             (0..late).for_each(|_| heartbeat(&mut scene.controller, scene.epoch));
             let grace_ms = scene.grace_ms(is_alive);
             assert!(
