@@ -97,7 +97,7 @@ def measure_quiet(ottla: Path, count: int) -> None:
     with started(ottla) as site:
         topics = [f"topic-{number}" for number in range(count // PARTITIONS_PER_TOPIC)]
         for topic in topics:
-            site.cluster.create(topic, [[1]] * PARTITIONS_PER_TOPIC)
+            site.cluster.create(topic, [[1]] * PARTITIONS_PER_TOPIC, {"local.retention.ms": "-2"})
         partitions = [(topic, index) for topic in topics for index in range(PARTITIONS_PER_TOPIC)]
         site.await_backup()
         for _ in range(2):

@@ -1,4 +1,4 @@
-//! The stored form of a [`State`](crate::state::State): a [`Root`], and the parts that it names.
+//! The stored form of a [`State`]: a [`Root`], and the parts that it names.
 //!
 //! ```text
 //! Root ─┬─► ACLs, quotas, GroupsPart
