@@ -60,7 +60,7 @@ impl Admin {
         Ok(outcome)
     }
 
-    /// Those of the `wanted` rights that the user lacks on a topic, which need not exist.
+    /// The `wanted` rights that the user lacks on a topic, which need not exist.
     #[doc(hidden)]
     pub async fn missing_rights(
         &self,
