@@ -16,6 +16,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_types::ErrorCode;
+
 use crate::{
     epochs::{JOIN, LEAVE_STATIC},
     refusals::Refusal,
@@ -75,25 +77,29 @@ impl<T: Clone + Ord> CurrentAssignment<T> {
         }
     }
 
-    /// Checks the epoch in a heartbeat. `owned` is what the member reports to have, if it does.
+    /// Checks the epoch in a heartbeat. `owned` is what the member reports to have, if it does. The messages name
+    /// the kind of the group and of its items.
     pub(crate) fn check_epoch(
         &self,
         epoch: i32,
         owned: Option<&BTreeSet<T>>,
+        (kind, items): (&str, &str),
     ) -> Result<(), Refusal> {
+        if self.state == MemberState::Unknown {
+            if owned.is_some_and(BTreeSet::is_empty) {
+                return Ok(());
+            }
+            let message = format!(
+                "The {kind} group member is in a unknown state. The member must abandon all its {items} and rejoin."
+            );
+            return Err(Refusal::new(ErrorCode::FENCED_MEMBER_EPOCH, message));
+        }
         let has_only = |owned: &BTreeSet<_>| owned.iter().all(|t| self.assigned.contains_key(t));
-        let is_valid = if self.state == MemberState::Unknown {
-            owned.is_some_and(BTreeSet::is_empty)
-        } else {
-            epoch == JOIN
-                || epoch == self.epoch
-                // The answer with the new epoch was lost.
-                || epoch == self.previous_epoch && owned.is_some_and(has_only)
-        };
-        if is_valid {
+        let has_missed_epoch = epoch == self.previous_epoch && owned.is_some_and(has_only);
+        if epoch == JOIN || epoch == self.epoch || has_missed_epoch {
             Ok(())
         } else {
-            Err(Refusal::fenced_epoch(self.epoch, epoch))
+            Err(Refusal::fenced_epoch(kind, epoch, self.epoch, None))
         }
     }
 

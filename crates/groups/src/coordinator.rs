@@ -237,7 +237,7 @@ impl Coordinator {
                 self.delete_share_offsets(incoming, request);
             }
             GroupRequest::StreamsGroupHeartbeat(request) => {
-                self.streams_heartbeat(incoming, request, details.rack_aware_tags);
+                self.streams_heartbeat(incoming, request, details);
             }
             GroupRequest::StreamsGroupDescribe(request) => {
                 self.describe_streams_groups(incoming, request);

@@ -89,6 +89,8 @@ pub use request::{Call, CallDetails, GroupReply, GroupRequest};
 #[doc(hidden)]
 pub use saved::{TopicState, is_saved_offset};
 pub use share::{ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult};
+#[doc(hidden)]
+pub use streams::find_invalid_topics;
 pub use topics::{Topic, Topics};
 
 // Re-exports, so that programs need only this crate.

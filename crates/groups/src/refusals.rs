@@ -22,6 +22,7 @@ use ottla_types::ErrorCode;
 
 use crate::{
     consumer::heartbeat_refused,
+    coordinator::{Coordinator, GroupKind},
     request::{GroupReply, GroupRequest},
     share, streams,
 };
@@ -241,29 +242,103 @@ impl Refusal {
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self {
             code,
-            message: Some(message.into()),
+            message: Some(shortened(message.into())),
         }
     }
 
-    /// `kind` is the kind of group that the request is for.
+    pub(crate) fn invalid(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::INVALID_REQUEST, message)
+    }
+
+    /// The refusal for the first fault that a request has.
+    pub(crate) fn check(faults: &[(bool, &str)]) -> Result<(), Self> {
+        let fault = faults.iter().find(|(is_fault, _)| *is_fault);
+        fault.map_or(Ok(()), |(_, message)| Err(Self::invalid(*message)))
+    }
+
+    /// `kind` is the kind of group that the request is for, in lower case.
     pub(crate) fn group_not_found(kind: &str, group: &str) -> Self {
-        let message = format!("there is no {kind} group {group}");
+        let (initial, rest) = kind.split_at_checked(1).unwrap_or_default();
+        let message = format!("{}{rest} group {group} not found.", initial.to_uppercase());
         Self::new(ErrorCode::GROUP_ID_NOT_FOUND, message)
     }
 
-    pub(crate) fn unknown_member(member: &str) -> Self {
-        Self::new(ErrorCode::UNKNOWN_MEMBER_ID, format!("no member {member}"))
+    pub(crate) fn other_kind(kind: &str, group: &str) -> Self {
+        let message = format!("Group {group} is not a {kind} group.");
+        Self::new(ErrorCode::GROUP_ID_NOT_FOUND, message)
     }
 
-    pub(crate) fn group_is_full(member_count: usize) -> Self {
-        let message = format!("the group has {member_count} members already");
+    pub(crate) fn unknown_member(member: &str, group: &str) -> Self {
+        let message = format!("Member {member} is not a member of group {group}.");
+        Self::new(ErrorCode::UNKNOWN_MEMBER_ID, message)
+    }
+
+    pub(crate) fn unknown_instance(instance: &str) -> Self {
+        let message = format!("Instance id {instance} is unknown.");
+        Self::new(ErrorCode::UNKNOWN_MEMBER_ID, message)
+    }
+
+    pub(crate) fn fenced_instance(member: &str, instance: &str, holder: &str) -> Self {
+        let message = format!(
+            "Static member {member} with instance id {instance} was fenced by member {holder}."
+        );
+        Self::new(ErrorCode::FENCED_INSTANCE_ID, message)
+    }
+
+    pub(crate) fn unreleased_instance(member: &str, instance: &str, holder: &str) -> Self {
+        let message = format!(
+            "Static member {member} with instance id {instance} cannot join the group because the instance id is \
+             owned by {holder} member."
+        );
+        Self::new(ErrorCode::UNRELEASED_INSTANCE_ID, message)
+    }
+
+    pub(crate) fn group_is_full(kind: &str, max_size: usize) -> Self {
+        let message =
+            format!("The {kind} group has reached its maximum capacity of {max_size} members.");
         Self::new(ErrorCode::GROUP_MAX_SIZE_REACHED, message)
     }
 
-    pub(crate) fn fenced_epoch(current: i32, sent: i32) -> Self {
-        let message = format!("the member is at epoch {current}, not {sent}");
+    /// `previous` is the member's previous epoch, which only the message of share groups names.
+    pub(crate) fn fenced_epoch(kind: &str, sent: i32, current: i32, previous: Option<i32>) -> Self {
+        let relation = if sent > current { "greater" } else { "smaller" };
+        let previous = previous.filter(|_| sent < current);
+        let previous = previous.map_or_else(String::new, |epoch| {
+            format!(", and it does not match the previous member epoch ({epoch})")
+        });
+        let message = format!(
+            "The {kind} group member has a {relation} member epoch ({sent}) than the one known by the group \
+             coordinator ({current}){previous}. The member must abandon all its partitions and rejoin."
+        );
         Self::new(ErrorCode::FENCED_MEMBER_EPOCH, message)
     }
+}
+
+impl Coordinator {
+    /// The refusal of a request that needs an existing group of this kind, such as that of a member that leaves.
+    pub(crate) fn no_group_of(&self, kind: &str, group: &str) -> Refusal {
+        if self.kind(group) != GroupKind::Missing {
+            return Refusal::other_kind(kind, group);
+        }
+        let message = format!("Group {group} not found.");
+        Refusal::new(ErrorCode::GROUP_ID_NOT_FOUND, message)
+    }
+}
+
+/// Whether an id counts as empty: as in Apache Kafka, spaces and control characters do not count.
+pub(crate) fn is_blank(id: &str) -> bool {
+    id.bytes().all(|byte| byte <= b' ')
+}
+
+/// Cuts off a message that quotes too much of a request for a string of the protocol.
+pub(crate) fn shortened(mut message: String) -> String {
+    const LENGTH_MAX: usize = 8_000;
+    if message.len() > LENGTH_MAX {
+        let end = (0..=LENGTH_MAX).rfind(|at| message.is_char_boundary(*at));
+        message.truncate(end.unwrap_or(0));
+        message += "...";
+    }
+    message
 }
 
 impl From<ErrorCode> for Refusal {

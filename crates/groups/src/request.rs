@@ -186,6 +186,8 @@ pub struct CallDetails<'a> {
     pub topic_ids: &'a [ottla_types::TopicId],
     /// For StreamsGroupHeartbeat: the group's `streams.rack.aware.assignment.tags`.
     pub rack_aware_tags: &'a [String],
+    /// For StreamsGroupHeartbeat: the topics that the client may create; `None` for all.
+    pub creatable: Option<&'a crate::TopicFilter>,
 }
 
 impl std::fmt::Debug for CallDetails<'_> {

@@ -53,6 +53,7 @@ pub(crate) use change::Change;
 use configure::Configuration;
 use edit::Edit;
 pub(crate) use form::check_form;
+pub use form::find_invalid_topics;
 pub(crate) use heartbeat::heartbeat_refused;
 use internal_topics::Creation;
 pub(crate) use state::State;

@@ -126,7 +126,7 @@ impl Coordinator {
     fn refuse_join(&mut self, now: Now, join: &Join<'_>) {
         let (_, mut cx) = self.split(now);
         let code = ErrorCode::INCONSISTENT_GROUP_PROTOCOL;
-        join.refuse(&mut cx, &join.request.member_id, code);
+        join.refuse(&mut cx, "", code);
     }
 }
 

@@ -36,9 +36,6 @@ use crate::{
     timers::MemberTimer,
 };
 
-/// Why a JoinGroup is refused, and the member id that the client is to use.
-type JoinRefusal = (ErrorCode, String);
-
 impl Coordinator {
     /// JoinGroup to a consumer group that has members.
     pub(crate) fn join_consumer_group(
@@ -46,7 +43,12 @@ impl Coordinator {
         incoming: IncomingCall<'_>,
         request: &JoinGroupRequest<'static>,
     ) {
-        if let Err((code, member_id)) = self.join_as_classic_member(incoming, request) {
+        if let Err(code) = self.join_as_classic_member(incoming, request) {
+            // As in Apache Kafka, other refusals have no member id.
+            let member_id = match code {
+                ErrorCode::MEMBER_ID_REQUIRED => self.member_ids.next_uuid(),
+                _ => String::new(),
+            };
             let reply = join_refused(incoming.call.api_version, &member_id, code);
             self.journal
                 .reply(incoming.call.token, GroupReply::JoinGroup(reply));
@@ -57,23 +59,18 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &JoinGroupRequest<'static>,
-    ) -> Result<(), JoinRefusal> {
+    ) -> Result<(), ErrorCode> {
         let IncomingCall { now, call } = incoming;
         let id = &*request.group_id;
         let joining = self.admit_classic(incoming, request)?;
         let is_unknown = request.member_id.is_empty();
-        let must_come_back = call.api_version >= FIRST_WITH_MEMBER_ID_REQUIRED
-            && request.group_instance_id.is_none();
-        if is_unknown && must_come_back {
-            return Err((ErrorCode::MEMBER_ID_REQUIRED, self.member_ids.next_uuid()));
-        }
         let member_id: Arc<str> = if is_unknown {
             self.member_ids.next_uuid().into()
         } else {
             request.member_id.as_ref().into()
         };
         let Some(mut edit) = self.edit(now, id) else {
-            return Err((ErrorCode::UNKNOWN_MEMBER_ID, request.member_id.to_string()));
+            return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         };
         let mut was_consumer = false;
         if let Some(former) = joining.holder.as_ref().filter(|_| is_unknown) {
@@ -97,37 +94,42 @@ impl Coordinator {
         &self,
         incoming: IncomingCall<'a>,
         request: &'a JoinGroupRequest<'static>,
-    ) -> Result<Joining<'a>, JoinRefusal> {
+    ) -> Result<Joining<'a>, ErrorCode> {
         let member_id = &*request.member_id;
-        let refuse = |code| Err((code, member_id.to_owned()));
-        if let Err(refusal) = self.require_topics() {
-            return refuse(refusal.code);
-        }
+        self.require_topics().map_err(|refusal| refusal.code)?;
         let Some(state) = self.consumer_groups.latest(&request.group_id) else {
-            return refuse(ErrorCode::UNKNOWN_MEMBER_ID);
+            return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         };
+        if self.config.consumer.migration == MigrationPolicy::Disabled {
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+        }
         let instance = request.group_instance_id.as_deref();
         let holder = instance.and_then(|instance| state.static_members.get(instance));
         let is_member = holder.is_some() || state.members.contains_key(member_id);
         if !is_member && state.members.len() >= self.config.consumer.max_size {
-            return refuse(ErrorCode::GROUP_MAX_SIZE_REACHED);
+            return Err(ErrorCode::GROUP_MAX_SIZE_REACHED);
         }
         let protocols = protocols_of(&request.protocols);
-        let is_compatible = self.config.consumer.migration != MigrationPolicy::Disabled
-            && request.protocol_type == CONSUMER_PROTOCOL
-            && state.supports_one_of(&protocols);
-        let subscription = protocols.first().filter(|_| is_compatible);
+        if request.protocol_type != CONSUMER_PROTOCOL || !state.supports_one_of(&protocols) {
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+        }
+        // The subscription of a client that only gets its member id is not read.
+        let must_come_back = incoming.call.api_version >= FIRST_WITH_MEMBER_ID_REQUIRED;
+        if must_come_back && member_id.is_empty() && instance.is_none() {
+            return Err(ErrorCode::MEMBER_ID_REQUIRED);
+        }
+        let subscription = protocols.first();
         let subscription = subscription.map(|p| read_subscription(&p.metadata, &self.topics));
         let Some(Ok(subscription)) = subscription else {
-            return refuse(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         };
         if !member_id.is_empty() && holder.is_some_and(|holder| **holder != *member_id) {
-            return refuse(ErrorCode::FENCED_INSTANCE_ID);
+            return Err(ErrorCode::FENCED_INSTANCE_ID);
         }
         // The member was removed, and its partitions may have gone to others. This makes it drop them. Apache
         // Kafka lets it join, so that for a moment two members read from one partition.
         if !member_id.is_empty() && !is_member && !subscription.owned.is_empty() {
-            return refuse(ErrorCode::UNKNOWN_MEMBER_ID);
+            return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
         Ok(Joining {
             call: incoming.call,
@@ -207,9 +209,9 @@ impl Coordinator {
             .edit(now, id)
             .ok_or(ErrorCode::UNKNOWN_MEMBER_ID)
             .and_then(|edit| {
-                let (id, member) = edit
-                    .state()
-                    .find_classic_member(&request.member_id, instance)?;
+                let (id, member) =
+                    edit.state()
+                        .find_classic_member(id, &request.member_id, instance)?;
                 if request.generation_id != member.current.epoch {
                     return Err(ErrorCode::ILLEGAL_GENERATION);
                 }
@@ -254,7 +256,7 @@ impl Coordinator {
                 let holder = instance.and_then(|instance| state.static_members.get(instance));
                 let found = match holder.filter(|_| member.member_id.is_empty()) {
                     Some(holder) => Ok(holder),
-                    None => state.find_member(&member.member_id, instance),
+                    None => state.find_member(id, &member.member_id, instance),
                 };
                 let code = match found {
                     Ok(id) if members.contains(id) => ErrorCode::UNKNOWN_MEMBER_ID,
@@ -262,7 +264,7 @@ impl Coordinator {
                         members.push(Arc::clone(id));
                         ErrorCode::NONE
                     }
-                    Err(code) => code,
+                    Err(refusal) => refusal.code,
                 };
                 left(&member, code)
             });
@@ -278,10 +280,13 @@ impl Coordinator {
 impl State {
     fn find_classic_member(
         &self,
+        group: &str,
         member: &str,
         instance: Option<&str>,
     ) -> Result<(&Arc<str>, &Member), ErrorCode> {
-        let id = self.find_member(member, instance)?;
+        let id = self
+            .find_member(group, member, instance)
+            .map_err(|it| it.code)?;
         let found = self.members.get_key_value(id);
         found
             .filter(|(_, member)| member.metadata.classic.is_some())
@@ -372,7 +377,8 @@ impl Edit<'_> {
     ) -> Result<SyncGroupResponse<'static>, ErrorCode> {
         let state = self.state();
         let instance = request.group_instance_id.as_deref();
-        let (_, member) = state.find_classic_member(&request.member_id, instance)?;
+        let (_, member) =
+            state.find_classic_member(&request.group_id, &request.member_id, instance)?;
         let protocols = member
             .metadata
             .classic

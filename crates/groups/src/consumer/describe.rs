@@ -1,6 +1,6 @@
 //! ConsumerGroupDescribe.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
@@ -67,6 +67,8 @@ impl Member {
     fn describe(&self, id: &Arc<str>, topics: &Topics) -> DescribedMember<'static> {
         let metadata = &self.metadata;
         let target = self.target.iter().flat_map(|target| target.iter());
+        let regex = metadata.regex.as_deref().unwrap_or_default();
+        let held: BTreeSet<_> = self.current.held().collect();
         DescribedMember {
             member_id: id.to_string().into(),
             instance_id: metadata.instance_id.clone().map(Into::into),
@@ -79,11 +81,9 @@ impl Member {
                 .iter()
                 .map(|t| t.to_string().into())
                 .collect(),
-            subscribed_topic_regex: metadata
-                .regex
-                .as_ref()
-                .map(|regex| regex.to_string().into()),
-            assignment: describe_partitions(self.current.assigned.keys(), topics),
+            subscribed_topic_regex: Some(regex.to_owned().into()),
+            // A member is responsible for a partition until it has confirmed its revocation.
+            assignment: describe_partitions(held.into_iter(), topics),
             target_assignment: describe_partitions(target, topics),
             member_type: i8::from(metadata.classic.is_none()),
             ..DescribedMember::default()

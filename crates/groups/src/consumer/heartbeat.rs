@@ -23,7 +23,7 @@ use crate::{
     journal::{Continuation, Output},
     partition_set::{TopicIdPartition, by_topic, of_topic},
     recorded::Conversion,
-    refusals::Refusal,
+    refusals::{Refusal, is_blank},
     request::{Call, GroupReply},
 };
 
@@ -49,9 +49,7 @@ pub(crate) fn check_form(
     api_version: i16,
     config: &ConsumerGroupConfig,
 ) -> Result<(), Refusal> {
-    if let Some(fault) = find_fault(request, api_version) {
-        return Err(Refusal::new(ErrorCode::INVALID_REQUEST, fault));
-    }
+    check_fields(request, api_version)?;
     let mut known = config.assignors.iter().map(|assignor| assignor.name());
     match request.server_assignor.as_deref() {
         Some(name) if !known.any(|known| known == name) => {
@@ -66,47 +64,47 @@ pub(crate) fn check_form(
     }
 }
 
-fn find_fault(
+fn check_fields(
     request: &ConsumerGroupHeartbeatRequest<'static>,
     api_version: i16,
-) -> Option<&'static str> {
+) -> Result<(), Refusal> {
     let epoch = request.member_epoch;
     let needs_member_id = api_version >= 1 || epoch > JOIN || epoch == LEAVE;
     let has_subscription =
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
     let owns_nothing = request.topic_partitions.as_ref().is_some_and(Vec::is_empty);
-    let faults = [
-        (request.group_id.is_empty(), "GroupId is empty"),
+    Refusal::check(&[
         (
-            needs_member_id && request.member_id.is_empty(),
-            "MemberId is empty",
+            needs_member_id && is_blank(&request.member_id),
+            "MemberId can't be empty.",
+        ),
+        (is_blank(&request.group_id), "GroupId can't be empty."),
+        (
+            request.instance_id.as_deref().is_some_and(is_blank),
+            "InstanceId can't be empty.",
         ),
         (
-            request.instance_id.as_deref() == Some(""),
-            "InstanceId is empty",
+            request.rack_id.as_deref().is_some_and(is_blank),
+            "RackId can't be empty.",
         ),
-        (request.rack_id.as_deref() == Some(""), "RackId is empty"),
-        (epoch < LEAVE_STATIC, "MemberEpoch is below -2"),
+        (epoch < LEAVE_STATIC, "MemberEpoch is invalid."),
         (
             epoch == LEAVE_STATIC && request.instance_id.is_none(),
-            "MemberEpoch -2 is for static members only",
+            "InstanceId can't be null.",
         ),
         (
             epoch == JOIN && request.rebalance_timeout_ms == -1,
-            "a member that joins must have a RebalanceTimeoutMs",
+            "RebalanceTimeoutMs must be provided in first request.",
         ),
         (
             epoch == JOIN && !owns_nothing,
-            "a member that joins must have empty TopicPartitions",
+            "TopicPartitions must be empty when (re-)joining.",
         ),
         (
             epoch == JOIN && !has_subscription,
-            "a member that joins must have a subscription",
+            "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.",
         ),
-    ];
-    faults
-        .into_iter()
-        .find_map(|(is_fault, message)| is_fault.then_some(message))
+    ])
 }
 
 impl Coordinator {
@@ -187,8 +185,9 @@ impl Coordinator {
                 Ok(())
             }
             GroupKind::Classic if is_joining => self.upgrade(now, id),
-            GroupKind::Missing | GroupKind::Classic | GroupKind::Share | GroupKind::Streams => {
-                Err(Refusal::group_not_found("consumer", id))
+            GroupKind::Missing => Err(Refusal::group_not_found("consumer", id)),
+            GroupKind::Classic | GroupKind::Share | GroupKind::Streams => {
+                Err(Refusal::other_kind("consumer", id))
             }
         }
     }
@@ -205,7 +204,10 @@ impl Coordinator {
     pub(crate) fn require_topics(&self) -> Result<(), Refusal> {
         if self.topics_update == 0 {
             let code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
-            return Err(Refusal::new(code, "the topics are not known yet"));
+            return Err(Refusal::new(
+                code,
+                "The coordinator is loading and hence can't process requests.",
+            ));
         }
         Ok(())
     }
@@ -248,36 +250,34 @@ impl Edit<'_> {
         let member = state.members.get(id);
         let instance = heartbeat.request.instance_id.as_deref();
         let holder = instance.and_then(|instance| state.static_members.get(instance));
-        let unknown = || Refusal::unknown_member(id);
         if member.is_none() && holder.is_none() && state.members.len() >= self.config.max_size {
-            return Err(Refusal::group_is_full(state.members.len()));
+            return Err(Refusal::group_is_full("consumer", self.config.max_size));
         }
-        match holder {
-            Some(holder) if holder != id => {
+        match (instance, holder) {
+            (Some(instance), Some(holder)) if holder != id => {
                 let has_left = state.members.get(holder).is_none_or(|holder| {
                     holder.current.epoch == LEAVE_STATIC || holder.metadata.classic.is_some()
                 });
-                let code = if epoch != JOIN {
-                    ErrorCode::FENCED_INSTANCE_ID
-                } else if !has_left {
-                    ErrorCode::UNRELEASED_INSTANCE_ID
+                if epoch != JOIN {
+                    Err(Refusal::fenced_instance(id, instance, holder))
+                } else if has_left {
+                    Ok(Admission::Successor(Arc::clone(holder)))
                 } else {
-                    return Ok(Admission::Successor(Arc::clone(holder)));
-                };
-                Err(Refusal::new(
-                    code,
-                    format!("member {holder} has this instance id"),
-                ))
+                    Err(Refusal::unreleased_instance(id, instance, holder))
+                }
             }
-            None if instance.is_some() && epoch != JOIN => Err(unknown()),
+            (Some(instance), None) if epoch != JOIN => Err(Refusal::unknown_instance(instance)),
             _ => match member {
                 Some(member) => {
                     let owned = heartbeat.owned.as_ref();
-                    let checked = member.current.check_epoch(epoch, owned);
+                    let checked =
+                        member
+                            .current
+                            .check_epoch(epoch, owned, ("consumer", "partitions"));
                     checked.map(|()| Admission::Member)
                 }
                 None if epoch == JOIN => Ok(Admission::New),
-                None => Err(unknown()),
+                None => Err(Refusal::unknown_member(id, &self.group.id)),
             },
         }
     }

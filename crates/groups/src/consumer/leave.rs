@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
-use ottla_types::{ErrorCode, Now};
+use ottla_types::Now;
 
 use super::{Change, State, edit::Edit};
 use crate::{
@@ -24,13 +24,10 @@ impl Coordinator {
         let IncomingCall { now, call } = incoming;
         let id = &*request.group_id;
         let Some(mut edit) = self.edit(now, id).filter(|edit| edit.state().exists()) else {
-            return Err(Refusal::group_not_found("consumer", id));
+            return Err(self.no_group_of("consumer", id));
         };
         let instance = request.instance_id.as_deref();
-        let member = edit.state().find_member(&request.member_id, instance);
-        let member = Arc::clone(member.map_err(|code| {
-            Refusal::new(code, format!("member {} cannot leave", request.member_id))
-        })?);
+        let member = Arc::clone(edit.state().find_member(id, &request.member_id, instance)?);
         let response = ConsumerGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
             member_epoch: request.member_epoch,
@@ -80,15 +77,18 @@ impl State {
     /// The id of a member that is named by its member id, and by its group instance id if it has one.
     pub(super) fn find_member(
         &self,
+        group: &str,
         member: &str,
         instance: Option<&str>,
-    ) -> Result<&Arc<str>, ErrorCode> {
-        let found = self.members.get_key_value(member).map(|(id, _)| id);
-        match instance.map(|instance| self.static_members.get(instance)) {
-            None => found.ok_or(ErrorCode::UNKNOWN_MEMBER_ID),
-            Some(None) => Err(ErrorCode::UNKNOWN_MEMBER_ID),
-            Some(Some(holder)) if &**holder != member => Err(ErrorCode::FENCED_INSTANCE_ID),
-            Some(Some(holder)) => Ok(holder),
+    ) -> Result<&Arc<str>, Refusal> {
+        let Some(instance) = instance else {
+            let found = self.members.get_key_value(member).map(|(id, _)| id);
+            return found.ok_or_else(|| Refusal::unknown_member(member, group));
+        };
+        match self.static_members.get(instance) {
+            None => Err(Refusal::unknown_instance(instance)),
+            Some(holder) if &**holder == member => Ok(holder),
+            Some(holder) => Err(Refusal::fenced_instance(member, instance, holder)),
         }
     }
 }

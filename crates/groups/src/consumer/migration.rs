@@ -28,6 +28,11 @@ use crate::{
     timers::TimerKey,
 };
 
+/// Reasons against an upgrade, in Apache Kafka's words.
+const MALFORMED: &str = "the embedded consumer protocol is malformed.";
+const CUSTOM_ASSIGNOR: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch \
+    to a default assignor before re-attempting the upgrade.";
+
 impl Coordinator {
     /// Converts a classic group to a consumer group. The caller appends the changes, and closes the
     /// classic group.
@@ -36,7 +41,8 @@ impl Coordinator {
             return Err(Refusal::group_not_found("consumer", id));
         };
         let members = self.convert_members(classic).map_err(|reason| {
-            let message = format!("the classic group {id} cannot be upgraded: {reason}");
+            let message =
+                format!("Cannot upgrade classic group {id} to consumer group because {reason}");
             Refusal::new(ErrorCode::GROUP_ID_NOT_FOUND, message)
         })?;
         let generation = classic.generation;
@@ -55,13 +61,13 @@ impl Coordinator {
             return Ok(Vec::new());
         }
         if !self.config.consumer.migration.allows_upgrade() {
-            return Err("group.consumer.migration.policy does not allow it");
+            return Err("online upgrade is disabled.");
         }
         if !classic.uses_consumer_protocol() {
-            return Err("its members are no consumers");
+            return Err("the group does not use the consumer embedded protocol.");
         }
         if classic.members.len() > self.config.consumer.max_size {
-            return Err("it has more members than group.consumer.max.size");
+            return Err("the group size exceeds the consumer group maximum size.");
         }
         let members = classic.members.values();
         let members = members.map(|member| self.convert_member(classic, member));
@@ -90,11 +96,11 @@ impl Coordinator {
             .first()
             .map(|protocol| protocol.name.as_str());
         let protocol = classic.protocol.as_deref().or(first).unwrap_or_default();
-        let subscription = read_subscription(member.metadata(protocol), &self.topics)
-            .map_err(|_| "a subscription cannot be read")?;
+        let subscription =
+            read_subscription(member.metadata(protocol), &self.topics).map_err(|_| MALFORMED)?;
         let assigned = read_assignment(&member.assignment, &self.topics)
-            .map_err(|_| "an assignment cannot be read")?
-            .ok_or("an assignment has data of a custom assignor")?;
+            .map_err(|_| MALFORMED)?
+            .ok_or(CUSTOM_ASSIGNOR)?;
         Ok(ConvertedMember {
             id: Arc::clone(&member.id),
             metadata: MemberMetadata {

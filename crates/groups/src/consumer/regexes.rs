@@ -168,7 +168,8 @@ impl Edit<'_> {
 /// Checks the syntax and the size of a regular expression.
 pub(super) fn check(regex: &str) -> Result<(), Refusal> {
     re2::check(regex).map_err(|error| {
-        let message = format!("{regex} is not a valid regular expression: {error}");
+        let message =
+            format!("SubscribedTopicRegex `{regex}` is not a valid regular expression: {error}.");
         Refusal::new(ErrorCode::INVALID_REGULAR_EXPRESSION, message)
     })
 }

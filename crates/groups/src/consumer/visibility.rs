@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, fmt, panic::AssertUnwindSafe, sync::Arc};
 
 use super::edit::Edit;
 
-/// A client's right to describe topics.
+/// A client's right on topics, such as to describe them.
 #[derive(Clone)]
 pub struct TopicFilter(Arc<AssertUnwindSafe<Box<MayDescribe>>>);
 
@@ -21,7 +21,7 @@ impl TopicFilter {
         Self(Arc::new(AssertUnwindSafe(Box::new(may_describe))))
     }
 
-    pub(super) fn allows(&self, topic: &str) -> bool {
+    pub(crate) fn allows(&self, topic: &str) -> bool {
         (self.0.0)(topic)
     }
 }

@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
     ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
     share_group_heartbeat_response::{Assignment, TopicPartitions},
 };
-use ottla_types::{ErrorCode, Now};
+use ottla_types::Now;
 
 use super::{
     calls::Purpose,
@@ -20,7 +20,7 @@ use crate::{
     epochs::{JOIN, LEAVE},
     journal::Continuation,
     partition_set::by_topic,
-    refusals::Refusal,
+    refusals::{Refusal, is_blank},
     request::{Call, GroupReply},
 };
 
@@ -31,23 +31,23 @@ const MEMBER_ID_LENGTH_MAX: usize = 36;
 pub(crate) fn check_form(request: &ShareGroupHeartbeatRequest<'static>) -> Result<(), Refusal> {
     let id_length = request.member_id.encode_utf16().count();
     let topics = request.subscribed_topic_names.as_ref();
-    let faults = [
-        (request.group_id.is_empty(), "GroupId is empty"),
+    Refusal::check(&[
+        (is_blank(&request.member_id), "MemberId can't be empty."),
         (
-            !(1..=MEMBER_ID_LENGTH_MAX).contains(&id_length),
-            "MemberId must have 1 to 36 characters",
+            id_length > MEMBER_ID_LENGTH_MAX,
+            "MemberId can't have more than 36 characters.",
         ),
-        (request.rack_id.as_deref() == Some(""), "RackId is empty"),
-        (request.member_epoch < LEAVE, "MemberEpoch is below -1"),
+        (is_blank(&request.group_id), "GroupId can't be empty."),
+        (
+            request.rack_id.as_deref().is_some_and(is_blank),
+            "RackId can't be empty.",
+        ),
+        (request.member_epoch < LEAVE, "MemberEpoch is invalid."),
         (
             request.member_epoch == JOIN && topics.is_none_or(Vec::is_empty),
-            "a member that joins must subscribe to a topic",
+            "SubscribedTopicNames must be set in first request.",
         ),
-    ];
-    let fault = faults.into_iter().find(|(is_fault, _)| *is_fault);
-    fault.map_or(Ok(()), |(_, message)| {
-        Err(Refusal::new(ErrorCode::INVALID_REQUEST, message))
-    })
+    ])
 }
 
 impl Coordinator {
@@ -79,8 +79,9 @@ impl Coordinator {
         match self.kind(id) {
             GroupKind::Share => {}
             GroupKind::Missing if request.member_epoch == JOIN => _ = self.share_groups.open(id),
-            GroupKind::Missing | GroupKind::Classic | GroupKind::Consumer | GroupKind::Streams => {
-                return Err(Refusal::group_not_found("share", id));
+            GroupKind::Missing => return Err(Refusal::group_not_found("share", id)),
+            GroupKind::Classic | GroupKind::Consumer | GroupKind::Streams => {
+                return Err(Refusal::other_kind("share", id));
             }
         }
         let max_size = self.config.share.max_size;
@@ -114,10 +115,13 @@ impl Coordinator {
     ) -> Result<(), Refusal> {
         let id = &*request.group_id;
         let group = self.share_groups.latest(id);
-        let group = group.ok_or_else(|| Refusal::group_not_found("share", id))?;
+        let group = group.ok_or_else(|| self.no_group_of("share", id))?;
         let member = group.members.get_key_value(&*request.member_id);
         let Some(member) = member.map(|(member, _)| Arc::clone(member)) else {
-            return Err(Refusal::unknown_member(&request.member_id));
+            return Err(Refusal::unknown_member(
+                &request.member_id,
+                &request.group_id,
+            ));
         };
         let response = ShareGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
@@ -162,19 +166,28 @@ impl Edit<'_> {
         let epoch = request.member_epoch;
         let Some(member) = members.get(&*request.member_id) else {
             if members.len() >= max_size {
-                return Err(Refusal::group_is_full(members.len()));
+                return Err(Refusal::group_is_full("share", max_size));
             }
             return if epoch == JOIN {
                 Ok(())
             } else {
-                Err(Refusal::unknown_member(&request.member_id))
+                Err(Refusal::unknown_member(
+                    &request.member_id,
+                    &request.group_id,
+                ))
             };
         };
         let current = &member.current;
         if [JOIN, current.epoch, current.previous_epoch].contains(&epoch) {
             return Ok(());
         }
-        Err(Refusal::fenced_epoch(current.epoch, epoch))
+        let previous = Some(current.previous_epoch);
+        Err(Refusal::fenced_epoch(
+            "share",
+            epoch,
+            current.epoch,
+            previous,
+        ))
     }
 
     fn handle_heartbeat(

@@ -25,7 +25,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{ErrorCode, Now, RequestToken, TopicId};
 
-use super::calls::{Failures, Purpose, is_deleted};
+use super::{
+    ShareGroup,
+    calls::{Failures, Purpose, is_deleted},
+};
 use crate::{
     coordinator::{Coordinator, GroupKind, IncomingCall},
     journal::Continuation,
@@ -102,7 +105,7 @@ impl Coordinator {
         let id = &*request.group_id;
         // A group that does not exist is created.
         if self.kind(id) != GroupKind::Missing {
-            self.check_idle(id)?;
+            self.check_empty(id)?;
         }
         let mut start_offsets = BTreeMap::new();
         let topics = request.topics.iter().map(|topic| {
@@ -143,6 +146,7 @@ impl Coordinator {
             self.journal.reply_when_committed(call.token, reply);
             return Ok(());
         }
+        self.check_idle(id)?;
         self.share_groups.open(id);
         let topics = Arc::clone(&self.topics);
         if let Some(mut edit) = self.edit_share_group(now, id) {
@@ -163,23 +167,25 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Offsets may be changed only if the group has no members, and no other change is under way.
-    fn check_idle(&self, id: &str) -> Result<(), Refusal> {
-        let group = self.share_groups.get(id);
-        let Some(group) = group.filter(|_| self.kind(id) == GroupKind::Share) else {
-            let message = format!("Group {id} not found.");
-            return Err(Refusal::new(ErrorCode::GROUP_ID_NOT_FOUND, message));
-        };
-        if !group.latest().members.is_empty() {
+    /// Offsets may be changed only if the group has no members.
+    fn check_empty(&self, id: &str) -> Result<(), Refusal> {
+        let group = self.share_groups.latest(id);
+        let group = group.ok_or_else(|| self.no_group_of("share", id))?;
+        if !group.members.is_empty() {
             let message = "The group is not empty.";
             return Err(Refusal::new(ErrorCode::NON_EMPTY_GROUP, message));
         }
-        if group.is_busy() {
-            // Clients try again after this code.
-            let code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+        Ok(())
+    }
+
+    /// A request that calls the share coordinators must wait for the end of other calls (H2). Clients retry it.
+    fn check_idle(&self, id: &str) -> Result<(), Refusal> {
+        if self.share_groups.get(id).is_some_and(ShareGroup::is_busy) {
+            let message = "The coordinator is loading and hence can't process requests. Another change of the group \
+                is under way. If that lasts, check that __share_group_state exists and has leaders.";
             return Err(Refusal::new(
-                code,
-                "another change of the group is under way",
+                ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+                message,
             ));
         }
         Ok(())
@@ -209,7 +215,7 @@ impl Coordinator {
         let IncomingCall { now, call } = incoming;
         self.require_topics()?;
         let id = &*request.group_id;
-        self.check_idle(id)?;
+        self.check_empty(id)?;
         let stored = self
             .share_groups
             .latest(id)
@@ -246,6 +252,7 @@ impl Coordinator {
             self.journal.reply_when_committed(call.token, reply);
             return Ok(());
         }
+        self.check_idle(id)?;
         if let Some(mut edit) = self.edit_share_group(now, id) {
             let topics: BTreeSet<_> = deleted.iter().map(|partition| partition.topic).collect();
             edit.begin_deletion(|topic| topics.contains(&topic));

@@ -3,8 +3,7 @@
 //! C1  a topology has tasks only if all its topics exist and have the right numbers of partitions
 //!
 //! The counts of internal topics follow from those of source topics. A repartition topic gets the largest
-//! count of the topics from which the subtopologies that write it read. A changelog gets one partition per
-//! task.
+//! known count of the topics that its writer reads. A changelog gets one partition per task.
 //!
 //! Spec: KIP-1071 (topic configuration).
 
@@ -13,7 +12,7 @@ use std::{
     sync::Arc,
 };
 
-use super::topology::{InternalTopic, Topology};
+use super::topology::{InternalTopic, Subtopology, Topology};
 use crate::topics::{Topic, Topics};
 
 /// The most tasks of a topology. Their number is the product of subtopologies and partitions.
@@ -38,6 +37,8 @@ pub(crate) struct TaskCounts {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum TopicFault {
     MissingSources(Vec<Arc<str>>),
+    /// A topology that has no tasks with any numbers of partitions.
+    Invalid(String),
     /// Topics whose numbers of partitions do not fit together.
     Mismatch(String),
     /// Internal topics that have to be created, with their partition counts.
@@ -69,14 +70,17 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
     let existing = |name: &Arc<str>| topics.get(name).map(Topic::partition_count);
     let counts = sources.filter_map(|name| Some((Arc::clone(name), existing(name)?)));
     let mut counts: BTreeMap<_, _> = counts.collect();
-    count_repartition_topics(topology, &mut counts)?;
+    count_repartition_topics(topology, topics, &mut counts)?;
     copartition(topology, &mut counts)?;
 
     let mut configured = TaskCounts::default();
     let mut internal = BTreeMap::new();
     for (id, part) in &topology.subtopologies {
         let inputs = part.input_topics().filter_map(|name| counts.get(name));
-        let task_count = inputs.copied().max().unwrap_or(0);
+        let Some(task_count) = inputs.copied().max() else {
+            let reason = format!("No source topics found for subtopology {id}");
+            return Err(TopicFault::Invalid(reason));
+        };
         configured.tasks.insert(Arc::clone(id), task_count);
         let changelogs = part.changelogs.iter().map(|topic| (topic, task_count));
         let repartition = part.repartition_sources.iter();
@@ -92,7 +96,7 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
     let tasks: i64 = configured.tasks.values().copied().map(i64::from).sum();
     if tasks > MAX_TASKS {
         return Err(TopicFault::Mismatch(format!(
-            "the topology has {tasks} tasks, and the limit is {MAX_TASKS}"
+            "The topology has {tasks} tasks, and the limit is {MAX_TASKS}."
         )));
     }
     let mut missing = BTreeMap::new();
@@ -101,7 +105,7 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
         match existing(&name) {
             Some(found) if found != partition_count => {
                 return Err(TopicFault::Mismatch(format!(
-                    "{name} has {found} partitions, and needs {partition_count}"
+                    "Existing topic {name} has different number of partitions: expected {partition_count}, found {found}"
                 )));
             }
             Some(_) => {}
@@ -116,60 +120,63 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
     }
 }
 
-/// Adds the partition counts of repartition topics. Each may depend on others, so a subtopology is visited once
-/// the counts of all its inputs are known.
+/// Adds the partition counts of repartition topics.
+///
+/// The topics can form a loop, as in a foreign-key join. So, as in Apache Kafka, the subtopologies take turns in rounds,
+/// and each sizes its sinks as soon as one of its inputs has a count. The result depends on their order, which differs
+/// between Kafka's two protocols. An existing topic therefore keeps any count that is also that of a source topic or
+/// of a repartition topic with a fixed count.
 fn count_repartition_topics(
     topology: &Topology,
+    topics: &Topics,
     counts: &mut BTreeMap<Arc<str>, i32>,
 ) -> Result<(), TopicFault> {
-    let parts = || topology.subtopologies.values();
-    let topics = parts().flat_map(|part| &part.repartition_sources);
-    let (fixed, mut open): (Vec<_>, Vec<_>) = topics.partition(|(_, t)| t.partition_count > 0);
-    let fixed = fixed.into_iter();
+    let mut parts = Vec::from_iter(&topology.subtopologies);
+    // Kafka Streams numbers its subtopologies.
+    parts.sort_by_key(|(id, _)| id.len());
+    let parts = Vec::from_iter(parts.into_iter().map(|(_, part)| part));
+    let read = || parts.iter().flat_map(|part| &part.repartition_sources);
+    let fixed = read().filter(|(_, topic)| topic.partition_count > 0);
     counts.extend(fixed.map(|(name, topic)| (Arc::clone(name), topic.partition_count)));
-    // For each open topic: the number of its unvisited writers, and the largest input of the visited ones.
-    let mut pending: BTreeMap<_, (usize, Option<i32>)> =
-        open.iter().map(|(name, _)| (*name, (0, None))).collect();
-    let parts = Vec::from_iter(parts());
+    let origins: BTreeSet<_> = counts.values().copied().collect();
     let mut readers = BTreeMap::<_, Vec<usize>>::new();
-    let mut unknown_inputs = vec![0usize; parts.len()];
     for (at, part) in parts.iter().enumerate() {
-        for input in part.input_topics().filter(|it| !counts.contains_key(*it)) {
+        for input in part.input_topics() {
             readers.entry(input).or_default().push(at);
-            unknown_inputs[at] += 1;
-        }
-        for sink in &part.repartition_sinks {
-            pending.entry(sink).and_modify(|(writers, _)| *writers += 1);
         }
     }
-    let mut ready = Vec::from_iter((0..parts.len()).filter(|at| unknown_inputs[*at] == 0));
-    while let Some(at) = ready.pop() {
-        let input = parts[at]
-            .input_topics()
-            .filter_map(|it| counts.get(it))
-            .max()
-            .copied();
+    // The coming turns, as round and subtopology. After the first round, only those with a new input have a turn.
+    let mut turns: BTreeSet<_> = (0..parts.len()).map(|at| (0_usize, at)).collect();
+    let mut is_done = vec![false; parts.len()];
+    while let Some((round, at)) = turns.pop_first() {
+        if is_done[at] {
+            continue;
+        }
+        let inputs = parts[at].input_topics().filter_map(|it| counts.get(it));
+        let Some(largest) = inputs.max().copied() else {
+            continue;
+        };
+        is_done[at] = true;
         for sink in &parts[at].repartition_sinks {
-            let Some(state) = pending.get_mut(sink) else {
-                continue;
-            };
-            *state = (state.0 - 1, state.1.max(input));
-            let (0, Some(count)) = *state else { continue };
-            pending.remove(sink);
-            counts.insert(Arc::clone(sink), count);
-            for reader in readers.remove(sink).unwrap_or_default() {
-                unknown_inputs[reader] -= 1;
-                ready.extend((unknown_inputs[reader] == 0).then_some(reader));
-            }
+            let existing = topics.get(sink).map(Topic::partition_count);
+            let count = existing.filter(|it| origins.contains(it));
+            counts
+                .entry(Arc::clone(sink))
+                .or_insert_with(|| count.unwrap_or(largest));
+            let readers = readers.remove(sink).into_iter().flatten();
+            turns.extend(readers.map(|reader| (round + usize::from(reader <= at), reader)));
         }
     }
-    open.retain(|(name, _)| pending.contains_key(*name));
-    if open.is_empty() {
+    let mut sinks = parts.iter().flat_map(|part| &part.repartition_sinks);
+    let reason = if sinks.any(|name| !counts.contains_key(name)) {
+        ". There may be loops in the topology that cannot be resolved."
+    } else if read().any(|(name, _)| !counts.contains_key(name)) {
+        ", because a repartition source topic is never used as a sink topic."
+    } else {
         return Ok(());
-    }
-    let names = Vec::from_iter(open.iter().map(|(name, _)| &***name)).join(", ");
-    Err(TopicFault::Mismatch(format!(
-        "the number of partitions of {names} does not follow from any source topic"
+    };
+    Err(TopicFault::Invalid(format!(
+        "Failed to compute number of partitions for all repartition topics{reason}"
     )))
 }
 
@@ -190,11 +197,7 @@ fn copartition(
             let fixed: BTreeMap<_, _> = fixed.collect();
             let distinct: BTreeSet<_> = fixed.values().copied().collect();
             if distinct.len() > 1 {
-                let topics = fixed.iter().map(|(name, count)| format!("{name}={count}"));
-                let topics = topics.collect::<Vec<_>>().join(", ");
-                return Err(TopicFault::Mismatch(format!(
-                    "the application joins topics with different numbers of partitions: {topics}"
-                )));
+                return Err(TopicFault::Mismatch(why_not_joinable(part, &fixed)));
             }
             let largest = || {
                 group
@@ -213,6 +216,31 @@ fn copartition(
     Ok(())
 }
 
+/// The message for topics of a copartition group whose counts are fixed, and differ.
+fn why_not_joinable(part: &Subtopology, counts: &BTreeMap<&str, i32>) -> String {
+    let is_source = |(name, _): &(&&str, &i32)| !part.repartition_sources.contains_key(**name);
+    let (sources, internal): (Vec<_>, Vec<_>) = counts.iter().partition(is_source);
+    if let Some((_, needed)) = sources.first()
+        && sources.iter().all(|(_, count)| count == needed)
+        && let Some((name, count)) = internal.iter().find(|(_, count)| count != needed)
+    {
+        return format!(
+            "Number of partitions [{count}] of repartition topic [{name}] doesn't match number of partitions \
+             [{needed}] of the source topic."
+        );
+    }
+    let listed = if sources.is_empty() {
+        internal
+    } else {
+        sources
+    };
+    let listed = Vec::from_iter(listed.iter().map(|(name, count)| format!("{name}={count}")));
+    format!(
+        "Following topics do not have the same number of partitions: [{{{}}}]",
+        listed.join(", ")
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use ottla_types::{Offset, Uuid};
@@ -225,8 +253,7 @@ mod tests {
         for line in text.lines().map(str::trim) {
             let mut words = line.split(' ');
             let id = words.next().unwrap().into();
-            let part: &mut super::super::topology::Subtopology =
-                topology.subtopologies.entry(id).or_default();
+            let part: &mut Subtopology = topology.subtopologies.entry(id).or_default();
             for (kind, name) in words.map(|word| word.split_once('=').unwrap()) {
                 let (topic, count) = name.split_once(':').unwrap_or((name, "0"));
                 let internal = InternalTopic {
@@ -251,10 +278,10 @@ mod tests {
         topology
     }
 
-    /// With the topics `t` of 4 and `u` of 2 partitions.
+    /// With the topics `t` and `old` of 4 partitions, and `u` of 2.
     fn configure(text: &str) -> String {
         let mut topics = Topics::default();
-        for (name, count) in [("t", 4), ("u", 2)] {
+        for (name, count) in [("t", 4), ("u", 2), ("old", 4)] {
             let racks = vec![Vec::<&str>::new(); count];
             topics.insert(
                 Offset(1),
@@ -264,7 +291,7 @@ mod tests {
         match Configuration::new(&topology(text), &topics).tasks {
             Ok(counts) => format!("tasks {:?}", counts.tasks),
             Err(TopicFault::MissingSources(names)) => format!("no {names:?}"),
-            Err(TopicFault::Mismatch(reason)) => reason,
+            Err(TopicFault::Mismatch(reason) | TopicFault::Invalid(reason)) => reason,
             Err(TopicFault::MissingInternal(topics)) => {
                 let topics = topics.iter();
                 let topics =
@@ -285,17 +312,45 @@ mod tests {
         let fixed = "0 source=t sink=r\n 1 repartition=r:3 changelog=c";
         assert_eq!(configure(fixed), "create c:3 r:3");
         let circle = "0 repartition=r sink=r";
-        assert!(configure(circle).contains("does not follow"));
+        assert!(configure(circle).contains("There may be loops"));
+    }
+
+    #[test]
+    fn the_topics_of_a_loop_get_the_largest_count_that_is_known() {
+        assert_eq!(configure("0 source=u repartition=r sink=r"), "create r:2");
+        let foreign_key_join = "0 source=u repartition=response sink=request sink=s join=u+response
+            1 source=t repartition=request sink=response changelog=c join=t+request
+            2 repartition=s";
+        assert_eq!(
+            configure(foreign_key_join),
+            "create c:4 request:4 response:2 s:2"
+        );
+        let backwards =
+            "0 repartition=s sink=v\n 1 repartition=r repartition=v sink=s\n 2 source=u sink=r";
+        assert_eq!(configure(backwards), "create r:2 s:2 v:2");
+    }
+
+    #[test]
+    fn a_repartition_topic_keeps_the_count_from_another_order_of_subtopologies() {
+        let part = |sink| {
+            configure(&format!(
+                "0 source=u repartition=r sink={sink}\n 1 source=t sink=r\n 2 repartition={sink} changelog=c"
+            ))
+        };
+        assert_eq!(part("s"), "create c:2 r:4 s:2");
+        assert_eq!(part("old"), "create c:4 r:4");
+        let grown = "0 source=u sink=old\n 1 repartition=old";
+        assert!(configure(grown).ends_with("expected 2, found 4"));
     }
 
     #[test]
     fn topics_that_are_joined_have_one_count() {
         let sources = "0 source=t source=u join=t+u";
-        assert!(configure(sources).ends_with("different numbers of partitions: t=4, u=2"));
+        assert!(configure(sources).ends_with("same number of partitions: [{t=4, u=2}]"));
         let adapts = "0 source=u sink=r\n 1 source=t repartition=r changelog=c join=t+r";
         assert_eq!(configure(adapts), "create c:4 r:4");
         let fixed = "0 source=u sink=r\n 1 source=t repartition=r:2 join=t+r";
-        assert!(configure(fixed).ends_with("r=2, t=4"));
+        assert!(configure(fixed).contains("[2] of repartition topic [r] doesn't match"));
         let both = "0 source=u sink=r\n 1 source=t sink=s\n 2 repartition=r repartition=s join=r+s";
         assert_eq!(configure(both), "create r:4 s:4");
     }
@@ -304,7 +359,7 @@ mod tests {
     fn an_internal_topic_must_have_the_right_count() {
         assert_eq!(
             configure("0 source=t changelog=u"),
-            "u has 2 partitions, and needs 4"
+            "Existing topic u has different number of partitions: expected 4, found 2"
         );
         assert_eq!(configure("0 source=u changelog=u"), r#"tasks {"0": 2}"#);
     }

@@ -1,5 +1,7 @@
 //! The checks of a StreamsGroupHeartbeat that do not depend on the group.
 
+use std::collections::BTreeSet;
+
 use ottla_protocol::messages::{
     StreamsGroupHeartbeatRequest,
     streams_group_heartbeat_request::{Subtopology, Topology},
@@ -8,49 +10,58 @@ use ottla_types::{ErrorCode, system_topics::is_kafka_internal};
 
 use crate::{
     epochs::{JOIN, LEAVE_STATIC},
-    refusals::Refusal,
+    refusals::{Refusal, is_blank, shortened},
 };
 
 const TOPIC_NAME_LENGTH_MAX: usize = 249;
 
 pub(crate) fn check_form(request: &StreamsGroupHeartbeatRequest<'static>) -> Result<(), Refusal> {
+    let invalid = |message| Refusal::new(ErrorCode::STREAMS_INVALID_TOPOLOGY, message);
     let topology = request.topology.as_ref();
-    topology.map_or(Ok(()), check_topic_names)?;
-    if let Some(fault) = find_fault(request) {
-        return Err(Refusal::new(ErrorCode::INVALID_REQUEST, fault));
+    if let Some(message) = topology.and_then(find_invalid_topics) {
+        return Err(invalid(message));
     }
+    check_fields(request)?;
     let subtopologies = topology
         .into_iter()
         .flat_map(|topology| &topology.subtopologies);
     let mut changelogs = subtopologies.flat_map(|part| &part.state_changelog_topics);
     match changelogs.find(|topic| topic.partitions != 0) {
         None => Ok(()),
-        Some(topic) => {
-            let message = format!(
-                "the changelog {} has a fixed number of partitions",
-                topic.name
-            );
-            Err(Refusal::new(ErrorCode::STREAMS_INVALID_TOPOLOGY, message))
-        }
+        Some(topic) => Err(invalid(format!(
+            "Changelog topic {} must have an undefined partition count, but it is set to {}.",
+            topic.name, topic.partitions
+        ))),
     }
 }
 
-fn check_topic_names(topology: &Topology<'_>) -> Result<(), Refusal> {
-    let mut names = topology.subtopologies.iter().flat_map(topic_names);
-    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
-    let is_fault = |name: &str| {
-        let has_valid_length = (1..=TOPIC_NAME_LENGTH_MAX).contains(&name.len());
-        let is_valid =
-            has_valid_length && name != "." && name != ".." && name.chars().all(is_legal);
-        !is_valid || is_kafka_internal(name)
+/// The error message for a topology that has internal topics of Kafka, or invalid topic names.
+#[must_use]
+pub fn find_invalid_topics(topology: &Topology<'_>) -> Option<String> {
+    let list = |is_fault: fn(&str) -> bool| {
+        let mut listed = BTreeSet::new();
+        let names = topology.subtopologies.iter().flat_map(topic_names);
+        let names = Vec::from_iter(names.filter(|name| is_fault(name) && listed.insert(*name)));
+        (!names.is_empty()).then(|| names.join(","))
     };
-    match names.find(|name| is_fault(name)) {
-        None => Ok(()),
-        Some(name) => {
-            let message = format!("an application may not use the topic \"{name}\"");
-            Err(Refusal::new(ErrorCode::STREAMS_INVALID_TOPOLOGY, message))
-        }
-    }
+    let message = match list(is_kafka_internal) {
+        Some(names) => format!(
+            "Use of Kafka internal topics {names} in a Kafka Streams topology is prohibited."
+        ),
+        None => format!(
+            "Topic names {} are not valid topic names.",
+            list(is_invalid_name)?
+        ),
+    };
+    Some(shortened(message))
+}
+
+fn is_invalid_name(name: &str) -> bool {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    !(1..=TOPIC_NAME_LENGTH_MAX).contains(&name.len())
+        || name == "."
+        || name == ".."
+        || !name.chars().all(is_legal)
 }
 
 fn topic_names<'a>(part: &'a Subtopology<'_>) -> impl Iterator<Item = &'a str> {
@@ -65,7 +76,7 @@ fn topic_names<'a>(part: &'a Subtopology<'_>) -> impl Iterator<Item = &'a str> {
         .chain(internal.map(|topic| &*topic.name))
 }
 
-fn find_fault(request: &StreamsGroupHeartbeatRequest<'static>) -> Option<&'static str> {
+fn check_fields(request: &StreamsGroupHeartbeatRequest<'static>) -> Result<(), Refusal> {
     let epoch = request.member_epoch;
     let lists = [
         &request.active_tasks,
@@ -76,44 +87,52 @@ fn find_fault(request: &StreamsGroupHeartbeatRequest<'static>) -> Option<&'stati
         let mut parts = topology.subtopologies.iter();
         parts.any(|part| !part.source_topic_regex.is_empty())
     });
-    let faults = [
-        (has_regex, "SourceTopicRegex is not supported"),
-        (request.group_id.is_empty(), "GroupId is empty"),
-        (request.member_id.is_empty(), "MemberId is empty"),
+    Refusal::check(&[
         (
-            request.instance_id.as_deref() == Some(""),
-            "InstanceId is empty",
+            has_regex,
+            "Regular expressions for source topics are not supported yet.",
         ),
-        (request.rack_id.as_deref() == Some(""), "RackId is empty"),
-        (epoch < LEAVE_STATIC, "MemberEpoch is below -2"),
+        (is_blank(&request.member_id), "MemberId can't be empty."),
+        (is_blank(&request.group_id), "GroupId can't be empty."),
+        (
+            request.instance_id.as_deref().is_some_and(is_blank),
+            "InstanceId can't be empty.",
+        ),
+        (
+            request.rack_id.as_deref().is_some_and(is_blank),
+            "RackId can't be empty.",
+        ),
+    ])?;
+    if epoch < LEAVE_STATIC {
+        return Err(Refusal::invalid(format!(
+            "MemberEpoch is {epoch}, but must be greater than or equal to -2."
+        )));
+    }
+    let [has_active, has_standby, has_warmup] =
+        lists.map(|list| epoch == JOIN && !list.as_ref().is_some_and(Vec::is_empty));
+    Refusal::check(&[
         (
             epoch == LEAVE_STATIC && request.instance_id.is_none(),
-            "a member that leaves with MemberEpoch -2 must have an InstanceId",
+            "InstanceId can't be null.",
         ),
         (
             epoch == JOIN && request.rebalance_timeout_ms == -1,
-            "a member that joins must have a RebalanceTimeoutMs",
+            "RebalanceTimeoutMs must be provided in first request.",
         ),
+        (has_active, "ActiveTasks must be empty when (re-)joining."),
+        (has_standby, "StandbyTasks must be empty when (re-)joining."),
+        (has_warmup, "WarmupTasks must be empty when (re-)joining."),
         (
             epoch == JOIN && request.topology.is_none(),
-            "a member that joins must have a Topology",
-        ),
-        (
-            epoch != JOIN && request.topology.is_some(),
-            "only a member that joins may have a Topology",
-        ),
-        (
-            epoch == JOIN
-                && !lists
-                    .iter()
-                    .all(|list| list.as_ref().is_some_and(Vec::is_empty)),
-            "a member that joins must have empty lists of tasks",
+            "Topology must be non-null when (re-)joining.",
         ),
         (
             lists.iter().any(|list| list.is_some()) && lists.iter().any(|list| list.is_none()),
-            "either all lists of tasks must be there or none",
+            "If one task-type is non-null, all must be non-null.",
         ),
-    ];
-    let fault = faults.into_iter().find(|(is_fault, _)| *is_fault);
-    fault.map(|(_, message)| message)
+        (
+            epoch != JOIN && request.topology.is_some(),
+            "Topology can only be provided when (re-)joining.",
+        ),
+    ])
 }

@@ -13,6 +13,7 @@ use ottla_types::{ErrorCode, Now};
 use super::{
     Change,
     change::TopologyChange,
+    configure::{Configuration, TopicFault},
     edit::Edit,
     state::{Endpoint, MemberMetadata},
     tasks::{AssignedTask, Role, of_subtopology},
@@ -23,7 +24,7 @@ use crate::{
     epochs::{JOIN, LEAVE_STATIC},
     journal::Continuation,
     refusals::Refusal,
-    request::{Call, GroupReply},
+    request::{Call, CallDetails, GroupReply},
     timers::TimerKey,
 };
 
@@ -34,8 +35,7 @@ pub(super) struct Heartbeat<'a> {
     pub(super) member_id: Arc<str>,
     /// The tasks that the member reports; `None` if they have not changed since its last report.
     pub(super) owned: Option<BTreeSet<AssignedTask>>,
-    /// The keys of the tags that each member of the group should have.
-    pub(super) rack_aware_tags: &'a [String],
+    pub(super) details: CallDetails<'a>,
 }
 
 impl Coordinator {
@@ -43,12 +43,12 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &StreamsGroupHeartbeatRequest<'static>,
-        rack_aware_tags: &[String],
+        details: CallDetails<'_>,
     ) {
         let outcome = if request.member_epoch < JOIN {
             self.leave_streams_group(incoming, request)
         } else {
-            self.keep_streams_member(incoming, request, rack_aware_tags)
+            self.keep_streams_member(incoming, request, details)
         };
         if let Err(refusal) = outcome {
             self.streams_groups.discard(&request.group_id);
@@ -61,7 +61,7 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &StreamsGroupHeartbeatRequest<'static>,
-        rack_aware_tags: &[String],
+        details: CallDetails<'_>,
     ) -> Result<(), Refusal> {
         let IncomingCall { now, call } = incoming;
         self.require_topics()?;
@@ -71,7 +71,7 @@ impl Coordinator {
         let Some(mut edit) = self.edit_streams_group(now, id) else {
             return Err(Refusal::group_not_found("streams", id));
         };
-        let heartbeat = Heartbeat::new(call, request, rack_aware_tags);
+        let heartbeat = Heartbeat::new(call, request, details);
         edit.admit(&heartbeat, max_size)?;
         // Other members may be about to join an empty group: they get their tasks together.
         let delay = edit.settings.initial_rebalance_delay;
@@ -97,7 +97,8 @@ impl Coordinator {
     /// Makes sure that there is a streams group for the heartbeat of a member. It may replace an empty
     /// classic one.
     fn open_streams_group(&mut self, id: &str, is_joining: bool) -> Result<(), Refusal> {
-        let can_open = match self.kind(id) {
+        let kind = self.kind(id);
+        let can_open = match kind {
             GroupKind::Streams => return Ok(()),
             GroupKind::Missing => true,
             GroupKind::Classic => {
@@ -106,8 +107,11 @@ impl Coordinator {
             }
             GroupKind::Consumer | GroupKind::Share => false,
         };
-        if !can_open || !is_joining {
+        if kind == GroupKind::Missing && !is_joining {
             return Err(Refusal::group_not_found("streams", id));
+        }
+        if !can_open || !is_joining {
+            return Err(Refusal::other_kind("streams", id));
         }
         self.streams_groups.open(id);
         Ok(())
@@ -120,11 +124,11 @@ impl Coordinator {
     ) -> Result<(), Refusal> {
         let id = &*request.group_id;
         let group = self.streams_groups.latest(id);
-        let group = group.ok_or_else(|| Refusal::group_not_found("streams", id))?;
+        let group = group.ok_or_else(|| self.no_group_of("streams", id))?;
         group.static_member(request)?;
         let member = group.members.get_key_value(&*request.member_id);
         let Some(member) = member.map(|(member, _)| Arc::clone(member)) else {
-            return Err(Refusal::unknown_member(&request.member_id));
+            return Err(Refusal::unknown_member(&request.member_id, id));
         };
         let response = StreamsGroupHeartbeatResponse {
             member_id: request.member_id.clone(),
@@ -199,22 +203,47 @@ impl Edit<'_> {
         match members.get(&heartbeat.member_id) {
             Some(member) => {
                 let owned = heartbeat.owned.as_ref();
-                member.current.check_epoch(epoch, owned)?;
+                member
+                    .current
+                    .check_epoch(epoch, owned, ("streams", "tasks"))?;
             }
             None if epoch == JOIN && members.len() >= max_size => {
-                return Err(Refusal::group_is_full(members.len()));
+                return Err(Refusal::group_is_full("streams", max_size));
             }
             None if epoch == JOIN => {}
-            None => return Err(Refusal::unknown_member(&heartbeat.member_id)),
+            None => {
+                return Err(Refusal::unknown_member(
+                    &heartbeat.member_id,
+                    &self.group.id,
+                ));
+            }
         }
         if let (Some(stored), Some(sent)) = (&self.state().topology, &request.topology)
             && sent.epoch >= stored.epoch
             && Topology::from_request(sent) != **stored
         {
-            let message = "the topology of the group cannot be changed";
-            return Err(Refusal::new(ErrorCode::INVALID_REQUEST, message));
+            return Err(Refusal::invalid("Topology updates are not supported yet."));
         }
+        self.check_topology(heartbeat)?;
         self.check_tasks(heartbeat)
+    }
+
+    /// Checks that the topology can have tasks: that of the group, or else that of its first member.
+    fn check_topology(&mut self, heartbeat: &Heartbeat<'_>) -> Result<(), Refusal> {
+        let configuration = match (self.configuration(), &heartbeat.request.topology) {
+            (Some((_, configuration)), _) => configuration,
+            (None, Some(sent)) => Arc::new(Configuration::new(
+                &Topology::from_request(sent),
+                self.topics,
+            )),
+            (None, None) => return Ok(()),
+        };
+        match &configuration.tasks {
+            Err(TopicFault::Invalid(reason)) => {
+                Err(Refusal::new(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn check_tasks(&mut self, heartbeat: &Heartbeat<'_>) -> Result<(), Refusal> {
@@ -222,19 +251,20 @@ impl Edit<'_> {
             return Ok(());
         };
         let counts = configuration.tasks.as_ref().ok();
-        let is_valid = |AssignedTask { task, .. }: &&AssignedTask| {
-            let count = counts.and_then(|counts| counts.tasks.get(&task.subtopology));
-            topology.subtopologies.contains_key(&task.subtopology)
-                && count.is_none_or(|count| (0..*count).contains(&task.partition))
-        };
-        let mut owned = heartbeat.owned.iter().flatten();
-        match owned.find(|task| !is_valid(task)) {
-            None => Ok(()),
-            Some(AssignedTask { task, .. }) => {
-                let message = format!("there is no task {}_{}", task.subtopology, task.partition);
-                Err(Refusal::new(ErrorCode::INVALID_REQUEST, message))
+        for AssignedTask { task, .. } in heartbeat.owned.iter().flatten() {
+            let (id, partition) = (&task.subtopology, task.partition);
+            if !topology.subtopologies.contains_key(id) {
+                let message = format!("Subtopology {id} does not exist in the topology.");
+                return Err(Refusal::invalid(message));
+            }
+            let count = counts.and_then(|counts| counts.tasks.get(id));
+            if let Some(count) = count.filter(|count| !(0..**count).contains(&partition)) {
+                return Err(Refusal::invalid(format!(
+                    "Task {partition} for subtopology {id} is invalid. Number of tasks for this subtopology: {count}"
+                )));
             }
         }
+        Ok(())
     }
 
     fn handle_heartbeat(
@@ -255,12 +285,13 @@ impl Edit<'_> {
             let reports = &mut self.group.progress.task_offsets;
             reports.entry(Arc::clone(id)).or_default().update(request);
         }
-        self.raise_epoch(has_changed, heartbeat.rack_aware_tags.join(","));
+        self.raise_epoch(has_changed, heartbeat.details.rack_aware_tags.join(","));
         self.update_target();
         self.reconcile(id, heartbeat.owned.as_ref());
         if heartbeat.request.shutdown_application {
             self.group.progress.shutdown_by = Some(Arc::clone(id));
         }
+        self.note_forbidden_topics(heartbeat.details.creatable);
         self.respond(heartbeat, &former)
     }
 }
@@ -269,7 +300,7 @@ impl<'a> Heartbeat<'a> {
     fn new(
         call: Call<'a>,
         request: &'a StreamsGroupHeartbeatRequest<'static>,
-        rack_aware_tags: &'a [String],
+        details: CallDetails<'a>,
     ) -> Self {
         let lists = [
             (Role::Active, &request.active_tasks),
@@ -289,7 +320,7 @@ impl<'a> Heartbeat<'a> {
             call,
             request,
             member_id: request.member_id.as_ref().into(),
-            rack_aware_tags,
+            details,
             owned: owned.map(|lists| lists.into_iter().flatten().collect()),
         }
     }

@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     epochs::JOIN,
+    refusals::shortened,
     topics::{Topic, Topics},
 };
 
@@ -90,7 +91,7 @@ impl Edit<'_> {
         let mut tell = |code: StatusCode, detail: String| {
             statuses.push(Status {
                 status_code: code as i8,
-                status_detail: detail.into(),
+                status_detail: shortened(detail).into(),
                 ..Status::default()
             });
         };
@@ -98,45 +99,47 @@ impl Edit<'_> {
         if let Some((topology, _)) = &configuration
             && member.metadata.topology_epoch < topology.epoch
         {
-            let detail = format!("the group has the newer topology epoch {}", topology.epoch);
+            let detail = format!(
+                "The member's topology epoch {} is behind the group's topology epoch {}.",
+                member.metadata.topology_epoch, topology.epoch
+            );
             tell(StatusCode::StaleTopology, detail);
         }
         if self.lacks_target() {
             let reason = if self.is_delayed {
-                "other members may join first"
+                "initial rebalance delay"
             } else {
-                "the last assignment is too recent"
+                "assignment interval"
             };
-            let detail = format!("tasks will be assigned soon: {reason}");
+            let detail = format!("Assignment delayed due to the configured {reason}.");
             tell(StatusCode::AssignmentDelayed, detail);
         }
         match configuration.map(|(_, configuration)| configuration.tasks.clone()) {
             None | Some(Ok(_)) => {}
             Some(Err(TopicFault::MissingSources(names))) => {
-                let detail = format!("source topics are missing: {}", names.join(", "));
+                let detail = format!("Source topics {} are missing.", summary(names.iter()));
                 tell(StatusCode::MissingSourceTopics, detail);
             }
-            Some(Err(TopicFault::Mismatch(reason))) => {
+            Some(Err(TopicFault::Mismatch(reason) | TopicFault::Invalid(reason))) => {
                 tell(StatusCode::IncorrectlyPartitionedTopics, reason);
             }
             Some(Err(TopicFault::MissingInternal(topics))) => {
-                let names = topics.keys().take(NAMED_TOPICS_MAX);
-                let names: Vec<_> = names.map(|name| &**name).collect();
-                let mut detail = format!("internal topics are missing: {}", names.join(", "));
-                if topics.len() > names.len() {
-                    detail += ", ...";
-                }
-                if let Some(fault) = &self.group.progress.creation.fault {
-                    detail += &format!("; they were not created: {fault}");
-                }
+                let (names, obstacle) = (
+                    summary(topics.keys()),
+                    self.group.progress.creation.obstacle(),
+                );
+                let detail = format!("Internal topics are missing: {names}{obstacle}");
                 tell(StatusCode::MissingInternalTopics, detail);
             }
         }
         if let Some(member) = &self.group.progress.shutdown_by {
-            let detail = format!("member {member} has asked the whole application to shut down");
+            let detail = format!(
+                "Streams group member {member} encountered a fatal error and requested a shutdown for the entire \
+                 application."
+            );
             tell(StatusCode::ShutdownApplication, detail);
         }
-        let required = heartbeat.rack_aware_tags.iter();
+        let required = heartbeat.details.rack_aware_tags.iter();
         let missing = required.filter(|key| !member.metadata.tags.contains_key(*key));
         let missing: Vec<_> = missing.map(String::as_str).collect();
         if heartbeat.call.api_version >= 1 && !missing.is_empty() {
@@ -177,6 +180,16 @@ impl Heartbeat<'_> {
     fn has_missed_tasks(&self, current: &CurrentAssignment) -> bool {
         let owned = self.owned.as_ref();
         owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()))
+    }
+}
+
+/// The first names of some topics, and the number of the others.
+fn summary<'a>(names: impl ExactSizeIterator<Item = &'a Arc<str>>) -> String {
+    let others = names.len().saturating_sub(NAMED_TOPICS_MAX);
+    let named = Vec::from_iter(names.take(NAMED_TOPICS_MAX).map(|name| &**name)).join(", ");
+    match others {
+        0 => named,
+        _ => format!("{named} and {others} additional topics"),
     }
 }
 

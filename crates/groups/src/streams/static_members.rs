@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use ottla_protocol::messages::StreamsGroupHeartbeatRequest;
-use ottla_types::ErrorCode;
 
 use super::{Change, State, edit::Edit, state::MemberMetadata};
 use crate::{
@@ -28,24 +27,19 @@ impl State {
         let holder = members.find(|(_, it)| it.metadata.instance_id.as_deref() == Some(instance));
         let is_joining = request.member_epoch == JOIN;
         let Some((id, holder)) = holder else {
-            let unknown = || Refusal::unknown_member(&request.member_id);
+            let unknown = || Refusal::unknown_instance(instance);
             return is_joining.then_some(None).ok_or_else(unknown);
         };
-        let code = if **id == *request.member_id {
-            return Ok(Some(Arc::clone(id)));
+        let sender = &*request.member_id;
+        if &**id == sender {
+            Ok(Some(Arc::clone(id)))
         } else if !is_joining {
-            ErrorCode::FENCED_INSTANCE_ID
-        } else if holder.current.epoch != LEAVE_STATIC
-            || self.members.contains_key(&*request.member_id)
-        {
-            ErrorCode::UNRELEASED_INSTANCE_ID
+            Err(Refusal::fenced_instance(sender, instance, id))
+        } else if holder.current.epoch != LEAVE_STATIC || self.members.contains_key(sender) {
+            Err(Refusal::unreleased_instance(sender, instance, id))
         } else {
-            return Ok(Some(Arc::clone(id)));
-        };
-        Err(Refusal::new(
-            code,
-            format!("member {id} has this instance id"),
-        ))
+            Ok(Some(Arc::clone(id)))
+        }
     }
 }
 

@@ -172,14 +172,13 @@ pub(crate) fn ask(
     })
 }
 
-/// The coordinator of a group.
+/// The coordinator of a group. As in Apache Kafka, the error is the same before `__consumer_offsets` exists.
 pub(crate) fn coordinator_of(
     node: &Node,
     group: &Admitted<String>,
 ) -> Result<Arc<PartitionCoordinator<Groups>>, ErrorCode> {
-    let index = group_coordinator_index(&node.image(), group)
-        .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-    let coordinator = node.coordinators().groups.get(index);
+    let index = group_coordinator_index(&node.image(), group);
+    let coordinator = index.and_then(|index| node.coordinators().groups.get(index));
     coordinator.ok_or(ErrorCode::NOT_COORDINATOR)
 }
 

@@ -56,6 +56,8 @@ pub(crate) fn describe(
                 let partitions =
                     partitions.map(|index| DescribeShareGroupOffsetsResponsePartition {
                         partition_index: *index,
+                        start_offset: UNKNOWN,
+                        lag: UNKNOWN,
                         error_code,
                         ..DescribeShareGroupOffsetsResponsePartition::default()
                     });
@@ -167,6 +169,9 @@ fn finish_or_park(call: &Call<'_>, state: DescribeState) -> Reply {
         if group.error_code.is_none() {
             group.topics.extend(refused);
         }
+        for partition in group.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+            explain(partition.error_code, &mut partition.error_message);
+        }
         group
     });
     call.respond(DescribeShareGroupOffsetsResponse {
@@ -263,7 +268,15 @@ pub(crate) fn alter(call: &mut Call<'_>, request: AlterShareGroupOffsetsRequest<
             return Reply::Close;
         };
         if response.error_code.is_none() {
-            response.responses.extend(refused);
+            response.responses.splice(..0, refused);
+        }
+        explain(response.error_code, &mut response.error_message);
+        for partition in response
+            .responses
+            .iter_mut()
+            .flat_map(|it| &mut it.partitions)
+        {
+            explain(partition.error_code, &mut partition.error_message);
         }
         call.respond(response)
     })
@@ -292,8 +305,33 @@ pub(crate) fn delete(call: &mut Call<'_>, request: DeleteShareGroupOffsetsReques
             return Reply::Close;
         };
         if response.error_code.is_none() {
-            response.responses.extend(refused);
+            response.responses.splice(..0, refused);
+        }
+        explain(response.error_code, &mut response.error_message);
+        for topic in &mut response.responses {
+            explain(topic.error_code, &mut topic.error_message);
         }
         call.respond(response)
     })
+}
+
+/// Gives an error without a message the one that Apache Kafka sends in these APIs.
+fn explain(code: ErrorCode, message: &mut Option<Cow<'static, str>>) {
+    let text = match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "This server does not host this topic-partition.",
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => {
+            "The coordinator is loading and hence can't process requests."
+        }
+        ErrorCode::COORDINATOR_NOT_AVAILABLE => "The coordinator is not available.",
+        ErrorCode::NOT_COORDINATOR => "This is not the correct coordinator.",
+        ErrorCode::INVALID_GROUP_ID => "The group id is invalid.",
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => "Topic authorization failed.",
+        ErrorCode::GROUP_AUTHORIZATION_FAILED => "Group authorization failed.",
+        ErrorCode::UNSUPPORTED_VERSION => "The version of API is not supported.",
+        ErrorCode::FENCED_STATE_EPOCH => {
+            "The share coordinator rejected the request because the share-group state epoch did not match."
+        }
+        _ => return,
+    };
+    message.get_or_insert_with(|| text.into());
 }

@@ -6,8 +6,7 @@
 //!
 //! KIPs: 1071.
 
-use ottla_groups::{GroupReply, GroupRequest};
-use ottla_metadata::check_topic_name;
+use ottla_groups::{GroupReply, GroupRequest, find_invalid_topics};
 use ottla_protocol::{
     DecodeError, Reader, Response, Writer,
     messages::{
@@ -25,7 +24,6 @@ use crate::{
     },
     coordinators::groups::RequestDetails,
     request::{Call, Reply, answer_when_complete},
-    topics::is_internal_topic,
 };
 
 /// The only assignor.
@@ -58,16 +56,18 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
             .chain(&part.repartition_sink_topics);
         named.chain(created.map(|topic| &topic.name))
     });
-    let is_invalid = topics
-        .clone()
-        .any(|name| is_internal_topic(name) || check_topic_name(name).is_err());
+    let group = admit_member(call, Protocol::Streams, &request.group_id, topics);
     // As in Apache Kafka, an invalid topology comes before the rights on its topics.
-    let group = match admit_member(call, Protocol::Streams, &request.group_id, topics) {
-        Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED) if is_invalid => {
-            Err(ErrorCode::STREAMS_INVALID_TOPOLOGY)
-        }
-        group => group,
-    };
+    if matches!(group, Ok(_) | Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
+        && let Some(message) = request.topology.as_ref().and_then(find_invalid_topics)
+    {
+        return call.respond(v4_4::StreamsGroupHeartbeatResponse {
+            error_code: ErrorCode::STREAMS_INVALID_TOPOLOGY,
+            error_message: Some(message.into()),
+            status: Some(Vec::new()),
+            ..Default::default()
+        });
+    }
     if group.is_ok() && !call.may_compute(source_partitions(call, &request), NANOS_PER_TASK) {
         return Reply::Close;
     }

@@ -112,11 +112,9 @@ pub(crate) struct TopicRights {
 type Allows = dyn Fn(Operation, &str) -> bool + Send + Sync;
 
 impl TopicRights {
-    fn filter(&self) -> Option<TopicFilter> {
+    fn filter(&self, operation: Operation) -> Option<TopicFilter> {
         let allows = self.allows.clone()?;
-        Some(TopicFilter::new(move |topic| {
-            allows(Operation::Describe, topic)
-        }))
+        Some(TopicFilter::new(move |topic| allows(operation, topic)))
     }
 
     fn allow(&self, operation: Operation, topic: &str) -> bool {
@@ -201,22 +199,13 @@ impl Groups {
         self.outputs.push_back(adapted);
     }
 
-    /// Asks the controller to create the topics that a streams group needs, unless the client may not create one
-    /// of them.
+    /// Asks the controller to create the topics that a streams group needs, in the name of the client.
     fn create_topics(
         &mut self,
         group: &Arc<str>,
         topics: &[CreatableTopic<'_>],
         rights: &TopicRights,
     ) {
-        let names = topics.iter().map(|topic| &*topic.name);
-        let refused = names.filter(|name| !rights.allow(Operation::Create, name));
-        let refused: Vec<&str> = refused.collect();
-        if !refused.is_empty() {
-            let reason = format!("Unauthorized to CREATE on topics {}.", refused.join(", "));
-            self.coordinator.internal_topics_failed(group, &reason);
-            return;
-        }
         let groups = topics.iter();
         let groups = groups.map(|topic| (topic.name.to_string(), Arc::clone(group)));
         self.creations.extend(groups);
@@ -234,6 +223,31 @@ impl Groups {
             may_forward: true,
         });
         self.outputs.push_back(MachineOutput::Order(order));
+    }
+
+    /// Tells each streams group which of its topics the controller has refused, and why.
+    fn topics_decided(&mut self, topics: &[(String, Option<String>)]) {
+        const NAMED_MAX: usize = 3;
+        let mut failures = BTreeMap::<_, Vec<_>>::new();
+        for (topic, refusal) in topics {
+            if let Some(group) = self.creations.remove(topic)
+                && let Some(reason) = refusal
+            {
+                failures
+                    .entry(group)
+                    .or_default()
+                    .push(format!("{topic} ({reason})"));
+            }
+        }
+        for (group, mut failures) in failures {
+            let others = failures.len().saturating_sub(NAMED_MAX);
+            failures.truncate(NAMED_MAX);
+            let reason = match others {
+                0 => failures.join(", "),
+                _ => format!("{} and {others} more", failures.join(", ")),
+            };
+            self.coordinator.internal_topics_failed(&group, &reason);
+        }
     }
 
     /// Tells the state machine of changed topics, unless it has no use for them.
@@ -350,9 +364,11 @@ impl Machine for Groups {
                 self.follow_topics(client.request.needs_topics());
                 self.coordinator
                     .default_settings_changed(self.settings.defaults());
-                let filter = client.rights.filter();
+                let filter = client.rights.filter(Operation::Describe);
+                let creatable = client.rights.filter(Operation::Create);
                 let mut details = ottla_groups::CallDetails::default();
                 details.filter = filter.as_ref();
+                details.creatable = creatable.as_ref();
                 details.topic_ids = &client.details.topic_ids;
                 details.rack_aware_tags = &client.details.rack_aware_tags;
                 self.coordinator
@@ -384,15 +400,7 @@ impl Machine for Groups {
             GroupEvent::SettingsChanged(group, settings) => {
                 self.coordinator.group_settings_changed(&group, settings);
             }
-            GroupEvent::TopicsDecided(topics) => {
-                for (topic, refusal) in &*topics {
-                    if let Some(group) = self.creations.remove(topic)
-                        && let Some(reason) = refusal
-                    {
-                        self.coordinator.internal_topics_failed(&group, reason);
-                    }
-                }
-            }
+            GroupEvent::TopicsDecided(topics) => self.topics_decided(&topics),
             GroupEvent::ShareStateAnswered(call, results) => {
                 self.coordinator.share_state_answered(now, &call, &results);
             }

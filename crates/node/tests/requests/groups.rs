@@ -530,7 +530,7 @@ fn waiting_members_get_an_error_when_the_offsets_topic_is_deleted() {
     node.release(Hold::Syncs);
     assert_eq!(
         heartbeat(&mut node, &group, generation, &first),
-        ErrorCode::COORDINATOR_NOT_AVAILABLE
+        ErrorCode::NOT_COORDINATOR
     );
 
     // The topic is created again, without offsets.

@@ -587,3 +587,73 @@ fn a_fetch_gets_all_its_records_when_they_are_larger_than_the_last_ones() {
     assert_eq!(member.acknowledge(&mut node, &[(0, 0, RELEASE)]), [OK]);
     assert_eq!(member.fetch(&mut node, &[]), [(0, 0, 2), (9, 9, 1)]);
 }
+
+#[test]
+fn a_group_is_administered_while_the_state_topic_cannot_be_created() {
+    let settings = [("share.coordinator.state.topic.replication.factor", "3")];
+    let disk = Arc::new(MemoryFileSystem::new());
+    let mut node = TestNode::start(disk, config(&settings)).expect("a start");
+    node.create_topic("orders", 1, &[]);
+    node.find_coordinator("g");
+    let mut member = Member {
+        id: "a",
+        epoch: 0,
+        session_epoch: 0,
+        max_records: 1,
+    };
+    member.beat(&mut node);
+    member.leave(&mut node);
+
+    // A request that changes no state does not wait for the initialization.
+    let request = m::AlterShareGroupOffsetsRequest {
+        group_id: "g".into(),
+        topics: vec![
+            m::alter_share_group_offsets_request::AlterShareGroupOffsetsRequestTopic {
+                topic_name: "missing".into(),
+                partitions: vec![Default::default()],
+                ..Default::default()
+            },
+        ],
+        ..Default::default()
+    };
+    let response = node.ask(0, &request);
+    let response = response.read(m::AlterShareGroupOffsetsResponse::decode);
+    assert_eq!(response.error_code, OK);
+    let message = response.responses[0].partitions[0].error_message.as_deref();
+    assert_eq!(
+        message,
+        Some("This server does not host this topic-partition.")
+    );
+    let request = m::DeleteShareGroupOffsetsRequest {
+        group_id: "g".into(),
+        ..Default::default()
+    };
+    let response = node.ask(0, &request);
+    assert_eq!(
+        response
+            .read(m::DeleteShareGroupOffsetsResponse::decode)
+            .error_code,
+        OK
+    );
+
+    // The initialization fails, and leaves no state to delete.
+    node.advance(Duration::from_secs(31));
+    let request = m::DeleteGroupsRequest {
+        groups_names: vec!["g".into()],
+        ..Default::default()
+    };
+    let token = node.put(2, &request);
+    node.advance(Duration::from_secs(1));
+    let response = node.response(token);
+    assert_eq!(
+        response.read(m::DeleteGroupsResponse::decode).results[0].error_code,
+        OK
+    );
+    assert!(
+        node.node()
+            .image()
+            .topics()
+            .by_name("__share_group_state")
+            .is_none()
+    );
+}

@@ -105,6 +105,9 @@ fn a_member_hears_why_the_topics_of_the_stores_are_not_created() {
     let first = beat(&mut node, 0, Some(topology(3)));
     let next = beat(&mut node, first.epoch, None);
     let detail = next.missing_topics().expect("a status");
+    let start =
+        "Internal topics are missing: app-store-changelog; Creation failed: app-store-changelog (";
+    assert!(detail.starts_with(start), "{detail}");
     assert!(detail.contains("replication factor"), "{detail}");
 }
 
@@ -154,4 +157,31 @@ fn the_tasks_of_a_long_chain_of_subtopologies_are_counted_and_limited() {
             .any(|(_, text)| text.contains("55000 tasks")),
         "{statuses:?}"
     );
+}
+
+#[test]
+fn refusals_before_the_offsets_topic_exists_are_those_of_apache_kafka() {
+    let disk = Arc::new(MemoryFileSystem::new());
+    let mut node = TestNode::start(disk, config(&[])).expect("a start");
+    let mut refusal = |source: String| {
+        let mut topology = topology(1);
+        topology.subtopologies[0].source_topics = vec![source.into()];
+        let request = StreamsGroupHeartbeatRequest {
+            group_id: "app".into(),
+            member_id: "m".into(),
+            topology: Some(topology),
+            ..StreamsGroupHeartbeatRequest::default()
+        };
+        let response = node.ask(0, &request);
+        let response = response.read(StreamsGroupHeartbeatResponse::decode);
+        (
+            response.error_code,
+            response.error_message.map(String::from),
+        )
+    };
+    assert_eq!(refusal("t".into()), (ErrorCode::NOT_COORDINATOR, None));
+    // The message must fit into a string of the protocol.
+    let (code, message) = refusal("t".repeat(32_767));
+    assert_eq!(code, ErrorCode::STREAMS_INVALID_TOPOLOGY);
+    assert!(message.is_some_and(|it| it.starts_with("Topic names ttt")));
 }

@@ -320,6 +320,7 @@ impl Names {
             group.group_state, group.assignment_epoch, group.group_epoch, group.assignor_name
         );
         for member in &group.members {
+            assert!(member.subscribed_topic_regex.is_some());
             let current = member.assignment.topic_partitions.iter();
             let target = member.target_assignment.topic_partitions.iter();
             line += &format!(

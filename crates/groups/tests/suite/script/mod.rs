@@ -45,6 +45,8 @@ pub(crate) struct Script {
     regex_job: Option<RegexJob>,
     /// The last call to the share coordinators.
     share_call: Option<ShareStateCall>,
+    /// Whether error messages are shown, as they are after the command `messages`.
+    shows_messages: bool,
 }
 
 /// Short names of member ids.
@@ -118,6 +120,7 @@ impl Script {
             metadata_end: 0,
             regex_job: None,
             share_call: None,
+            shows_messages: false,
         }
     }
 
@@ -132,6 +135,7 @@ impl Script {
         match words[0] {
             "start" => self.start(&Words(pairs)),
             "loaded" => self.coordinator.loaded(now),
+            "messages" => self.shows_messages = true,
             "unload" => self.coordinator.unload(),
             "advance" => self.advance(words[1].parse().unwrap()),
             "commit" => self.commit(WriteId(words[1].parse().unwrap())),
@@ -250,6 +254,8 @@ impl Script {
                     let name = std::mem::take(&mut self.tokens[at]);
                     assert!(!name.is_empty(), "answered twice");
                     lines.push(format!("{name} <- {}", self.names.reply(&reply)));
+                    let message = render::error_message(&reply).filter(|_| self.shows_messages);
+                    lines.extend(message.map(|message| format!("  {message}")));
                 }
             }
         }
@@ -452,6 +458,12 @@ fn protocols(text: &str, owned: Option<&str>) -> Vec<JoinGroupRequestProtocol<'s
         .filter(|part| !part.is_empty())
         .map(|part| {
             let (name, topics) = part.split_once(':').unwrap_or((part, "t"));
+            if topics.is_empty() {
+                return JoinGroupRequestProtocol {
+                    name: name.to_owned().into(),
+                    ..JoinGroupRequestProtocol::default()
+                };
+            }
             let topics: Vec<_> = topics.split('+').collect();
             if let Some(owned) = owned {
                 return JoinGroupRequestProtocol {

@@ -8,6 +8,17 @@ use ottla_wire::Reader;
 
 use super::{Names, consumer::classic_assignment};
 
+pub(super) fn error_message(reply: &GroupReply) -> Option<&str> {
+    match reply {
+        GroupReply::ConsumerGroupHeartbeat(reply) => reply.error_message.as_deref(),
+        GroupReply::ShareGroupHeartbeat(reply) => reply.error_message.as_deref(),
+        GroupReply::StreamsGroupHeartbeat(reply) => reply.error_message.as_deref(),
+        GroupReply::AlterShareGroupOffsets(reply) => reply.error_message.as_deref(),
+        GroupReply::DeleteShareGroupOffsets(reply) => reply.error_message.as_deref(),
+        _ => None,
+    }
+}
+
 impl Names {
     pub(super) fn reply(&mut self, reply: &GroupReply) -> String {
         match reply {

@@ -145,6 +145,11 @@ impl StateQueue {
                     self.finish(node, now, queued, reply, out);
                     continue;
                 }
+                // Without the topic there is no state to delete, and its creation may be impossible.
+                if topic.is_none() && matches!(queued.asked.request, Request::Delete { .. }) {
+                    self.finish(node, now, queued, Reply::Done, out);
+                    continue;
+                }
                 let key = queued.asked.request.key();
                 let leader = share_coordinator_index(&image, key)
                     .and_then(|index| topic?.partition(index)?.leader);

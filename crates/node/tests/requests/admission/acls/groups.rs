@@ -170,18 +170,11 @@ fn a_streams_member_is_told_that_it_may_not_create_its_topics() {
         standby_tasks: Some(Vec::new()),
         warmup_tasks: Some(Vec::new()),
     } => StreamsGroupHeartbeatResponse);
-    let response = ask!(node, 0, StreamsGroupHeartbeatRequest {
-        group_id: "g".into(),
-        member_id: "m".into(),
-        member_epoch: joined.member_epoch,
-    } => StreamsGroupHeartbeatResponse);
-    let mut statuses = response.status.iter().flatten();
+    let mut statuses = joined.status.iter().flatten();
     let status = statuses.find(|it| it.status_code == 3).expect("a status");
-    assert!(
-        status
-            .status_detail
-            .ends_with("Unauthorized to CREATE on topics log."),
-        "{status:?}"
+    assert_eq!(
+        status.status_detail,
+        "Internal topics are missing: log; Unauthorized to CREATE on topics log."
     );
-    assert!(response.error_code.is_none() && !exists(node, "log"));
+    assert!(joined.error_code.is_none() && !exists(node, "log"));
 }
