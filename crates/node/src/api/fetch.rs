@@ -410,7 +410,10 @@ fn read_one(
     let found = if reader.replica_id < 0 && call.version() >= WITH_RACKS {
         call.node.partitions().replica(topic, asked.partition)
     } else {
-        call.node.partitions().leader(topic, asked.partition)
+        let epoch = request.current_leader_epoch;
+        call.node
+            .partitions()
+            .leader_in_epoch(topic, asked.partition, epoch)
     };
     let partition = match found {
         Ok(partition) => partition,

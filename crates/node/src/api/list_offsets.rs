@@ -26,11 +26,16 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
+/// The replica id of consumers. All other senders see the offsets up to the log end.
+const CONSUMER: i32 = -1;
+/// The replica id of debugging tools, which followers answer too.
+const DEBUGGING: i32 = -2;
+
 /// First version with a leader epoch in the response.
 const LEADER_EPOCH_SINCE: i16 = 4;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: ListOffsetsRequest<'_>) -> Reply {
-    let bound = if request.replica_id >= 0 {
+    let bound = if request.replica_id != CONSUMER {
         ReadBound::LogEnd
     } else if request.isolation_level == 1 {
         ReadBound::LastStable
@@ -51,7 +56,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListOffsetsRequest<'_>) -> Re
                 if twice.contains(&(&*topic.name, asked.partition_index)) {
                     return Err(ErrorCode::INVALID_REQUEST);
                 }
-                Question::new(call, admitted, asked, (topic_place, partitions.len()))
+                let place = (topic_place, partitions.len());
+                Question::new(call, admitted, asked, request.replica_id, place)
             });
             partitions.push(match found {
                 Ok(question) => question.answer(call, bound).unwrap_or_else(|| {
@@ -146,7 +152,7 @@ fn refused(partition_index: i32, error_code: ErrorCode) -> ListOffsetsPartitionR
     }
 }
 
-/// The question about one partition that this broker leads.
+/// The question about one partition of this broker.
 #[derive(Debug)]
 struct Question {
     partition: Arc<Partition>,
@@ -161,10 +167,15 @@ impl Question {
         call: &Call<'_>,
         topic: Admitted<TopicKey<'_>>,
         asked: &ListOffsetsPartition<'_>,
+        replica_id: i32,
         place: (usize, usize),
     ) -> Result<Self, ErrorCode> {
         let query = query_of(asked.timestamp, call.version())?;
-        let partition = call.node.partitions().leader(topic, asked.partition_index);
+        let (hosted, index) = (call.node.partitions(), asked.partition_index);
+        let partition = match replica_id {
+            DEBUGGING => hosted.replica(topic, index),
+            _ => hosted.leader_in_epoch(topic, index, asked.current_leader_epoch),
+        };
         Ok(Self {
             partition: partition.map_err(|error| error.error_code)?,
             query,

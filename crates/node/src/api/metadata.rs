@@ -257,10 +257,23 @@ fn describe_partition(
     let reachable = leader
         .and_then(|leader| image.cluster().broker(leader))
         .is_some_and(|broker| call.advertised(image, broker).is_some());
+    let (mut replica_nodes, mut isr_nodes) = (ids(&partition.replicas), ids(&partition.isr));
+    if call.version() == 0 {
+        // Clients of this version expect every replica among the brokers of the response.
+        let is_listed = |id: &i32| {
+            let broker = image.cluster().broker(BrokerId(*id));
+            broker.is_some_and(|it| !it.fenced && call.advertised(image, it).is_some())
+        };
+        replica_nodes.retain(is_listed);
+        isr_nodes.retain(is_listed);
+    }
     let error_code = match leader {
         None => ErrorCode::LEADER_NOT_AVAILABLE,
         Some(_) if !reachable && call.version() >= 6 => ErrorCode::LISTENER_NOT_FOUND,
         Some(_) if !reachable => ErrorCode::LEADER_NOT_AVAILABLE,
+        Some(_) if replica_nodes.len() < partition.replicas.len() => {
+            ErrorCode::REPLICA_NOT_AVAILABLE
+        }
         Some(_) => ErrorCode::NONE,
     };
     MetadataResponsePartition {
@@ -268,8 +281,8 @@ fn describe_partition(
         partition_index: index.0,
         leader_id: leader.filter(|_| reachable).unwrap_or(BrokerId::NONE).0,
         leader_epoch: partition.leader_epoch.0,
-        replica_nodes: ids(&partition.replicas),
-        isr_nodes: ids(&partition.isr),
+        replica_nodes,
+        isr_nodes,
         offline_replicas: offline_replicas(image, partition),
         ..MetadataResponsePartition::default()
     }

@@ -28,7 +28,11 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetForLeaderEpochRequest<'
                         .access()
                         .topic(TopicKey::Name(&topic.topic))
                         .and_then(|topic| {
-                            let found = call.node.partitions().leader(topic, asked.partition);
+                            let found = call.node.partitions().leader_in_epoch(
+                                topic,
+                                asked.partition,
+                                asked.current_leader_epoch,
+                            );
                             found.map_err(|error| error.error_code)
                         })
                         .and_then(|partition| {

@@ -23,19 +23,33 @@ impl HostedPartitions {
         topic: Admitted<TopicKey<'_>>,
         index: i32,
     ) -> Result<Arc<Partition>, PartitionError> {
+        self.leader_in_epoch(topic, index, -1)
+    }
+
+    /// Like [`Self::leader`], for a request with a leader epoch. A follower reports a wrong epoch before its role, which
+    /// tells the sender whose metadata is behind. A leader checks the epoch when it serves the request.
+    pub(crate) fn leader_in_epoch(
+        &self,
+        topic: Admitted<TopicKey<'_>>,
+        index: i32,
+        current_leader_epoch: i32,
+    ) -> Result<Arc<Partition>, PartitionError> {
         let partition = self.replica(topic, index)?;
         if partition.is_led() {
             return Ok(partition);
         }
-        // The log directory has failed, and the controller has moved the leadership.
-        let is_lost = partition.log().fault().is_some();
+        let error_code = if partition.log().fault().is_some() {
+            // The log directory has failed, and the controller has moved the leadership.
+            ErrorCode::KAFKA_STORAGE_ERROR
+        } else {
+            let wrong_epoch = partition.check_epoch(current_leader_epoch).err();
+            wrong_epoch.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+        };
+        let is_behind = error_code == ErrorCode::UNKNOWN_LEADER_EPOCH;
+        let leader = Some(partition.leader_and_epoch());
         Err(PartitionError {
-            error_code: if is_lost {
-                ErrorCode::KAFKA_STORAGE_ERROR
-            } else {
-                ErrorCode::NOT_LEADER_OR_FOLLOWER
-            },
-            leader: Some(partition.leader_and_epoch()).filter(|(leader, _)| *leader >= 0),
+            error_code,
+            leader: leader.filter(|(leader, _)| *leader >= 0 && !is_behind),
         })
     }
 

@@ -8,9 +8,13 @@ use ottla_node::{LinkEvent, LinkId, LinkOrder, PeerClient, ReplicaFetchers};
 use ottla_protocol::{
     ApiKey, Records, Response, encode_response,
     messages::{
-        ApiVersionsResponse, FetchRequest, FetchResponse, ProduceResponse,
+        ApiVersionsResponse, FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse,
+        MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
+        OffsetForLeaderEpochResponse, ProduceResponse,
         api_versions_response::ApiVersion,
         fetch_response::{FetchableTopicResponse, PartitionData},
+        list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
+        offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
     },
     metadata::{
         ConfigRecord, MetadataRecord, PartitionChangeRecord, RegisterBrokerRecord,
@@ -200,6 +204,114 @@ fn fetches_of_any_version_from_a_follower_fail() {
         let data = &response.responses[0].partition_responses[0];
         assert_eq!(data.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
+}
+
+/// The error and the latest offset of the first partition.
+fn latest_offset(
+    node: &mut TestNode,
+    replica_id: i32,
+    current_leader_epoch: i32,
+) -> (ErrorCode, i64) {
+    let request = ListOffsetsRequest {
+        replica_id,
+        topics: vec![ListOffsetsTopic {
+            name: "orders".into(),
+            partitions: vec![ListOffsetsPartition {
+                current_leader_epoch,
+                timestamp: -1,
+                ..ListOffsetsPartition::default()
+            }],
+            ..ListOffsetsTopic::default()
+        }],
+        ..ListOffsetsRequest::default()
+    };
+    let response = node.ask(7, &request);
+    let response = response.read(ListOffsetsResponse::decode);
+    let partitions = response.topics.iter().flat_map(|it| &it.partitions);
+    partitions
+        .map(|it| (it.error_code, it.offset))
+        .next()
+        .expect("a partition")
+}
+
+#[test]
+fn a_debugging_tool_gets_the_log_end_of_any_replica() {
+    let mut node = node(&[]);
+    add_follower(&node, &[1, FOLLOWER]);
+    let uncommitted = [(0, batch(node.now().wall, &["d"], None))];
+    node.ask(12, &produce_request(1, "orders", &uncommitted));
+    assert_eq!(latest_offset(&mut node, -1, -1), (ErrorCode::NONE, 3));
+    assert_eq!(latest_offset(&mut node, -2, -1), (ErrorCode::NONE, 4));
+    publish(&node, vec![replicas(&node, 0, &[1, FOLLOWER], FOLLOWER)]);
+    assert_eq!(latest_offset(&mut node, -2, -1), (ErrorCode::NONE, 4));
+    assert_eq!(
+        latest_offset(&mut node, -2, 0).0,
+        ErrorCode::FENCED_LEADER_EPOCH
+    );
+}
+
+#[test]
+fn a_follower_reports_a_wrong_leader_epoch_before_its_role() {
+    let mut node = node(&[]);
+    let led_elsewhere = replicas(&node, 0, &[1, FOLLOWER], FOLLOWER);
+    publish(&node, vec![broker(), led_elsewhere]);
+    for (epoch, expected) in [
+        (-1, ErrorCode::NOT_LEADER_OR_FOLLOWER),
+        (0, ErrorCode::FENCED_LEADER_EPOCH),
+        (1, ErrorCode::NOT_LEADER_OR_FOLLOWER),
+        (2, ErrorCode::UNKNOWN_LEADER_EPOCH),
+    ] {
+        for replica_id in [-1, FOLLOWER] {
+            assert_eq!(latest_offset(&mut node, replica_id, epoch).0, expected);
+            let mut request = fetch_request("orders", 0, 0);
+            request.replica_id = replica_id;
+            request.topics[0].partitions[0].current_leader_epoch = epoch;
+            let response = node.ask(10, &request);
+            let response = response.read(FetchResponse::decode);
+            assert_eq!(response.responses[0].partitions[0].error_code, expected);
+        }
+        let request = OffsetForLeaderEpochRequest {
+            topics: vec![OffsetForLeaderTopic {
+                topic: "orders".into(),
+                partitions: vec![OffsetForLeaderPartition {
+                    current_leader_epoch: epoch,
+                    ..OffsetForLeaderPartition::default()
+                }],
+                ..OffsetForLeaderTopic::default()
+            }],
+            ..OffsetForLeaderEpochRequest::default()
+        };
+        let response = node.ask(4, &request);
+        let response = response.read(OffsetForLeaderEpochResponse::decode);
+        assert_eq!(response.topics[0].partitions[0].error_code, expected);
+    }
+}
+
+#[test]
+fn only_the_first_version_of_metadata_omits_a_replica_that_is_down() {
+    let mut node = node(&[]);
+    let describe = |node: &mut TestNode, version| {
+        let request = MetadataRequest {
+            topics: (version == 0).then(Vec::new),
+            ..MetadataRequest::default()
+        };
+        let response = node.ask(version, &request);
+        let response = response.read(MetadataResponse::decode);
+        let it = &response.topics[0].partitions[0];
+        (it.error_code, it.replica_nodes.len(), it.isr_nodes.len())
+    };
+    add_follower(&node, &[1, FOLLOWER]);
+    assert_eq!(describe(&mut node, 0), (ErrorCode::NONE, 2, 2));
+    let mut down = broker();
+    if let MetadataRecord::RegisterBrokerRecord(record) = &mut down {
+        record.fenced = true;
+    }
+    publish(&node, vec![down]);
+    assert_eq!(
+        describe(&mut node, 0),
+        (ErrorCode::REPLICA_NOT_AVAILABLE, 1, 1)
+    );
+    assert_eq!(describe(&mut node, 1), (ErrorCode::NONE, 2, 2));
 }
 
 #[test]

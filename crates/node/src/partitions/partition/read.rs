@@ -106,7 +106,8 @@ impl Partition {
         self.log().last_stable_offset(self.high_watermark())
     }
 
-    fn check_epoch(&self, current_leader_epoch: i32) -> Result<(), ErrorCode> {
+    /// Compares the leader epoch of a request, or -1 for none, with the current one.
+    pub(crate) fn check_epoch(&self, current_leader_epoch: i32) -> Result<(), ErrorCode> {
         if self.retired.load(Ordering::Acquire) {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
