@@ -48,8 +48,8 @@ pub use dynamic::{
     },
     stored::{SkippedKey, entries_to_validate, invalid_keys, resolve_group_lenient},
     validate::{
-        validate_client_metrics, validate_dynamic_broker, validate_group, validate_topic,
-        validate_topic_change,
+        validate_client_metrics, validate_dynamic_broker, validate_dynamic_values, validate_group,
+        validate_topic, validate_topic_change,
     },
 };
 pub use effect::no_dynamic_effect;
@@ -63,6 +63,7 @@ pub use load::{
 };
 pub use node::{
     broker::BrokerConfig,
+    directories::{absolute_dir, is_same_dir},
     failover::FastFailover,
     listeners::{Endpoint, Listeners, SecurityProtocol},
     sasl::SaslSettings,

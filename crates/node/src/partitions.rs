@@ -121,7 +121,6 @@ impl HostedPartitions {
         observer: Arc<dyn PartitionObserver>,
         seed: u64,
     ) -> Self {
-        directories.cordon(&context.static_config().logs.cordoned_dirs);
         Self {
             leader_throttle: Mutex::new(replication_throttle(context.static_config())),
             watch: Watch::new(&context),

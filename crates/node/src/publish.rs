@@ -45,6 +45,8 @@ impl Node {
         self.directories().begin_image(&image);
         // First, so that no new log starts with the retention of the static configuration.
         self.apply_broker_config(&image, &changed_configs);
+        self.directories()
+            .cordon(&self.config(), image.features().metadata_version());
         self.follow_deleted_notes(&image, &mut changed_configs, out);
         self.for_reconfigured_topics(&image, &changed_configs, |partitions| {
             self.partitions().raise_min_isr(&image, partitions, out);

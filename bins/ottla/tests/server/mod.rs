@@ -1,6 +1,8 @@
 //! The server as a process of its own.
 #![allow(dead_code, reason = "each test uses its part")]
 
+pub(crate) mod separate;
+
 use std::{
     cell::RefCell,
     fs,
@@ -46,6 +48,10 @@ impl Server {
     /// Starts a server with more settings and returns when it listens.
     pub(crate) fn start_with(directory: TempDir, settings: &[&str]) -> Self {
         let mut command = command(directory.path(), "127.0.0.1:0");
+        if let Some(of_broker) = separate::broker_settings(1, 1, "127.0.0.1:0") {
+            command.args(of_broker.iter().flat_map(|it| ["--override", it]));
+            command.env("CLUSTER_ID", separate::CLUSTER_ID);
+        }
         for setting in settings {
             command.arg("--override").arg(setting);
         }

@@ -8,7 +8,8 @@ use std::{
 use ottla_protocol::{
     encode_request,
     messages::{
-        IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, RequestHeader,
+        AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest,
+        IncrementalAlterConfigsResponse, RequestHeader, alter_configs_request,
         incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
     },
 };
@@ -16,10 +17,12 @@ use ottla_types::ErrorCode;
 use ottla_wire::Reader;
 use tempfile::TempDir;
 
-use crate::server;
+use crate::server::{self, separate};
 
 /// Kind and name of the resource of all brokers.
 const BROKERS: (i8, &str) = (4, "");
+/// Kind and name of the resource of the server alone.
+const BROKER: (i8, &str) = (4, "1");
 /// Kind and name of the resource of the server's loggers.
 const LOGGERS: (i8, &str) = (8, "1");
 /// With a header of flexible form: correlation id and no tags.
@@ -44,15 +47,43 @@ fn request((kind, name): (i8, &str), key: &str, value: &str) -> Vec<u8> {
     frame.to_vec().unwrap()
 }
 
-/// Sets a key of a resource.
-fn set(address: &str, resource: (i8, &str), key: &str, value: &str) -> ErrorCode {
+/// Sends a request of a flexible version, and returns the body of the response.
+fn ask(address: &str, frame: &[u8]) -> Vec<u8> {
     let mut stream = TcpStream::connect(address).unwrap();
-    stream.write_all(&request(resource, key, value)).unwrap();
+    stream.write_all(frame).unwrap();
     let mut length = [0; 4];
     stream.read_exact(&mut length).unwrap();
     let mut answer = vec![0; usize::try_from(u32::from_be_bytes(length)).unwrap()];
     stream.read_exact(&mut answer).unwrap();
-    let mut reader = Reader::new(answer.get(5..).unwrap());
+    answer.split_off(5)
+}
+
+/// Validates one key as the whole configuration of a resource, through AlterConfigs.
+fn validate(address: &str, (kind, name): (i8, &str), key: &str, value: &str) -> ErrorCode {
+    let request = AlterConfigsRequest {
+        resources: vec![alter_configs_request::AlterConfigsResource {
+            resource_type: kind,
+            resource_name: name.into(),
+            configs: vec![alter_configs_request::AlterableConfig {
+                name: key.into(),
+                value: Some(value.into()),
+                ..Default::default()
+            }],
+            ..Default::default()
+        }],
+        validate_only: true,
+        ..AlterConfigsRequest::default()
+    };
+    let frame = encode_request(2, &RequestHeader::default(), &request).unwrap();
+    let answer = ask(address, &frame.to_vec().unwrap());
+    let response = AlterConfigsResponse::decode(&mut Reader::new(&answer), 2).unwrap();
+    response.responses.first().unwrap().error_code
+}
+
+/// Sets a key of a resource.
+fn set(address: &str, resource: (i8, &str), key: &str, value: &str) -> ErrorCode {
+    let answer = ask(address, &request(resource, key, value));
+    let mut reader = Reader::new(&answer);
     let response = IncrementalAlterConfigsResponse::decode(&mut reader, VERSION).unwrap();
     response.responses.first().unwrap().error_code
 }
@@ -162,3 +193,79 @@ fn the_sample_client_files_work_without_warnings() {
     );
     assert!(read.starts_with(b"# A single node"));
 }
+
+#[test]
+fn a_change_is_compared_with_the_settings_of_the_broker() {
+    let server = server::Server::start_with(TempDir::new().unwrap(), &["num.replica.fetchers=4"]);
+    let (address, own) = (server.address(), server.directory().to_str().unwrap());
+    let (ok, invalid) = (ErrorCode::NONE, ErrorCode::INVALID_REQUEST);
+    for (resource, key, value, expected) in [
+        (BROKER, "num.replica.fetchers", "1", invalid),
+        (BROKERS, "num.replica.fetchers", "1", invalid),
+        (BROKERS, "num.replica.fetchers", "6", ok),
+        (BROKER, "num.replica.fetchers", "7", ok),
+        (BROKER, "cordoned.log.dirs", "/nowhere", invalid),
+        (BROKER, "cordoned.log.dirs", own, ok),
+    ] {
+        // AlterConfigs cannot remove the cluster's `min.insync.replicas`.
+        let is_removal = resource == BROKERS && expected == ok;
+        let validated = if is_removal {
+            ErrorCode::INVALID_CONFIG
+        } else {
+            expected
+        };
+        assert_eq!(
+            validate(address, resource, key, value),
+            validated,
+            "{key}={value}"
+        );
+        assert_eq!(
+            set(address, resource, key, value),
+            expected,
+            "{key}={value}"
+        );
+    }
+}
+
+/// As in Apache Kafka, the controller's settings bound those of groups, and a request to it needs no running broker.
+#[test]
+fn a_controller_checks_what_it_can_know() {
+    separate::run(|| {
+        let (server, controller) = (server::Server::start_new(), separate::controller().unwrap());
+        let timeout = |ms| {
+            set(
+                server.address(),
+                (32, "g"),
+                "consumer.session.timeout.ms",
+                ms,
+            )
+        };
+        assert_eq!(timeout("90000"), ErrorCode::NONE);
+        assert_eq!(timeout("90001"), ErrorCode::INVALID_CONFIG);
+        let own = server.directory().to_str().unwrap().to_owned();
+        server.stop();
+        for (resource, key, value, expected) in [
+            (BROKER, "num.io.threads", "16", ErrorCode::NONE),
+            (BROKERS, "num.network.threads", "16", ErrorCode::NONE),
+            (
+                (4, "100"),
+                "num.io.threads",
+                "16",
+                ErrorCode::INVALID_REQUEST,
+            ),
+            (BROKER, "log.retention.ms", "0", ErrorCode::INVALID_REQUEST),
+            (BROKER, "cordoned.log.dirs", &own, ErrorCode::INVALID_CONFIG),
+        ] {
+            assert_eq!(set(&controller, resource, key, value), expected, "{key}");
+        }
+    });
+}
+
+crate::server::separate::also_with_separate_controller!(
+    threads_and_memory_of_the_log_cleaner_change_while_it_runs,
+    levels_of_loggers_are_in_force_at_once,
+    a_setting_without_effect_is_logged,
+    a_stored_setting_that_has_become_invalid_is_skipped_and_can_be_repaired,
+    the_sample_client_files_work_without_warnings,
+    a_change_is_compared_with_the_settings_of_the_broker,
+);

@@ -15,6 +15,7 @@ mod joining;
 mod log_lines;
 mod lost_directory;
 mod output;
+mod paths;
 #[path = "../server/mod.rs"]
 mod server;
 mod upgrade;

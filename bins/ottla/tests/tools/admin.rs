@@ -230,3 +230,10 @@ fn the_logger_of_a_module_is_named_with_colons_or_dots() {
         assert!(refused.err.contains(error), "{refused:?}");
     }
 }
+
+crate::server::separate::also_with_separate_controller!(
+    settings_quotas_and_credentials_are_changed_and_described,
+    acls_are_added_listed_and_removed,
+    the_overview_has_sizes_rates_and_lag,
+    the_logger_of_a_module_is_named_with_colons_or_dots,
+);

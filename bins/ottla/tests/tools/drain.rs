@@ -132,3 +132,7 @@ fn lost_offsets_hold_up_only_their_own_partition() {
     .ok();
     await_words(&cluster, "topics --describe --topic sound", "Replicas: 2\t");
 }
+
+crate::server::separate::also_with_separate_controller!(
+    a_drained_broker_gets_no_replicas_until_it_is_reopened_or_unregistered,
+);

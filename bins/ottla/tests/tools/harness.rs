@@ -11,6 +11,8 @@ use std::{
 use ottla_client::{Admin, ClientConfig};
 use tempfile::TempDir;
 
+use crate::server::{free_address, separate};
+
 /// The results of a tool that has ended.
 #[derive(Debug)]
 pub(crate) struct Ran {
@@ -91,6 +93,12 @@ impl Cluster {
             directory: TempDir::new().unwrap(),
             bootstrap: String::new(),
         };
+        if separate::controller().is_some() {
+            let nodes = options
+                .strip_prefix("--nodes ")
+                .and_then(|it| it.split(' ').next());
+            cluster.write_brokers(nodes.unwrap().parse().unwrap());
+        }
         let mut up = command("", &format!("cluster up --port 0 {options} --dir"));
         for (key, value) in settings.lines().filter_map(|it| it.split_once('=')) {
             up.env(
@@ -103,6 +111,26 @@ impl Cluster {
         let addresses: Vec<_> = addresses.map(|(_, address)| address).collect();
         cluster.bootstrap = addresses.join(",");
         cluster
+    }
+
+    /// Writes and formats brokers of the separate controller, which `ottla cluster up` then starts like its own nodes.
+    fn write_brokers(&self, nodes: u16) {
+        let directory = self.directory().display();
+        for id in 1..=nodes {
+            let listener = free_address().to_string();
+            let shared = separate::broker_settings(id, nodes, &listener).unwrap();
+            let text = format!(
+                "{}\nlog.dirs={directory}/data-{id}\nottla.admin.listener={}\nottla.schema.registry.listener=\n\
+                 group.initial.rebalance.delay.ms=0\nbroker.heartbeat.interval.ms=500\n",
+                shared.join("\n"),
+                free_address(),
+            );
+            let file = format!("node-{id}.properties");
+            fs::write(self.directory().join(&file), text).unwrap();
+            let cluster_id = separate::CLUSTER_ID;
+            self.run(&format!("storage format -t {cluster_id} -c {file}"))
+                .ok();
+        }
     }
 
     /// `settings` returns more lines for the properties file of a node.

@@ -401,3 +401,8 @@ fn no_loss_is_accepted_while_a_running_broker_has_not_reported_its_copies() {
         ran.err.contains("Broker(s) 2 are running")
     });
 }
+
+crate::server::separate::also_with_separate_controller!(
+    a_topic_returns_with_its_settings_and_groups_although_its_name_was_taken,
+    an_interrupted_undelete_continues_and_a_purge_is_final,
+);

@@ -310,3 +310,9 @@ fn denials_are_explained_and_the_suggested_commands_end_them() {
         );
     }
 }
+
+crate::server::separate::also_with_separate_controller!(
+    an_offsets_topic_that_cannot_be_created_is_named,
+    the_steps_for_an_unusable_dead_letter_topic_repair_it,
+    denials_are_explained_and_the_suggested_commands_end_them,
+);

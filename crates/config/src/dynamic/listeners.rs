@@ -143,7 +143,7 @@ impl BrokerConfig {
 
 #[cfg(test)]
 mod tests {
-    use crate::{BrokerConfig, ConfigMap, Sources, validate_dynamic_broker};
+    use crate::{BrokerConfig, ConfigMap, Sources, validate_dynamic_values};
 
     const STATIC: &str = "listeners=IN://a:1,OUT://a:2,CONTROLLER://a:3";
     const MAP: &str =
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn a_controller_accepts_the_listeners_of_another_node() {
-        let check = |is_own, text| validate_dynamic_broker(&node(""), is_own, &map(text));
+        let check = |is_own, text| validate_dynamic_values(&node(""), is_own, &map(text));
         assert_eq!(
             check(true, "listeners=ELSE://b:1 sasl.enabled.mechanisms=PLAIN"),
             Ok(())

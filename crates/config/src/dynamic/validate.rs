@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     error::{ConfigError, ListenerError, Reason, ThreadBound},
-    node::{broker::BrokerConfig, listeners::split_endpoint, protection, values::number},
+    node::{broker::BrokerConfig, listeners::split_endpoint, protection, rules, values::number},
     schema::{
         key::{Key, UpdateMode},
         table::{base_name, find, keys},
@@ -72,17 +72,7 @@ fn check_remote(node: &BrokerConfig, topic: &TopicConfig) -> Result<(), ConfigEr
             topic.retention_ms,
         ),
     ];
-    for (local_key, local, key, limit) in limits {
-        let reason = match local {
-            _ if limit < 0 => None,
-            -1 => Some(Reason::UnlimitedUnder { key, limit }),
-            _ if local > limit => Some(Reason::MoreThan { key, limit }),
-            _ => None,
-        };
-        if let Some(reason) = reason {
-            return Err(ConfigError::invalid(local_key, &local.to_string(), reason));
-        }
-    }
+    limits.into_iter().try_for_each(check_local_retention)?;
     for (local_key, local, key, limit) in limits.into_iter().rev() {
         if topic.remote_copy_disable && local != -2 && local != limit {
             return Err(ConfigError::RemoteCopyDisabled {
@@ -103,6 +93,19 @@ fn check_remote(node: &BrokerConfig, topic: &TopicConfig) -> Result<(), ConfigEr
         }
     }
     Ok(())
+}
+
+/// The local retention must be within the total one. Each comes with its key.
+fn check_local_retention(
+    (local_key, local, key, limit): (&str, i64, &'static str, i64),
+) -> Result<(), ConfigError> {
+    let reason = match local {
+        _ if limit < 0 => return Ok(()),
+        -1 => Reason::UnlimitedUnder { key, limit },
+        _ if local > limit => Reason::MoreThan { key, limit },
+        _ => return Ok(()),
+    };
+    Err(ConfigError::invalid(local_key, &local.to_string(), reason))
 }
 
 /// Checks the values of a group.
@@ -236,7 +239,8 @@ fn is_balanced(pattern: &str) -> bool {
     !pattern.is_empty() && groups == 0 && !in_class && !escaped
 }
 
-/// Checks dynamic configuration of this broker, or of all when not `per_broker`.
+/// Checks dynamic configuration of this broker, or of all when not `per_broker`, also against the other settings of
+/// `node`.
 ///
 /// # Errors
 /// The first error, with Apache Kafka's message.
@@ -245,10 +249,25 @@ pub fn validate_dynamic_broker(
     per_broker: bool,
     configs: &ConfigMap,
 ) -> Result<(), ConfigError> {
-    check_dynamic(node, per_broker, configs).map_err(|error| ConfigError::OfBroker(Box::new(error)))
+    validate_dynamic_values(node, per_broker, configs)?;
+    check_on_node(node, per_broker, configs).map_err(|error| ConfigError::OfBroker(Box::new(error)))
 }
 
-fn check_dynamic(
+/// The part of [`validate_dynamic_broker`] that has the same outcome for every `node`. A controller checks only this,
+/// since it does not know the static configuration of the brokers.
+///
+/// # Errors
+/// The first error, with Apache Kafka's message.
+#[doc(hidden)]
+pub fn validate_dynamic_values(
+    node: &BrokerConfig,
+    per_broker: bool,
+    configs: &ConfigMap,
+) -> Result<(), ConfigError> {
+    check_values(node, per_broker, configs).map_err(|error| ConfigError::OfBroker(Box::new(error)))
+}
+
+fn check_values(
     node: &BrokerConfig,
     per_broker: bool,
     configs: &ConfigMap,
@@ -278,25 +297,57 @@ fn check_dynamic(
         return Err(ConfigError::OnlyPerBroker { keys });
     }
     protection::check_dynamic(configs)?;
-    check_threads(node, configs)?;
     check_listeners(configs)?;
-    // `node` may be a controller, whose listeners differ from those of the broker.
+    let alone = node.with_dynamic_unchecked(&ConfigMap::new(), &without_listeners(configs))?;
+    rules::check_single_values(&alone)
+}
+
+/// Checks the configuration that `node` would have with `configs` in place of one of its dynamic layers.
+fn check_on_node(
+    node: &BrokerConfig,
+    per_broker: bool,
+    configs: &ConfigMap,
+) -> Result<(), ConfigError> {
+    let (layers, configs) = (node.layers(), without_listeners(configs));
+    let applied = |layer| entries_to_validate(node, Scope::Broker, layer, layer);
+    let (shared, own) = (applied(&layers.shared), applied(&layers.own));
+    let next = if per_broker {
+        node.with_dynamic(&shared, &configs)
+    } else {
+        node.with_dynamic(&configs, &own)
+    }?;
+    // The same keys are skipped as in `next`, so that only the change makes a difference.
+    let current = node.with_dynamic_unchecked(&shared, &without_listeners(&own))?;
+    check_threads(&current, &next)?;
+    check_default_retention(&current, &next)
+}
+
+/// The entries except those of listeners and logins, which the running node checks against its sockets and stores.
+fn without_listeners(configs: &ConfigMap) -> ConfigMap {
     let mut configs = configs.clone();
     configs.retain(|name, _| !is_checked_by_its_node(name));
-    let configs = &configs;
-    let layers = node.layers();
-    let other = if per_broker {
-        &layers.shared
-    } else {
-        &layers.own
-    };
-    let other = entries_to_validate(node, Scope::Broker, other, other);
-    let (shared, own) = if per_broker {
-        (&other, configs)
-    } else {
-        (configs, &other)
-    };
-    node.with_dynamic(shared, own).map(drop)
+    configs
+}
+
+/// A change must not leave the default of the local retention above that of the total one. The static configuration may.
+fn check_default_retention(node: &BrokerConfig, next: &BrokerConfig) -> Result<(), ConfigError> {
+    for (local_key, key, topic_key) in [
+        ("log.local.retention.ms", "log.retention.ms", "retention.ms"),
+        (
+            "log.local.retention.bytes",
+            "log.retention.bytes",
+            "retention.bytes",
+        ),
+    ] {
+        let limits = |config: &BrokerConfig| {
+            let total = inherited(config, find(Scope::Topic, topic_key)?);
+            number(config.value(local_key)?).zip(number(&total))
+        };
+        if let Some((local, limit)) = limits(next).filter(|it| Some(*it) != limits(node)) {
+            check_local_retention((local_key, local, key, limit))?;
+        }
+    }
+    Ok(())
 }
 
 /// Checks what can be told about listeners without the static configuration of their node.
@@ -319,12 +370,10 @@ fn check_listeners(configs: &ConfigMap) -> Result<(), ListenerError> {
 }
 
 /// A number of threads changes by a factor of two at most.
-fn check_threads(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), ConfigError> {
+fn check_threads(node: &BrokerConfig, next: &BrokerConfig) -> Result<(), ConfigError> {
     for key in THREADS {
-        let Some(text) = configs.get(*key) else {
-            continue;
-        };
-        let (Some(Value::Int(current)), Ok(value)) = (node.value(key), text.trim().parse::<i32>())
+        let (Some(Value::Int(current)), Some(&Value::Int(value))) =
+            (node.value(key), next.value(key))
         else {
             continue;
         };
@@ -394,6 +443,10 @@ const THREADS: &[&str] = &[
     "num.network.threads",
     "num.recovery.threads.per.data.dir",
     "num.replica.fetchers",
+    "remote.log.manager.copier.thread.pool.size",
+    "remote.log.manager.expiration.thread.pool.size",
+    "remote.log.manager.follower.thread.pool.size",
+    "remote.log.reader.threads",
 ];
 
 #[cfg(test)]

@@ -106,6 +106,17 @@ impl BrokerConfig {
     /// # Errors
     /// When a value does not fit its key, or the values do not fit each other.
     pub fn with_dynamic(&self, shared: &ConfigMap, own: &ConfigMap) -> Result<Self, ConfigError> {
+        let config = self.with_dynamic_unchecked(shared, own)?;
+        rules::check(&config)?;
+        Ok(config)
+    }
+
+    /// Like [`Self::with_dynamic`], without the conditions on several keys.
+    pub(crate) fn with_dynamic_unchecked(
+        &self,
+        shared: &ConfigMap,
+        own: &ConfigMap,
+    ) -> Result<Self, ConfigError> {
         let mut values = (*self.layers.fixed_values).clone();
         for (name, text) in shared.iter().chain(own) {
             // Dynamic configuration of keys that are not dynamic has no effect, as in Apache Kafka.
@@ -133,9 +144,7 @@ impl BrokerConfig {
             unknown_defaults: Vec::new(),
             ..self.layers.clone()
         };
-        let config = Self::assemble(Arc::new(values), layers)?;
-        rules::check(&config)?;
-        Ok(config)
+        Self::assemble(Arc::new(values), layers)
     }
 
     /// Records the stored dynamic configuration, so that DescribeConfigs lists skipped keys too.

@@ -1,6 +1,6 @@
 //! Conditions on several keys of a node together.
 
-use super::{broker::BrokerConfig, listeners::Endpoint, values::Values};
+use super::{broker::BrokerConfig, directories::is_same_dir, listeners::Endpoint, values::Values};
 use crate::{
     error::{ConfigError, ListenerError, Requirement},
     terms::RACK_AWARE_SELECTOR,
@@ -20,6 +20,25 @@ macro_rules! bounded {
 /// Checks the conditions on several keys, in Apache Kafka's order.
 pub(crate) fn check(config: &BrokerConfig) -> Result<(), ConfigError> {
     broken(config, true).next().map_or(Ok(()), Err)
+}
+
+/// Checks only the conditions that a single value breaks, whatever the other settings are.
+pub(crate) fn check_single_values(config: &BrokerConfig) -> Result<(), ConfigError> {
+    let is_of_one_value = |error: &ConfigError| {
+        matches!(
+            error,
+            ConfigError::NotAPair { .. }
+                | ConfigError::NotACount { .. }
+                | ConfigError::Requirement(
+                    Requirement::SegmentAge
+                        | Requirement::SegmentJitter
+                        | Requirement::Retention
+                        | Requirement::CordonedAllAndSome
+                )
+        )
+    };
+    let first = broken(config, false).find(is_of_one_value);
+    first.map_or(Ok(()), Err)
 }
 
 /// The errors of all independent conditions. Those on the quorum and the listeners count only `with_listeners`.
@@ -63,7 +82,8 @@ fn logs(config: &BrokerConfig) -> Outcomes {
     let threads = i64::from(logs.cleaner_threads);
     let per_thread = logs.cleaner_dedupe_buffer_bytes.checked_div(threads);
     let is_all = logs.cordoned_dirs.iter().any(|dir| dir == "*");
-    let is_missing = |dir: &&String| *dir != "*" && !logs.dirs.contains(*dir);
+    let is_missing =
+        |dir: &&String| *dir != "*" && !logs.dirs.iter().any(|it| is_same_dir(it, dir));
     let missing: Vec<&str> = logs
         .cordoned_dirs
         .iter()
@@ -89,7 +109,11 @@ fn logs(config: &BrokerConfig) -> Outcomes {
             !is_all || logs.cordoned_dirs.len() == 1,
             Requirement::CordonedAllAndSome,
         ),
-        require(missing.is_empty(), Requirement::CordonedUnknown { missing }),
+        // A controller has no replicas, and may share the rest of its file with a broker.
+        require(
+            missing.is_empty() || !config.identity.roles.broker,
+            Requirement::CordonedUnknown { missing },
+        ),
     ]
 }
 

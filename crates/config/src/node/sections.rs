@@ -1,10 +1,11 @@
 //! The typed values of a node's configuration, area by area.
 
-use std::path::absolute;
-
 use ottla_types::BrokerId;
 
-use super::values::{Values, number};
+use super::{
+    directories::is_same_dir,
+    values::{Values, number},
+};
 use crate::{
     schema::voters::{Voter, parse_bootstrap_servers, parse_voters},
     terms::RACK_AWARE_SELECTOR,
@@ -344,9 +345,7 @@ fn metadata_log_dir(values: &Values) -> String {
     let Some(dir): Option<String> = values.get("metadata.log.dir") else {
         return dirs.next().unwrap_or_default();
     };
-    let is_same =
-        |other: &String| matches!((absolute(other), absolute(&dir)), (Ok(a), Ok(b)) if a == b);
-    dirs.find(is_same).unwrap_or(dir)
+    dirs.find(|other| is_same_dir(other, &dir)).unwrap_or(dir)
 }
 
 fn metadata_segment_bytes(values: &Values) -> i32 {

@@ -1,6 +1,7 @@
 //! Changes of dynamic configurations.
 //!
-//! Spec: KIP-133 (AlterConfigs), KIP-339 (IncrementalAlterConfigs), KIP-966 (min.insync.replicas).
+//! Spec: KIP-133 (AlterConfigs), KIP-339 (IncrementalAlterConfigs), KIP-966 (min.insync.replicas), KIP-1066
+//! (cordoned.log.dirs).
 
 use std::{collections::BTreeMap, fmt};
 
@@ -289,6 +290,9 @@ impl Controller {
             .filter(|key| always || current.get(*key) != next.get(*key))
             .collect();
         self.check_min_isr(resource, next, &changed)?;
+        if always && changed.contains(&CORDONED_DIRS) {
+            self.check_cordoning(current, next)?;
+        }
         let scope = scope_of(resource.kind)?;
         self.check_configs(
             resource,
@@ -346,7 +350,8 @@ impl Controller {
             }
             ConfigKind::BROKER => {
                 let id = broker_id(&resource.name)?;
-                ottla_config::validate_dynamic_broker(&self.effective, id.is_some(), configs)
+                // The broker that has received the request compares the values with its other settings.
+                ottla_config::validate_dynamic_values(&self.effective, id.is_some(), configs)
             }
             ConfigKind::CLIENT_METRICS => {
                 ottla_config::validate_client_metrics(&resource.name, configs)
@@ -402,6 +407,18 @@ impl Controller {
         } else {
             return Ok(());
         };
+        Err(Refusal::new(ErrorCode::INVALID_CONFIG, message))
+    }
+
+    /// Cordons need a metadata version that can record them. A value from an earlier release can always be deleted.
+    fn check_cordoning(&self, current: &ConfigMap, next: &ConfigMap) -> Result<(), Refusal> {
+        let version = self.image.features().metadata_version();
+        let is_removal = current.contains_key(CORDONED_DIRS) && !next.contains_key(CORDONED_DIRS);
+        if version.has_cordoned_directories() || is_removal {
+            return Ok(());
+        }
+        let message = "The cordoned.log.dirs configuration value cannot be set because it requires \
+                       metadata.version >= 4.3-IV0";
         Err(Refusal::new(ErrorCode::INVALID_CONFIG, message))
     }
 
@@ -483,6 +500,8 @@ fn broker_id(name: &str) -> Result<Option<BrokerId>, Refusal> {
 fn invalid<T>(message: &str) -> Result<T, Refusal> {
     Err(Refusal::new(ErrorCode::INVALID_REQUEST, message))
 }
+
+const CORDONED_DIRS: &str = "cordoned.log.dirs";
 
 /// Longest value that Apache Kafka stores.
 const MAX_VALUE_LEN: usize = 32_767;

@@ -57,7 +57,7 @@ pub(crate) fn handle_incremental(
         let is_repeated = times.get(&(named.kind.0, named.name.as_str())) != Some(&1);
         let right = admit(call, &named).and_then(|right| {
             check_incremental(call, &named, is_repeated, &resource.configs)?;
-            own::check_incremental(call.node, &named, &resource.configs)?;
+            own::check_incremental(call, &named, &resource.configs)?;
             Ok(right)
         });
         match right {
@@ -156,10 +156,7 @@ fn check_incremental(
     if call.is_controller_listener() && named.kind != ConfigKind::BROKER_LOGGER {
         return Ok(());
     }
-    if is_repeated {
-        let message = "Each resource must appear at most once.";
-        return Err(ControllerRefusal::new(ErrorCode::INVALID_REQUEST, message));
-    }
+    check_named_once(is_repeated)?;
     let is_delete = |number| ConfigOperation::from_number(number) == Some(ConfigOperation::Delete);
     let keys: Vec<Key<'_>> = configs
         .iter()
@@ -169,6 +166,14 @@ fn check_incremental(
         })
         .collect();
     check(call.node.node_id(), named, &keys, true)
+}
+
+fn check_named_once(is_repeated: bool) -> Result<(), ControllerRefusal> {
+    if is_repeated {
+        let message = "Each resource must appear at most once.";
+        return Err(ControllerRefusal::new(ErrorCode::INVALID_REQUEST, message));
+    }
+    Ok(())
 }
 
 fn change(config: &AlterableConfig<'_>) -> ConfigChange {
@@ -181,10 +186,16 @@ fn change(config: &AlterableConfig<'_>) -> ConfigChange {
 }
 
 pub(crate) fn handle_legacy(call: &mut Call<'_>, request: AlterConfigsRequest<'_>) -> Reply {
+    let mut times: BTreeMap<ConfigResource, usize> = BTreeMap::new();
+    for resource in &request.resources {
+        let named = resource_of(resource.resource_type, &resource.resource_name);
+        *times.entry(named).or_default() += 1;
+    }
     let (mut decided, mut admitted) = (Outcomes::new(), Vec::new());
     for resource in request.resources {
         let named = resource_of(resource.resource_type, &resource.resource_name);
-        match admit_legacy(call, &named, &resource.configs) {
+        let is_repeated = times.get(&named) != Some(&1);
+        match admit_legacy(call, &named, is_repeated, &resource.configs) {
             Ok(right) => admitted.push(right.with(resource.into_owned())),
             Err(refusal) => decided.push((named, Err(refusal))),
         }
@@ -219,6 +230,7 @@ pub(crate) fn handle_legacy(call: &mut Call<'_>, request: AlterConfigsRequest<'_
 fn admit_legacy(
     call: &Call<'_>,
     named: &ConfigResource,
+    is_repeated: bool,
     configs: &[alter_configs_request::AlterableConfig<'_>],
 ) -> Result<Admitted<()>, ControllerRefusal> {
     let keys: Vec<Key<'_>> = configs
@@ -235,9 +247,10 @@ fn admit_legacy(
     }
     let right = admit(call, named)?;
     if !call.is_controller_listener() {
+        check_named_once(is_repeated)?;
         check()?;
     }
-    own::check_legacy(call.node, named, configs)?;
+    own::check_legacy(call, named, configs)?;
     Ok(right)
 }
 

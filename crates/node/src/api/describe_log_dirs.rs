@@ -17,6 +17,7 @@ use std::{
     path::PathBuf,
 };
 
+use ottla_config::absolute_dir;
 use ottla_protocol::messages::{
     DescribeLogDirsRequest, DescribeLogDirsResponse,
     describe_log_dirs_response::{
@@ -65,7 +66,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
     let lost = lost.chain(directories.unopened().iter().map(PathBuf::as_path));
     let lost = lost.map(|path| DescribeLogDirsResult {
         error_code: ErrorCode::KAFKA_STORAGE_ERROR,
-        log_dir: Cow::Owned(path.to_string_lossy().into_owned()),
+        log_dir: Cow::Owned(absolute_dir(path)),
         total_bytes: UNKNOWN,
         usable_bytes: UNKNOWN,
         ..DescribeLogDirsResult::default()
@@ -112,7 +113,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
                     true => ErrorCode::REQUEST_TIMED_OUT,
                     false => ErrorCode::NONE,
                 },
-                log_dir: Cow::Owned(dir.path().to_string_lossy().into_owned()),
+                log_dir: Cow::Owned(absolute_dir(dir.path())),
                 topics: topics
                     .into_iter()
                     .map(|(name, partitions)| DescribeLogDirsTopic {

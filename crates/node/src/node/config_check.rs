@@ -1,11 +1,12 @@
-//! A check of this node's dynamic configuration that needs I/O, such as reading a key store.
+//! Checks of dynamic configuration that only this node can make: against its static settings, and with I/O, such as
+//! reading a key store.
 
 use std::{fmt, sync::Arc};
 
 use ottla_config::{
     BrokerConfig, ConfigMap, Scope, SkippedKey, entries_to_validate, validate_dynamic_broker,
 };
-use ottla_metadata::{ConfigKind, ConfigResource, Refusal};
+use ottla_metadata::{ConfigKind, Refusal};
 use ottla_types::ErrorCode;
 
 use super::Node;
@@ -26,29 +27,29 @@ impl Node {
         self.config_check.get_or_init(|| check);
     }
 
-    /// Runs that check if `resource` is this node. `change` returns the new dynamic configuration for the current one.
-    /// A change that is invalid in itself passes, since the controller refuses it with Apache Kafka's message.
+    /// Checks a change of the defaults of all brokers, from `current` to `next`, against this node's other settings.
+    pub(crate) fn check_default_config(
+        &self,
+        current: &ConfigMap,
+        next: &ConfigMap,
+    ) -> Result<(), Refusal> {
+        validate(&self.config(), false, current, next)
+    }
+
+    /// Checks a change of this node's own dynamic configuration, from `own` to `next`, against its other settings and
+    /// with its [`ConfigCheck`]. `named` are the keys of the request.
     pub(crate) fn check_own_config(
         &self,
-        resource: &ConfigResource,
+        own: &ConfigMap,
+        next: &ConfigMap,
         named: &[&str],
-        change: impl FnOnce(&ConfigMap) -> Option<ConfigMap>,
     ) -> Result<(), Refusal> {
-        let is_own =
-            resource.kind == ConfigKind::BROKER && resource.name.parse() == Ok(self.node_id().0);
-        let Some(check) = self.config_check.get().filter(|_| is_own) else {
-            return Ok(());
-        };
         let (image, config) = (self.image(), self.config());
-        let [shared, own] =
-            ["", &resource.name].map(|name| stored_config(&image, ConfigKind::BROKER, name));
-        let is_valid = |next: &ConfigMap| {
-            let entries = entries_to_validate(&config, Scope::Broker, own, next);
-            validate_dynamic_broker(&config, true, &entries).is_ok()
-        };
-        let Some(next) = change(own).filter(is_valid) else {
+        validate(&config, true, own, next)?;
+        let Some(check) = self.config_check.get() else {
             return Ok(());
         };
+        let shared = stored_config(&image, ConfigKind::BROKER, "");
         let deleted = own.keys().filter(|key| !next.contains_key(*key));
         let keys: Vec<&str> = deleted
             .map(String::as_str)
@@ -56,8 +57,8 @@ impl Node {
             .collect();
         let refuse = |message| Refusal::new(ErrorCode::INVALID_REQUEST, message);
         let fixed = self.static_config();
-        let (proposed, skipped) = fixed.with_dynamic_lenient(shared, &next);
-        // The controller cannot check a key against this node's static listeners.
+        let (proposed, skipped) = fixed.with_dynamic_lenient(shared, next);
+        // `validate` leaves out the keys of listeners and logins.
         let (_, before) = fixed.with_dynamic_lenient(shared, own);
         let is_new = |it: &&SkippedKey| {
             let was_skipped = before.iter().any(|old| old.key == it.key);
@@ -71,4 +72,15 @@ impl Node {
             .map_err(|error| refuse(error.to_string()))?;
         check.check(&proposed, &keys).map_err(refuse)
     }
+}
+
+fn validate(
+    config: &BrokerConfig,
+    per_broker: bool,
+    current: &ConfigMap,
+    next: &ConfigMap,
+) -> Result<(), Refusal> {
+    let entries = entries_to_validate(config, Scope::Broker, current, next);
+    validate_dynamic_broker(config, per_broker, &entries)
+        .map_err(|error| Refusal::new(error.code(), error.to_string()))
 }

@@ -255,7 +255,6 @@ impl Directories {
 
     /// Applies a changed broker configuration.
     pub(crate) fn reconfigure(&self, config: &BrokerConfig) {
-        self.cordon(&config.logs.cordoned_dirs);
         let expiration_ms = config.transactions.producer_id_expiration_ms;
         self.producer_id_expiration_ms
             .store(expiration_ms, Ordering::Relaxed);

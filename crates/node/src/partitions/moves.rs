@@ -247,9 +247,12 @@ impl HostedPartitions {
             Err(missing) if missing.error_code == ErrorCode::KAFKA_STORAGE_ERROR => {
                 return missing.error_code;
             }
-            Err(_) => {
+            Err(missing) => {
                 directories.prefer(TopicPartition::clone(name), dir_index);
-                return ErrorCode::REPLICA_NOT_AVAILABLE;
+                return match missing.error_code {
+                    ErrorCode::NOT_LEADER_OR_FOLLOWER => ErrorCode::REPLICA_NOT_AVAILABLE,
+                    unknown => unknown,
+                };
             }
         };
         if partition.log().fault().is_some() {

@@ -17,7 +17,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_config::{BrokerConfig, Value};
+use ottla_config::{BrokerConfig, Value, is_same_dir};
 use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_quorum::is_sole_voter;
@@ -25,6 +25,7 @@ use ottla_security::sasl::scram::Hash;
 use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, Layout, LogDirectory, METADATA_LOG,
+        has_metadata_records,
         inventory::mark_unconfirmed,
         kept::KeptReplicas,
         meta_properties::{Expected, Identity, agree},
@@ -34,7 +35,7 @@ use ottla_storage::{
     snapshot::{self, BOOTSTRAP_FILE, SnapshotError, SnapshotId},
 };
 use ottla_types::{Uuid, WallMs};
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use super::directories::paths;
 use crate::support::{Random, with_causes};
@@ -132,6 +133,18 @@ pub enum FormatError {
         /// The configured directory of the metadata log.
         metadata_path: PathBuf,
     },
+    /// Two configured paths lead to one directory.
+    #[error(
+        "Duplicate log directory found: {}, {}. Name it once in log.dirs, and by the same path in metadata.log.dir.",
+        first.display(),
+        second.display()
+    )]
+    DuplicateDirectory {
+        /// The path that comes first in the configuration.
+        first: PathBuf,
+        /// The other path.
+        second: PathBuf,
+    },
 }
 
 /// The opened and formatted log directories of a node.
@@ -170,6 +183,7 @@ pub fn open_storage(
 ) -> Result<OpenedStorage, FormatError> {
     let layout = Layout::of(config);
     let metadata_path = layout.metadata();
+    check_distinct(&layout)?;
     let (mut handles, mut unusable) = open_all(fs, &layout)?;
     layout
         .check_metadata_log(&**fs)
@@ -234,18 +248,8 @@ pub fn open_storage(
             Err(error) => unusable.push((handle.path().to_owned(), error)),
         }
     }
-    let bootstrap = read_bootstrap(&**fs, metadata_path).or_else(|error| {
-        let is_damaged = matches!(error, FormatError::Bootstrap { .. });
-        if !is_damaged
-            || !ottla_quorum::had_metadata_records(&**fs, metadata_path).is_ok_and(|it| it)
-        {
-            return Err(error);
-        }
-        warn!(
-            "{error}. The bootstrap records are skipped, since the cluster exists. Check the disk."
-        );
-        Ok(Bootstrap::for_version(MetadataVersion::DEFAULT))
-    })?;
+    let bootstrap = read_bootstrap(&**fs, metadata_path)
+        .or_else(|error| skip_bootstrap(&**fs, config, error))?;
     let is_data = |handle: &LogDirectory| layout.is_data(handle.path());
     let (handles, mut separate_metadata): (Vec<_>, Vec<_>) = usable.into_iter().partition(is_data);
     let (mut directories, journals) = write_journals_back(fs, config, handles, &mut unusable)?;
@@ -261,6 +265,24 @@ pub fn open_storage(
         bootstrap,
         journals,
     })
+}
+
+/// Refuses two paths of one directory. The second would otherwise look locked by another process.
+fn check_distinct(layout: &Layout) -> Result<(), FormatError> {
+    // A directory that cannot be resolved is created, or reported as unusable, when it is opened.
+    let resolve = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    let mut earlier: Vec<(&Path, PathBuf)> = Vec::new();
+    for path in layout.all() {
+        let resolved = resolve(path);
+        if let Some((first, _)) = earlier.iter().find(|(_, it)| is_same_dir(it, &resolved)) {
+            return Err(FormatError::DuplicateDirectory {
+                first: first.to_path_buf(),
+                second: path.to_owned(),
+            });
+        }
+        earlier.push((path, resolved));
+    }
+    Ok(())
 }
 
 /// The open directories, and those that cannot be used, with the errors.
@@ -516,6 +538,32 @@ fn read_bootstrap(fs: &dyn FileSystem, directory: &Path) -> Result<Bootstrap, Fo
         .collect();
     let records = records.map_err(|error| refused(error.to_string()))?;
     Bootstrap::from_records(records).map_err(|error| refused(error.to_string()))
+}
+
+/// Replaces bootstrap records that cannot be used, if this node will not create the cluster. Otherwise returns `error`.
+fn skip_bootstrap(
+    fs: &dyn FileSystem,
+    config: &BrokerConfig,
+    error: FormatError,
+) -> Result<Bootstrap, FormatError> {
+    let directory = Path::new(&config.metadata_log.dir);
+    let is_unneeded = !config.identity.roles.controller
+        || ottla_quorum::had_metadata_records(fs, directory).is_ok_and(|it| it);
+    match error {
+        FormatError::Bootstrap { .. } if is_unneeded => warn!(
+            "{error}. The bootstrap records are skipped, since the cluster exists. Check the disk."
+        ),
+        // An upgrade leaves the file as it was formatted. A log that Apache Kafka wrote has no mark of its end.
+        FormatError::BootstrapRecords { .. }
+            if is_unneeded || has_metadata_records(fs, directory)? =>
+        {
+            info!(
+                "{error}. The bootstrap records are skipped, since only a new cluster needs them."
+            );
+        }
+        _ => return Err(error),
+    }
+    Ok(Bootstrap::for_version(MetadataVersion::DEFAULT))
 }
 
 /// The data records of a snapshot file; `None` if there is no such file.

@@ -74,6 +74,11 @@ impl Call<'_> {
         self.connection.facts.is_controller
     }
 
+    /// Whether a broker has forwarded this request in an Envelope.
+    pub(crate) const fn is_forwarded(&self) -> bool {
+        self.context.envelope.is_some()
+    }
+
     /// Checks what the client may do with this request.
     pub(crate) fn access(&self) -> Access<'_> {
         let api = self.context.api;

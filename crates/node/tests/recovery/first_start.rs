@@ -2,13 +2,14 @@
 
 use std::{path::Path, sync::Arc};
 
-use ottla_metadata::{Bootstrap, MetadataVersion};
+use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_node::{FormatError, OpenedStorage, open_storage};
+use ottla_protocol::metadata::{FeatureLevelRecord, MetadataRecord};
 use ottla_storage::{
     fs::{FileSystem, MemoryFileSystem},
     snapshot::{self, Snapshot, SnapshotId},
 };
-use ottla_testkit::config;
+use ottla_testkit::{TestNode, config};
 use ottla_types::WallMs;
 
 use crate::capture;
@@ -108,4 +109,53 @@ fn bootstrap_records_in_the_first_snapshot_take_precedence() {
         matches!(refused, Err(FormatError::BootstrapRecords { .. })),
         "{refused:?}"
     );
+}
+
+/// Replaces `bootstrap.checkpoint` with one of another `metadata.version`.
+fn write_level(disk: &MemoryFileSystem, feature_level: i16) {
+    let record = MetadataRecord::FeatureLevelRecord(FeatureLevelRecord {
+        name: MetadataVersion::FEATURE.into(),
+        feature_level,
+        ..FeatureLevelRecord::default()
+    });
+    let records = vec![VersionedRecord::new(record, 0).encode().expect("a record")];
+    snapshot::write_bootstrap(disk, Path::new("/data"), records, WallMs(0)).expect("a file");
+}
+
+#[test]
+fn an_unsupported_bootstrap_level_stops_only_a_node_that_may_need_it() {
+    let _capture = capture();
+    for level in [1, i16::MAX] {
+        let disk = MemoryFileSystem::new();
+        open(&disk, &[]).expect("a format");
+        write_level(&disk, level);
+        let refused = open(&disk, &[]).map(drop);
+        assert!(
+            matches!(refused, Err(FormatError::BootstrapRecords { .. })),
+            "{refused:?}"
+        );
+
+        let broker = [
+            ("process.roles", "broker"),
+            ("node.id", "1"),
+            ("controller.listener.names", "CONTROLLER"),
+            ("controller.quorum.voters", "2@a:1"),
+            ("log.dirs", "/data"),
+        ];
+        let disk = MemoryFileSystem::new();
+        open(&disk, &broker).expect("a format");
+        write_level(&disk, level);
+        open(&disk, &broker).expect("a start of a broker");
+
+        let disk = MemoryFileSystem::new();
+        let start = || TestNode::start(Arc::new(disk.clone()), config(&[])).expect("a start");
+        let mut node = start();
+        node.create_topic("t", 1, &[]);
+        node.stop().expect("a stop");
+        write_level(&disk, level);
+        // Apache Kafka does not write this file.
+        let mark = Path::new("/data/__cluster_metadata-0/ottla.log-end");
+        disk.remove_file(mark).expect("a mark");
+        assert!(start().node().image().topics().by_name("t").is_some());
+    }
 }

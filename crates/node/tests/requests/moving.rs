@@ -3,19 +3,26 @@
 use std::{collections::BTreeMap, io::ErrorKind, path::Path, sync::Arc};
 
 use ottla_config::BrokerConfig;
+use ottla_metadata::{Bootstrap, MetadataVersion};
 use ottla_node::MoveStep;
 use ottla_protocol::messages::{
     AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, DeleteRecordsRequest,
-    DescribeLogDirsRequest, DescribeLogDirsResponse, ProduceResponse,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, ProduceResponse, UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
     alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic},
     delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic},
+    update_features_request::FeatureUpdateKey,
 };
-use ottla_storage::fs::{Crash, FileSystem as _, MemoryFileSystem};
+use ottla_storage::{
+    fs::{Crash, FileSystem as _, MemoryFileSystem},
+    snapshot,
+};
 use ottla_testkit::{Hold, TestNode, Volumes, batch, config, produce_request};
-use ottla_types::{ErrorCode, PartitionIndex, Uuid};
+use ottla_types::{ErrorCode, PartitionIndex, Uuid, WallMs};
 
 const OK: ErrorCode = ErrorCode::NONE;
 const GONE: ErrorCode = ErrorCode::KAFKA_STORAGE_ERROR;
+const UNKNOWN: ErrorCode = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
 
 fn two_disks() -> BrokerConfig {
     config(&[("log.dirs", "/a,/b"), ("metadata.log.dir", "/meta")])
@@ -246,9 +253,9 @@ fn invalid_moves_fail_with_the_errors_of_apache_kafka() {
         ],
     );
     let expected = [
-        (("missing".to_owned(), 3), ErrorCode::REPLICA_NOT_AVAILABLE),
+        (("missing".to_owned(), 3), UNKNOWN),
         (("t".to_owned(), 0), ErrorCode::LOG_DIR_NOT_FOUND),
-        (("t".to_owned(), 1), ErrorCode::REPLICA_NOT_AVAILABLE),
+        (("t".to_owned(), 1), UNKNOWN),
         ((long, 0), ErrorCode::INVALID_TOPIC_EXCEPTION),
     ];
     assert_eq!(refused, expected.into_iter().collect());
@@ -267,11 +274,7 @@ fn a_new_partition_is_created_in_the_directory_that_was_requested_before() {
     // Both partitions are requested in the same directory.
     let wishes = [("/b", "u", 0), ("/b", "u", 1)];
     let refused = alter(&mut node, &wishes);
-    assert!(
-        refused
-            .values()
-            .all(|code| *code == ErrorCode::REPLICA_NOT_AVAILABLE)
-    );
+    assert!(refused.values().all(|code| *code == UNKNOWN));
     node.create_topic("u", 2, &[]);
     let partitions = node.node().all_partitions();
     let b = id_of(&node, "/b");
@@ -510,4 +513,53 @@ fn a_cordoned_directory_gets_no_new_replicas() {
     assert_eq!(cordoned(&mut node), [""; 0]);
     assert_eq!(node.create_topic("w", 1, &[]).error_code, OK);
     assert!(at(&node).contains(&place("w", "/b")));
+}
+
+#[test]
+fn a_request_to_a_controller_can_only_remove_cordons() {
+    let (_, mut node) = node();
+    assert_eq!(cordon(&mut node, "/a, /b"), OK);
+    node.use_controller_listener(true);
+    assert_eq!(cordon(&mut node, "/b/"), OK);
+    for added in ["/a", "/a,/b", "*", "/nowhere"] {
+        assert_eq!(cordon(&mut node, added), ErrorCode::INVALID_CONFIG);
+    }
+    assert_eq!(cordon(&mut node, ""), OK);
+}
+
+#[test]
+fn cordons_wait_for_their_metadata_version() {
+    let disk = Arc::new(MemoryFileSystem::new());
+    let config = config(&[("cordoned.log.dirs", "*")]);
+    let fs: Arc<dyn ottla_storage::fs::FileSystem> = Arc::<MemoryFileSystem>::clone(&disk);
+    // The cluster id is that of every `TestNode`.
+    let cluster_id = Some("4L6g3nShT-eMCtK--X86sw");
+    ottla_node::open_storage(&fs, &config, cluster_id, WallMs(0), 1).expect("a format");
+    let old = Bootstrap::for_version("4.2-IV1".parse().expect("a version"));
+    let records = old
+        .records()
+        .iter()
+        .map(|it| it.encode().expect("a record"));
+    snapshot::write_bootstrap(&*fs, Path::new("/data"), records.collect(), WallMs(0))
+        .expect("a file");
+    let mut node = TestNode::start(disk, config).expect("a start");
+    assert_eq!(cordoned(&mut node), [""; 0]);
+    assert_eq!(cordon(&mut node, ""), ErrorCode::INVALID_CONFIG);
+    assert_eq!(node.create_topic("t", 1, &[]).error_code, OK);
+
+    let new: MetadataVersion = "4.3-IV0".parse().expect("a version");
+    let upgrade = UpdateFeaturesRequest {
+        feature_updates: vec![FeatureUpdateKey {
+            feature: MetadataVersion::FEATURE.into(),
+            max_version_level: new.0,
+            ..FeatureUpdateKey::default()
+        }],
+        ..UpdateFeaturesRequest::default()
+    };
+    let response = node.ask(1, &upgrade);
+    assert_eq!(response.read(UpdateFeaturesResponse::decode).error_code, OK);
+    assert_eq!(cordoned(&mut node), ["/data"]);
+    let refused = node.create_topic("u", 1, &[]).error_code;
+    assert_eq!(refused, ErrorCode::INVALID_REPLICATION_FACTOR);
+    assert_eq!(cordon(&mut node, ""), OK);
 }

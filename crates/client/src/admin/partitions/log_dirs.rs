@@ -145,7 +145,8 @@ impl Admin {
     /// directory that a replica is in cancels its current move.
     ///
     /// A broker that does not have the replica yet answers `REPLICA_NOT_AVAILABLE`, and creates it
-    /// in that directory when it gets it.
+    /// in that directory when it gets it. If the partition does not exist yet, the answer is
+    /// `UNKNOWN_TOPIC_OR_PARTITION`, with the same effect.
     pub async fn alter_replica_log_dirs(
         &self,
         targets: &BTreeMap<Replica, String>,

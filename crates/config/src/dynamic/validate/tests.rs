@@ -232,3 +232,100 @@ fn a_dead_letter_topic_may_not_look_internal() {
     assert_eq!(check(" __x"), Err(ConfigError::InternalDeadLetterTopic));
     assert_eq!((check("_x"), check("")), (Ok(()), Ok(())));
 }
+
+#[test]
+fn only_its_own_node_compares_a_value_with_other_settings() {
+    let interval = "group.consumer.assignment.interval.ms";
+    for (key, value, fixed) in [
+        ("num.replica.fetchers", "6", ("num.replica.fetchers", "4")),
+        (
+            "remote.log.reader.threads",
+            "1",
+            ("remote.log.reader.threads", "2"),
+        ),
+        ("cordoned.log.dirs", "/b", ("log.dirs", "/a,/b")),
+        (
+            "log.cleaner.dedupe.buffer.size",
+            "4000000",
+            ("log.cleaner.threads", "1"),
+        ),
+        (
+            "max.connections.per.ip",
+            "0",
+            ("max.connections.per.ip.overrides", "a:1"),
+        ),
+        (
+            interval,
+            "20000",
+            ("group.consumer.max.assignment.interval.ms", "20000"),
+        ),
+        (
+            "log.local.retention.ms",
+            "999999999",
+            ("log.retention.hours", "720"),
+        ),
+        (
+            "log.retention.bytes",
+            "5",
+            ("log.local.retention.bytes", "5"),
+        ),
+    ] {
+        let other = [
+            ("log.cleaner.threads", "4"),
+            ("log.local.retention.bytes", "9"),
+        ];
+        let (suited, other) = (node(&[other[0], other[1], fixed]), node(&other));
+        let change = map(&[(key, value)]);
+        for per_broker in [true, key == "cordoned.log.dirs"] {
+            assert_eq!(
+                validate_dynamic_broker(&suited, per_broker, &change),
+                Ok(())
+            );
+            let refused = validate_dynamic_broker(&other, per_broker, &change);
+            assert_eq!(
+                refused.map_err(|it| it.code()),
+                Err(ErrorCode::INVALID_REQUEST),
+                "{key}"
+            );
+            assert_eq!(validate_dynamic_values(&other, per_broker, &change), Ok(()));
+        }
+    }
+}
+
+#[test]
+fn a_value_that_suits_no_node_is_refused_by_any() {
+    for pair in [
+        ("num.partitions", "2"),
+        ("log.retention.ms", "0"),
+        ("log.roll.ms", "0"),
+        ("log.roll.jitter.ms", "-1"),
+        ("cordoned.log.dirs", "*,/a"),
+        ("max.connections.per.ip.overrides", "a"),
+        ("max.connections.per.ip.overrides", "a:b"),
+    ] {
+        assert!(
+            validate_dynamic_values(&node(&[]), true, &map(&[pair])).is_err(),
+            "{pair:?}"
+        );
+    }
+}
+
+#[test]
+fn the_bounds_of_threads_apply_to_the_value_in_effect() {
+    let threads = |count| map(&[("num.io.threads", count)]);
+    let node = node(&[])
+        .with_dynamic(&threads("8"), &threads("32"))
+        .unwrap();
+    // The broker's own value hides the default.
+    assert_eq!(validate_dynamic_broker(&node, false, &threads("4")), Ok(()));
+    assert_eq!(validate_dynamic_broker(&node, true, &threads("16")), Ok(()));
+    let (deleted, _) = refusal(validate_dynamic_broker(&node, true, &map(&[])));
+    assert!(deleted.contains("half the current value 32"), "{deleted}");
+}
+
+#[test]
+fn a_static_local_retention_above_the_total_one_blocks_no_other_change() {
+    let node = node(&[("log.local.retention.ms", "-1")]);
+    let change = map(&[("log.retention.bytes", "5")]);
+    assert_eq!(validate_dynamic_broker(&node, false, &change), Ok(()));
+}

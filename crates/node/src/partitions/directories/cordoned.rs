@@ -4,6 +4,8 @@
 
 use std::sync::atomic::Ordering;
 
+use ottla_config::BrokerConfig;
+use ottla_metadata::MetadataVersion;
 use ottla_types::Uuid;
 
 use super::{Directories, Directory};
@@ -21,8 +23,13 @@ impl Directory {
 }
 
 impl Directories {
-    /// Applies `cordoned.log.dirs`.
-    pub(crate) fn cordon(&self, paths: &[String]) {
+    /// Applies `cordoned.log.dirs`. It is ignored at a metadata version at which the controller would not honour it.
+    pub(crate) fn cordon(&self, config: &BrokerConfig, version: MetadataVersion) {
+        let paths: &[String] = if version.has_cordoned_directories() {
+            &config.logs.cordoned_dirs
+        } else {
+            &[]
+        };
         let dir_indexes: Vec<usize> = paths
             .iter()
             .filter_map(|path| self.index_of(path))

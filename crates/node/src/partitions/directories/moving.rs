@@ -8,6 +8,7 @@ use std::{
     },
 };
 
+use ottla_config::is_same_dir;
 use ottla_metadata::Topic;
 use ottla_storage::{
     Log, LogConfig, OpenState,
@@ -24,7 +25,7 @@ const MAX_PREFERRED: usize = 10_000;
 impl Directories {
     /// Index of the log directory at `path`.
     pub(crate) fn index_of(&self, path: &str) -> Option<usize> {
-        let is_it = |directory: &Directory| directory.path() == Path::new(path);
+        let is_it = |directory: &Directory| is_same_dir(directory.path(), path);
         self.all.iter().position(is_it)
     }
 
@@ -32,7 +33,7 @@ impl Directories {
     pub(crate) fn is_unopened(&self, path: &str) -> bool {
         self.unopened
             .iter()
-            .any(|unopened| unopened == Path::new(path))
+            .any(|unopened| is_same_dir(unopened, path))
     }
 
     /// The log directory with this index.
