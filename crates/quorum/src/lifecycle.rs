@@ -54,6 +54,8 @@ pub(crate) struct Lifecycle {
     failed_dirs: BTreeMap<Uuid, Report>,
     /// Cordoned log directories: the controller places no new replicas there.
     cordoned: Vec<Uuid>,
+    /// Whether they have changed since the last heartbeat was sent.
+    has_new_cordons: bool,
     /// Whether the broker asks not to be unfenced yet.
     stays_fenced: bool,
     /// Longest time from the failure of a log directory until the controller has confirmed the report.
@@ -95,6 +97,7 @@ impl Lifecycle {
             awaits_response: false,
             failed_dirs: BTreeMap::new(),
             cordoned: Vec::new(),
+            has_new_cordons: false,
             stays_fenced: false,
             report_limit,
             has_new_listeners: false,
@@ -147,7 +150,7 @@ impl Lifecycle {
     /// Sets the cordoned log directories. If they have changed, a heartbeat is due that reports them.
     pub(crate) fn cordon(&mut self, directories: Vec<Uuid>) {
         if self.cordoned != directories {
-            self.cordoned = directories;
+            (self.cordoned, self.has_new_cordons) = (directories, true);
             if self.phase != Phase::Unregistered {
                 self.next_at = None;
             }
@@ -188,7 +191,7 @@ impl Lifecycle {
             self.sent_listeners = Some(registration.listeners.clone());
             return Some(BrokerRequest::Register(registration));
         }
-        self.sent_listeners = None;
+        (self.sent_listeners, self.has_new_cordons) = (None, false);
         for report in self.failed_dirs.values_mut() {
             if let Report::Due(limit) = *report {
                 *report = Report::Sent(limit);
@@ -229,7 +232,7 @@ impl Lifecycle {
         self.next_at = Some(now + self.short_interval.unwrap_or(self.interval));
         self.settle_reports(reply.is_some());
         let has_more = |report: &Report| matches!(report, Report::Due(_));
-        if reply.is_some() && self.failed_dirs.values().any(has_more) {
+        if reply.is_some() && (self.has_new_cordons || self.failed_dirs.values().any(has_more)) {
             self.next_at = None;
         }
         let Some(reply) = reply else { return };
@@ -472,6 +475,24 @@ mod tests {
         assert_eq!(beat(&mut life, 2_013), Some(vec![first, second]));
         life.heartbeat_answered(at(2_014), running);
         assert_eq!(life.overdue(at(40_000)), None);
+    }
+
+    #[test]
+    fn a_cordon_during_a_heartbeat_is_reported_right_after_it() {
+        let mut life = lifecycle();
+        assert!(life.next_request(at(0), Offset(0)).is_some());
+        life.registration_answered(at(0), Some(BrokerEpoch(7)));
+        let running = Some(HeartbeatReply {
+            is_caught_up: true,
+            is_fenced: false,
+            should_shut_down: false,
+        });
+        assert!(life.next_request(at(0), Offset(0)).is_some());
+        life.cordon(vec![Uuid([1; 16])]);
+        life.heartbeat_answered(at(1), running);
+        assert!(life.next_request(at(1), Offset(0)).is_some());
+        life.heartbeat_answered(at(2), running);
+        assert!(life.next_request(at(2), Offset(0)).is_none());
     }
 
     #[test]

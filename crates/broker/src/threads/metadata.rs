@@ -37,7 +37,7 @@ pub(crate) enum MetadataMessage {
     DirectoryFailed(Uuid),
     /// The listeners that the broker advertises from now on.
     Advertise(Vec<ottla_metadata::Endpoint>),
-    /// The publisher thread has published the newest image.
+    /// The publisher thread has published the newest image, or changed the cordoned log directories.
     Published,
     /// An event of a connection to another node.
     Link(LinkId, LinkEvent),
@@ -307,7 +307,7 @@ impl QuorumThread {
                 self.quorum.advertise(listeners);
                 Ok(())
             }
-            // The message only starts a turn, which reads the published offset.
+            // The message only starts a turn, which reads the published offset and the cordons.
             MetadataMessage::Published => Ok(()),
             MetadataMessage::Link(link, event) => {
                 if matches!(event, LinkEvent::Closed) {

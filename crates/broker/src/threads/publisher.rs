@@ -166,7 +166,12 @@ impl PublisherThread {
 
     /// Waits for the creation of the logs of new partitions, then publishes the image.
     fn publish(&mut self, image: Image, out: &mut Vec<Output>) {
+        let cordoned = self.node.directories().cordoned();
         let publication = self.node.prepare(self.clock.now(), image, out);
+        if self.node.directories().cordoned() != cordoned {
+            // The metadata thread reports cordons to the controller, which places replicas there until then.
+            drop(self.dispatch.metadata.send(MetadataMessage::Published));
+        }
         self.new_logs.create(&self.dispatch, self.started.is_some());
         if self.dispatch.failed.is_set() {
             return;
