@@ -34,12 +34,23 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), InteropError> {
         (false, false) => "crash",
     };
     let args = Vec::from_iter(args.iter().filter(|arg| *arg != "--release").cloned());
-    if starts_ottla(&args) {
-        // With `--list` the suite only checks its arguments, so that a mistake is reported before the build.
-        let mut check = script_command(root, "interop/run.py", &args)?;
-        finish(check.arg("--list").stdout(Stdio::null()))?;
-    }
+    check_arguments(root, "interop/run.py", &args)?;
     run_script(root, "interop/run.py", &args, profile)
+}
+
+/// Runs Apache Kafka's integration tests with an optimized build that keeps the debug assertions, like [`run`].
+pub fn apache_tests(root: &Path, args: &[String]) -> Result<(), InteropError> {
+    check_arguments(root, "interop/apache_tests.py", args)?;
+    run_script(root, "interop/apache_tests.py", args, "crash")
+}
+
+/// Reports a mistake in the arguments before the build. With `--list`, a script runs no test.
+fn check_arguments(root: &Path, script: &str, args: &[String]) -> Result<(), InteropError> {
+    if !starts_ottla(args) {
+        return Ok(());
+    }
+    let mut check = script_command(root, script, args)?;
+    finish(check.arg("--list").stdout(Stdio::null()))
 }
 
 /// Runs the browser tests of the console with a debug build, like [`run`].

@@ -16,6 +16,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
        cargo xtask dist [--binary PATH] [--no-deb] [--test [--help]]
                                      builds the archive and the Debian package in target/dist, and tests them
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
+       cargo xtask apache-tests [--help]
+                                     Apache Kafka's own integration tests against Ottla
        cargo xtask soak [--help]     four nodes with all features and real clients, under pairs of faults
        cargo xtask console [PYTEST OPTIONS]
                                      tests the web console in a browser
@@ -45,6 +47,7 @@ fn main() -> ExitCode {
         Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
         Some(("dist", rest)) => exit(xtask::dist::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
+        Some(("apache-tests", rest)) => exit(xtask::interop::apache_tests(&root, rest)),
         Some(("soak", rest)) => exit(xtask::interop::soak(&root, rest)),
         Some(("console", rest)) => exit(xtask::interop::console(&root, rest)),
         Some(("crash", rest)) => exit(xtask::crash::run(&root, rest)),

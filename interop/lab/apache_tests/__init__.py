@@ -1,0 +1,1 @@
+"""Apache Kafka's own integration tests, run against Ottla processes. docs/reference/apache-tests.md describes them."""
