@@ -64,10 +64,10 @@ pub(crate) enum Waiting {
 }
 
 impl NodeService {
-    /// Sets the principal of the client's certificate. Closes the connection if it has none.
-    fn apply_certificate(&self, connection: &mut ConnectionContext<Client>) {
+    /// Sets the principal of the client's certificate. Closes the connection and returns false if it has none.
+    fn apply_certificate(&self, connection: &mut ConnectionContext<Client>) -> bool {
         let (Some(subject), peer) = (connection.certificate_subject(), connection.peer()) else {
-            return;
+            return true;
         };
         match self.dispatch.tls.principal(&peer.listener, subject) {
             Ok(Some(principal)) => connection.session.node.set_certificate_principal(principal),
@@ -80,8 +80,10 @@ impl NodeService {
                 );
                 connection.session.metrics.login_failed();
                 connection.set_close_at(Some(Mono(0)));
+                return false;
             }
         }
+        true
     }
 
     /// Lets the next login use the listener's current settings, so that a removed user cannot re-authenticate.
@@ -107,7 +109,7 @@ impl NodeService {
     ) -> NetReply<Waiting> {
         match reply {
             LoginReply::Continue(frame) => {
-                if !connection.session.node.needs_login() {
+                if !connection.session.node.is_logging_in() {
                     connection.session.metrics.logged_in(self.clock.mono());
                     connection.set_login_bytes(None);
                     connection.set_close_at(None);
@@ -129,7 +131,12 @@ impl NodeService {
                     holds_others: true,
                 }
             }
-            _ => NetReply::Close,
+            _ => {
+                if connection.session.node.has_expired() {
+                    connection.session.metrics.session_expired();
+                }
+                NetReply::Close
+            }
         }
     }
 
@@ -223,12 +230,16 @@ impl Service for NodeService {
     }
 
     fn established(&self, connection: &mut ConnectionContext<Client>) {
-        if connection.session.node.needs_login() {
+        let needs_login = connection.session.node.needs_login();
+        if needs_login {
             self.limit_frames(connection);
             connection.set_login_bytes(Some(0));
             connection.set_close_at(Some(self.clock.mono() + self.dispatch.sasl.timeout));
         }
-        self.apply_certificate(connection);
+        // As in Apache Kafka, a plaintext connection without SASL does not count as an authentication.
+        if self.apply_certificate(connection) && connection.is_tls() && !needs_login {
+            connection.session.metrics.authenticated_by_tls();
+        }
     }
 
     fn handle(
@@ -379,6 +390,17 @@ impl Service for NodeService {
             .listeners()
             .get(&peer.listener)
             .handshake_ended(took);
+    }
+
+    fn handshake_refused(&self, peer: &Peer) {
+        let listeners = self.dispatch.metrics.listeners();
+        listeners.get(&peer.listener).handshake_refused();
+    }
+
+    fn frame_refused(&self, connection: &ConnectionContext<Client>) {
+        if connection.session.node.is_logging_in() {
+            connection.session.metrics.login_failed();
+        }
     }
 
     fn listener_blocked(&self, listener: &str, time: Duration) {

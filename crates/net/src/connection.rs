@@ -122,11 +122,7 @@ impl<S: Service> Connection<S> {
         let id = parts.registration.id();
         let now = parts.service.now();
         let mut connection = Self {
-            context: ConnectionContext::new(
-                parts.peer,
-                session,
-                parts.stream.certificate_subject(),
-            ),
+            context: ConnectionContext::new(parts.peer, session, &parts.stream),
             stream: parts.stream,
             intake: Intake::Open,
             inbox: Inbox::new(parts.pool, id, parts.limits.request_max_bytes),

@@ -98,12 +98,14 @@ impl Handshakes {
         })
     }
 
-    /// Performs the handshake of a new connection. Logs the reason if it fails.
+    /// Performs the handshake of a new connection. Logs the reason if it fails, and calls `refused` if TLS itself is
+    /// the reason.
     pub(crate) async fn accept(
         &self,
         socket: TcpStream,
         peer: &Peer,
         registration: &Registration,
+        refused: impl FnOnce(),
     ) -> Option<TlsStream> {
         let (keep, dropped) = oneshot::channel();
         self.pending.lock().costs.insert(peer.id, (0, keep));
@@ -113,7 +115,7 @@ impl Handshakes {
         };
         let (address, listener, limit) = (peer.peer, &peer.listener, self.options.timeout);
         tokio::select! {
-            stream = self.run(socket, peer, &slot) => return stream,
+            stream = self.run(socket, peer, &slot, refused) => return stream,
             () = poll_fn(|cx| poll_closed(registration, cx)) => {}
             () = tokio::time::sleep(limit) => tracing::info!(
                 "Closing the connection from {address} on listener {listener}: the TLS handshake has not ended within \
@@ -128,7 +130,13 @@ impl Handshakes {
         None
     }
 
-    async fn run(&self, socket: TcpStream, peer: &Peer, slot: &Slot<'_>) -> Option<TlsStream> {
+    async fn run(
+        &self,
+        socket: TcpStream,
+        peer: &Peer,
+        slot: &Slot<'_>,
+        refused: impl FnOnce(),
+    ) -> Option<TlsStream> {
         let accepted = self.options.context.current().accept(socket);
         let mut stream = accepted.inspect_err(|error| report(peer, error)).ok()?;
         let handshake = poll_fn(|cx| {
@@ -142,6 +150,7 @@ impl Handshakes {
         };
         report(peer, &error);
         if TlsError::of(&error).is_some() {
+            refused();
             // The failure is logged already, and the connection ends whatever happens here.
             drop(timeout(LINGER, linger(&mut stream)).await);
         }

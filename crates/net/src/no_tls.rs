@@ -20,6 +20,7 @@ impl Handshakes {
         _: TcpStream,
         _: &Peer,
         _: &Registration,
+        _: impl FnOnce(),
     ) -> Option<TlsStream> {
         match *self {}
     }

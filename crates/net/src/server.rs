@@ -278,7 +278,9 @@ impl<S: Service> Server<S> {
                 // Boxed, so that the task of a connection does not keep the size of a handshake.
                 Some(tls) => {
                     let began = shared.service.now();
-                    let stream = Box::pin(tls.accept(accepted.stream, &peer, &registration)).await;
+                    let refused = || shared.service.handshake_refused(&peer);
+                    let stream =
+                        Box::pin(tls.accept(accepted.stream, &peer, &registration, refused)).await;
                     let took = stream.is_some().then(|| shared.service.now().since(began));
                     shared.service.handshake_ended(&peer, took);
                     match stream {

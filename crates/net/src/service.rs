@@ -9,6 +9,7 @@ use crate::{
     listener::ListenerRole,
     pacing::Pace,
     timeline::{Activity, RequestTimes},
+    transport::Transport,
 };
 
 /// Answers the requests of all connections.
@@ -118,6 +119,13 @@ pub trait Service: Send + Sync + 'static {
     /// Reports the duration of a TLS handshake, or `None` if it has failed. The default does nothing.
     fn handshake_ended(&self, _peer: &Peer, _took: Option<Duration>) {}
 
+    /// Reports a TLS handshake that one side has refused, unlike one that the peer has left or stalled.
+    /// [`Self::handshake_ended`] follows. The default does nothing.
+    fn handshake_refused(&self, _peer: &Peer) {}
+
+    /// Reports a frame whose announced length closes the connection. The default does nothing.
+    fn frame_refused(&self, _connection: &ConnectionContext<Self::Session>) {}
+
     /// Reports a time in which a listener has accepted nothing, because it waited for the limits of connections. The
     /// default does nothing.
     fn listener_blocked(&self, _listener: &str, _time: Duration) {}
@@ -197,6 +205,7 @@ pub struct ConnectionContext<S> {
     pub session: S,
     peer: Peer,
     token: RequestToken,
+    is_tls: bool,
     certificate_subject: Option<Box<str>>,
     request_max_bytes: Option<usize>,
     login_bytes: Option<usize>,
@@ -206,12 +215,13 @@ pub struct ConnectionContext<S> {
 }
 
 impl<S> ConnectionContext<S> {
-    pub(crate) fn new(peer: Peer, session: S, certificate_subject: Option<Box<str>>) -> Self {
+    pub(crate) fn new(peer: Peer, session: S, stream: &Transport) -> Self {
         Self {
             session,
             peer,
             token: RequestToken(0),
-            certificate_subject,
+            is_tls: !matches!(stream, Transport::Plain(_)),
+            certificate_subject: stream.certificate_subject(),
             request_max_bytes: None,
             login_bytes: None,
             close_at: None,
@@ -229,6 +239,11 @@ impl<S> ConnectionContext<S> {
     /// is still being handled: then it is resumed as soon as it is parked.
     pub fn token(&self) -> RequestToken {
         self.token
+    }
+
+    /// Whether the connection uses TLS.
+    pub fn is_tls(&self) -> bool {
+        self.is_tls
     }
 
     /// The subject of the peer's verified TLS certificate, in the format of RFC 2253. `None` without TLS, or if the

@@ -85,6 +85,13 @@ impl Session {
         self.login.as_ref().is_some_and(|it| !it.is_open())
     }
 
+    /// Whether the last frame was refused because the SASL session had expired.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_expired(&self) -> bool {
+        self.login.as_ref().is_some_and(|it| it.has_expired())
+    }
+
     /// The most copies of the last login frame that the session keeps until the next one.
     #[must_use]
     pub fn kept_login_copies(&self) -> usize {

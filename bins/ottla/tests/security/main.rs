@@ -4,6 +4,7 @@
 mod audit;
 mod check;
 mod kubernetes;
+mod logins;
 mod manual;
 mod mock;
 mod opa;

@@ -10,7 +10,10 @@ use ottla_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use tempfile::TempDir;
 
 use self::peer::{Peer, bearer};
-use crate::server::{self, Server};
+use crate::{
+    logins::{ADMIN_LISTENER, Logins},
+    server::{self, Server},
+};
 
 const PACKAGE: &str = "org.apache.kafka.common.security";
 /// `{"alg":"none"}` and `{"sub":"alice","exp":4000000000}`.
@@ -217,7 +220,8 @@ fn a_session_ends_with_its_token_unless_the_same_user_renews_it() {
     // Within the allowed skew, a token that has just expired logs in, with a session that is over at once.
     let jaas = "listener.name.plaintext.oauthbearer.sasl.jaas.config=~.oauthbearer.OAuthBearerLoginModule required \
                 unsecuredValidatorAllowableClockSkewMs='3600000';";
-    let server = start(&[jaas]);
+    let server = start(&[jaas, ADMIN_LISTENER]);
+    let logins = Logins::of(&server);
     let expired = || {
         let jaas = format!(
             "{PACKAGE}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=alice \
@@ -234,6 +238,7 @@ fn a_session_ends_with_its_token_unless_the_same_user_renews_it() {
         peer
     };
     assert!(!expired().is_served());
+    logins.expect("PLAINTEXT", [1, 0, 0, 0, 1]);
 
     let mut peer = expired();
     assert_eq!(peer.handshake("OAUTHBEARER", 1), Some(0));
@@ -249,6 +254,25 @@ fn a_session_ends_with_its_token_unless_the_same_user_renews_it() {
     let mut peer = expired();
     assert_eq!(peer.handshake("PLAIN", 1), Some(0));
     assert_eq!(peer.token(b"\0alice\0pencil"), None);
+    logins.expect("PLAINTEXT", [4, 0, 1, 2, 1]);
+}
+
+#[test]
+fn logins_are_counted_by_their_outcome() {
+    let server = start(&[ADMIN_LISTENER]);
+    let logins = Logins::of(&server);
+    logins.expect("PLAINTEXT", [0; 5]);
+    let shaken = || Peer::after_handshake(server.address(), "PLAIN", 1);
+    // A client that leaves, or never starts a login, has not failed one.
+    drop(shaken());
+    assert!(!Peer::open(server.address()).is_served());
+    assert_eq!(shaken().token(b"\0alice\0pencil").unwrap().0, 0);
+    logins.expect("PLAINTEXT", [1, 0, 0, 0, 0]);
+
+    assert_eq!(shaken().token(b"\0alice\0wrong").unwrap().0, 58);
+    assert_eq!(Peer::open(server.address()).handshake("X", 1), Some(33));
+    assert_eq!(shaken().token(&vec![0; 100_000]), None);
+    logins.expect("PLAINTEXT", [1, 3, 0, 0, 0]);
 }
 
 #[test]

@@ -23,7 +23,10 @@ use ottla_test_wait::block_on;
 use ottla_tls::{Authority, KeyStore, Settings, TrustStore};
 use tempfile::TempDir;
 
-use crate::server::{Server, command};
+use crate::{
+    logins::{ADMIN_LISTENER, Logins},
+    server::{Server, command},
+};
 
 const DAY: i64 = 24 * 3600;
 const YEAR: i64 = 365 * DAY;
@@ -216,6 +219,49 @@ fn only_valid_certificates_of_the_authority_get_their_principals() {
     let (host, port) = address.split_once(':').unwrap();
     block_on(named("Eve").connect(host, port.parse().unwrap())).unwrap_err();
     server.wait_for("no rule in ssl.principal.mapping.rules applies to \"CN=Eve\"");
+}
+
+#[test]
+fn a_connection_counts_as_one_authentication_or_one_failure() {
+    let pki = Pki::new();
+    pki.issue("server.pem", "server", YEAR);
+    let plain_login = "listener.name.tls.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+                       required user_alice=pencil;";
+    let settings = [
+        ADMIN_LISTENER,
+        "listener.name.tls.ssl.client.auth=required",
+        "ssl.principal.mapping.rules=RULE:^CN=(Alice)$/$1/L",
+        "sasl.enabled.mechanisms=PLAIN",
+        plain_login,
+    ];
+    // The mapping rules do not apply on a SASL listener.
+    for (protocol, counts) in [("SSL", [1, 1, 0, 0, 0]), ("SASL_SSL", [2, 0, 0, 0, 0])] {
+        let server = pki.start(protocol, &settings);
+        let (logins, address) = (Logins::of(&server), tls_address(&server));
+        let (host, port) = address.split_once(':').unwrap();
+        let connects = |key_store| {
+            let mut client = connector(&address, &pki.client(key_store));
+            if protocol == "SASL_SSL" {
+                client = client
+                    .with_password(Mechanism::Plain, "alice", "pencil")
+                    .unwrap();
+            }
+            block_on(client.connect(host, port.parse().unwrap())).is_ok()
+        };
+        // A health check only connects.
+        drop(std::net::TcpStream::connect(&address).unwrap());
+        assert!(connects(Some(pki.issue("alice", "Alice", YEAR))));
+        assert_eq!(
+            connects(Some(pki.issue("eve", "Eve", YEAR))),
+            protocol == "SASL_SSL"
+        );
+        logins.expect("TLS", counts);
+        assert!(!connects(None));
+        logins.expect("TLS", [counts[0], counts[1] + 1, 0, 0, 0]);
+
+        block_on(Admin::new(plain(server.address())).list_topics()).unwrap();
+        logins.expect("PLAINTEXT", [0; 5]);
+    }
 }
 
 #[test]

@@ -33,8 +33,14 @@ pub(crate) struct ListenerMetrics {
 struct Lifecycle {
     opened: u64,
     closed: u64,
+    /// First authentications of connections.
+    logins: u64,
     failed_logins: u64,
+    renewals: u64,
+    failed_renewals: u64,
+    expired: u64,
     failed_handshakes: u64,
+    /// TLS handshakes and first SASL logins, whose times are in `authentication_nanos`.
     authentications: u64,
     authentication_nanos: u64,
     blocked_nanos: u64,
@@ -99,14 +105,17 @@ impl Listeners {
 
     pub(super) fn collect(&self, out: &mut Collector<'_>) {
         let listeners = self.0.read().clone();
-        let mut total = Work::default();
+        let (mut total, mut expired) = (Work::default(), 0);
         for (name, listener) in &listeners {
             let shards = listener.shards.iter().map(|shard| *shard.lock());
             let work = shards.fold(Work::default(), Work::plus);
             let lifecycle = listener.lifecycle.lock().clone();
             collect_listener(out, name, &lifecycle, &work);
             total = total.plus(work);
+            expired += lifecycle.expired;
         }
+        out.scrape
+            .set(&connections::ALL_EXPIRED_CONNECTIONS, expired);
         out.scrape
             .set(&requests::REQUEST_QUEUE_SIZE, total.waiting_requests);
         for processor in ["", "0"] {
@@ -121,6 +130,15 @@ impl Listeners {
 
 fn collect_listener(out: &mut Collector<'_>, name: &Arc<str>, life: &Lifecycle, work: &Work) {
     let subject = || Subject::Named(Arc::clone(name));
+    for (metric, total) in [
+        (&connections::AUTHENTICATIONS, life.logins),
+        (&connections::FAILED_AUTHENTICATIONS, life.failed_logins),
+        (&connections::REAUTHENTICATIONS, life.renewals),
+        (&connections::FAILED_REAUTHENTICATIONS, life.failed_renewals),
+        (&connections::EXPIRED_CONNECTIONS, life.expired),
+    ] {
+        out.scrape.add(metric, &[name], total);
+    }
     for (metric, total) in [
         (&connections::CREATION_RATE, life.opened),
         (&connections::CLOSE_RATE, life.closed),
@@ -181,6 +199,10 @@ impl ListenerMetrics {
         }
     }
 
+    pub(crate) fn handshake_refused(&self) {
+        self.lifecycle.lock().failed_logins += 1;
+    }
+
     pub(crate) fn blocked(&self, time: Duration) {
         self.lifecycle.lock().blocked_nanos += nanos(time);
     }
@@ -224,14 +246,32 @@ impl ConnectionMetrics {
         work.waiting_responses -= before.1;
     }
 
+    /// Counts a connection whose TLS handshake is its whole authentication.
+    pub(crate) fn authenticated_by_tls(&self) {
+        self.listener.lifecycle.lock().logins += 1;
+    }
+
+    /// Counts a completed SASL login. All but the first are re-authentications.
     pub(crate) fn logged_in(&mut self, now: Mono) {
-        if let Some(began) = self.login_began.take() {
-            self.listener.authenticated(now.since(began));
+        match self.login_began.take() {
+            Some(began) => {
+                self.listener.authenticated(now.since(began));
+                self.listener.lifecycle.lock().logins += 1;
+            }
+            None => self.listener.lifecycle.lock().renewals += 1,
         }
     }
 
     pub(crate) fn login_failed(&self) {
-        self.listener.lifecycle.lock().failed_logins += 1;
+        let mut lifecycle = self.listener.lifecycle.lock();
+        match self.login_began {
+            Some(_) => lifecycle.failed_logins += 1,
+            None => lifecycle.failed_renewals += 1,
+        }
+    }
+
+    pub(crate) fn session_expired(&self) {
+        self.listener.lifecycle.lock().expired += 1;
     }
 
     /// Takes the client's software from the first ApiVersions request that names it. Ignores other frames.

@@ -24,7 +24,30 @@ declare! {
     CLOSE_RATE: Gauge ["listener"] =
         Confluent "kafka_server_socketservermetrics_connection_close_rate".fixed(&[("network_processor", "0")]);
 
-    /// Failed SASL logins, and certificates without a principal, per second.
+    /// Connections that have completed their first SASL login, or their TLS handshake on a listener without SASL.
+    AUTHENTICATIONS: Counter ["listener"] =
+        Confluent "kafka_server_socketservermetrics_successful_authentication_total".fixed(&[("network_processor", "0")]);
+
+    /// Failed first SASL logins, refused TLS handshakes, and certificates without a principal.
+    FAILED_AUTHENTICATIONS: Counter ["listener"] =
+        Confluent "kafka_server_socketservermetrics_failed_authentication_total".fixed(&[("network_processor", "0")]);
+
+    /// SASL sessions that were renewed.
+    REAUTHENTICATIONS: Counter ["listener"] =
+        Confluent "kafka_server_socketservermetrics_successful_reauthentication_total".fixed(&[("network_processor", "0")]);
+
+    /// Failed attempts to renew a SASL session.
+    FAILED_REAUTHENTICATIONS: Counter ["listener"] =
+        Confluent "kafka_server_socketservermetrics_failed_reauthentication_total".fixed(&[("network_processor", "0")]);
+
+    /// Connections that were closed because they sent a request after their SASL session had expired.
+    EXPIRED_CONNECTIONS: Counter ["listener"] =
+        Confluent "kafka_server_socketservermetrics_expired_connections_killed_count".fixed(&[("network_processor", "0")]);
+
+    /// Connections of all listeners that were closed for an expired SASL session. A total, although its type is gauge.
+    ALL_EXPIRED_CONNECTIONS: Gauge [] = Confluent "kafka_network_socketserver_expiredconnectionskilledcount";
+
+    /// Failed first SASL logins, refused TLS handshakes, and certificates without a principal, per second.
     FAILED_AUTHENTICATION_RATE: Gauge ["listener"] =
         Confluent "kafka_server_socketservermetrics_failed_authentication_rate".fixed(&[("network_processor", "0")]);
 

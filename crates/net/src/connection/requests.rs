@@ -21,6 +21,7 @@ impl<S: Service> Connection<S> {
                 Head::Frame(_) => self.start(turn, &mut replies),
                 Head::Refused(length) => {
                     report_refused(self.context.peer(), length);
+                    self.service.frame_refused(&self.context);
                     self.intake = Intake::Closed;
                 }
                 Head::Partial => break,

@@ -75,6 +75,8 @@ enum State {
     Open {
         ends_at: Option<Mono>,
     },
+    /// A request has arrived after the end of the session.
+    Expired,
     Failed,
 }
 
@@ -118,6 +120,10 @@ impl Login {
         matches!(self.state, State::Open { .. })
     }
 
+    pub(super) const fn has_expired(&self) -> bool {
+        matches!(self.state, State::Expired)
+    }
+
     /// Processes a frame. `None` if it is an ordinary request of an open session.
     pub(super) fn on_frame(&mut self, turn: &Turn<'_>) -> Option<LoginReply> {
         if let State::Open { ends_at } = self.state {
@@ -130,7 +136,7 @@ impl Login {
             } else if now < ends_at {
                 return None;
             } else {
-                self.state = State::Failed;
+                self.state = State::Expired;
                 return Some(turn.close("its SASL session has expired"));
             }
         }
@@ -143,7 +149,7 @@ impl Login {
             State::OtherMechanism => {
                 turn.fail("it changes its mechanism in a re-authentication", None)
             }
-            State::Failed => LoginReply::Close,
+            State::Expired | State::Failed => LoginReply::Close,
         })
     }
 
