@@ -304,6 +304,44 @@ pub enum ConfigError {
         "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`."
     )]
     RemoteDataWouldStay,
+    /// A value of a group is outside the range that the node allows.
+    #[error("{key} must be in the range {min} to {max} inclusive.")]
+    #[non_exhaustive]
+    OutsideGroupBounds {
+        /// The key.
+        key: &'static str,
+        /// The lowest allowed value.
+        min: i64,
+        /// The highest allowed value.
+        max: i64,
+    },
+    /// A value of a group is below the node's minimum, for a key without a maximum.
+    #[error("{key} must be greater than or equal to {min}")]
+    #[non_exhaustive]
+    BelowGroupBound {
+        /// The key.
+        key: &'static str,
+        /// The lowest allowed value.
+        min: i64,
+    },
+    /// A value of a group is above the node's maximum, for a key without a minimum.
+    #[error("{key} must be less than or equal to {max}")]
+    #[non_exhaustive]
+    AboveGroupBound {
+        /// The key.
+        key: &'static str,
+        /// The highest allowed value.
+        max: i64,
+    },
+    /// A streams group selects an assignor that the node does not have.
+    #[error(
+        "streams.assignor.name '{name}' is not a registered task assignor. Registered assignors are: [sticky]."
+    )]
+    #[non_exhaustive]
+    UnregisteredAssignor {
+        /// The name that the group has given.
+        name: String,
+    },
 }
 
 /// Instructions for turning the files of a ZooKeeper-based cluster into those of a KRaft cluster.

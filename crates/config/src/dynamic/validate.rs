@@ -114,26 +114,32 @@ fn check_local_retention(
 /// The first error, with Apache Kafka's message.
 pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), ConfigError> {
     check_names(Scope::Group, configs)?;
-    let value = |key: &'static Key| match configs.get(key.name) {
-        Some(text) => key.parse(text),
-        None => Ok(inherited(node, key)),
-    };
-    let mut numbers: Vec<(&'static str, i64)> = Vec::new();
-    for key in keys(Scope::Group) {
-        numbers.extend(number(&value(key)?).map(|number| (key.name, number)));
+    let tags = configs.get("streams.rack.aware.assignment.tags");
+    let mut seen = std::collections::BTreeSet::new();
+    if tags.is_some_and(|tags| !tags.split(',').all(|key| seen.insert(key.trim()))) {
+        return Err(ConfigError::DuplicateTagKey);
     }
-    for (name, number) in &numbers {
-        check_bounds(node, name, *number)?;
+    let mut numbers = std::collections::BTreeMap::new();
+    for key in keys(Scope::Group).iter().filter(|key| key.name != ASSIGNOR) {
+        let value = match configs.get(key.name) {
+            Some(text) => key.parse(text)?,
+            None => inherited(node, key),
+        };
+        numbers.extend(number(&value).map(|number| (key.name, number)));
     }
-    let of = |name: &str| {
-        numbers
-            .iter()
-            .find(|(key, _)| *key == name)
-            .map(|(_, number)| *number)
-    };
-    for (session, heartbeat) in HEARTBEATS {
-        if of(session) <= of(heartbeat) {
-            let (larger, smaller) = (*session, *heartbeat);
+    for key in keys(Scope::Group)
+        .iter()
+        .filter(|key| configs.contains_key(key.name))
+    {
+        if let Some(value) = numbers.get(key.name) {
+            check_bounds(node, key.name, *value)?;
+        }
+    }
+    configs
+        .get(ASSIGNOR)
+        .map_or(Ok(()), |name| check_assignor(name))?;
+    for &(larger, smaller) in HEARTBEATS {
+        if numbers.get(larger) <= numbers.get(smaller) {
             return Err(ConfigError::NotLarger {
                 larger,
                 smaller,
@@ -145,12 +151,19 @@ pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
     if dead_letter_topic.is_some_and(|name| name.trim().starts_with("__")) {
         return Err(ConfigError::InternalDeadLetterTopic);
     }
-    let tags = configs.get("streams.rack.aware.assignment.tags");
-    let mut seen = std::collections::BTreeSet::new();
-    if tags.is_some_and(|tags| !tags.split(',').all(|key| seen.insert(key.trim()))) {
-        return Err(ConfigError::DuplicateTagKey);
-    }
     Ok(())
+}
+
+/// The key with which a streams group selects its assignor.
+const ASSIGNOR: &str = "streams.assignor.name";
+
+fn check_assignor(name: &str) -> Result<(), ConfigError> {
+    match find(Scope::Group, ASSIGNOR).map(|key| key.parse(name)) {
+        Some(Ok(_)) => Ok(()),
+        _ => Err(ConfigError::UnregisteredAssignor {
+            name: name.trim().to_owned(),
+        }),
+    }
 }
 
 /// The key and value of the node's `min` or `max` bound for a group key.
@@ -166,19 +179,15 @@ pub(crate) fn group_bound(
 }
 
 /// A value of a group must lie between the bounds that the node sets for it.
-fn check_bounds(node: &BrokerConfig, name: &'static str, value: i64) -> Result<(), ConfigError> {
-    let bound = |side| group_bound(node, name, side);
-    match (bound("min"), bound("max")) {
-        (Some((smaller, low)), _) if value < low => Err(ConfigError::NotLarger {
-            larger: name,
-            smaller,
-            or_equal: true,
-        }),
-        (_, Some((larger, high))) if value > high => Err(ConfigError::NotSmaller {
-            smaller: name,
-            larger,
-            or_equal: true,
-        }),
+fn check_bounds(node: &BrokerConfig, key: &'static str, value: i64) -> Result<(), ConfigError> {
+    let [min, max] =
+        ["min", "max"].map(|side| group_bound(node, key, side).map(|(_, bound)| bound));
+    match (min, max) {
+        (Some(min), Some(max)) if !(min..=max).contains(&value) => {
+            Err(ConfigError::OutsideGroupBounds { key, min, max })
+        }
+        (Some(min), None) if value < min => Err(ConfigError::BelowGroupBound { key, min }),
+        (None, Some(max)) if value > max => Err(ConfigError::AboveGroupBound { key, max }),
         _ => Ok(()),
     }
 }

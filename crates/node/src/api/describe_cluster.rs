@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use ottla_metadata::{Image, MetadataVersion};
 use ottla_protocol::messages::{
     DescribeClusterRequest, DescribeClusterResponse,
     describe_cluster_response::DescribeClusterBroker,
@@ -19,7 +20,18 @@ use crate::{
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
+const TOO_OLD: &str =
+    "Direct-to-controller communication is not supported with the current MetadataVersion.";
+
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeClusterRequest<'_>) -> Reply {
+    let image = call.node.image();
+    if call.is_controller_listener() && lacks_controller_registration(&image) {
+        return call.respond(DescribeClusterResponse {
+            error_code: ErrorCode::UNSUPPORTED_VERSION,
+            error_message: Some(Cow::Borrowed(TOO_OLD)),
+            ..DescribeClusterResponse::default()
+        });
+    }
     let expected = if call.is_controller_listener() {
         CONTROLLERS
     } else {
@@ -36,7 +48,6 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DescribeClusterRequest<'_>) -
             ..DescribeClusterResponse::default()
         });
     }
-    let image = call.node.image();
     let brokers = if expected == BROKERS {
         image
             .cluster()
@@ -90,6 +101,15 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DescribeClusterRequest<'_>) -
         ..DescribeClusterResponse::default()
     };
     call.respond(response)
+}
+
+/// Whether `metadata.version` is too old for controllers to register, so that none could be listed. A controller that
+/// has not read the version yet does not refuse, because clients give up after a refusal.
+fn lacks_controller_registration(image: &Image) -> bool {
+    let mut finalized = image.features().iter();
+    finalized.any(|(name, level)| {
+        name == MetadataVersion::FEATURE && !MetadataVersion(level).has_controller_registration()
+    })
 }
 
 fn wrong_endpoint(asked: i8, expected: i8) -> DescribeClusterResponse<'static> {

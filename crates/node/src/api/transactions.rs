@@ -62,9 +62,8 @@ fn coordinator_of(
     if id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    let index = transaction_coordinator_index(&node.image(), id)
-        .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-    let coordinator = node.coordinators().transactions.get(index);
+    let index = transaction_coordinator_index(&node.image(), id);
+    let coordinator = index.and_then(|index| node.coordinators().transactions.get(index));
     coordinator.ok_or(ErrorCode::NOT_COORDINATOR)
 }
 

@@ -1,18 +1,26 @@
 //! Requests of administration tools about the cluster. The expected responses are those of Apache Kafka.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
+use ottla_metadata::Bootstrap;
 use ottla_protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, CreateAclsRequest, CreateAclsResponse,
     DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest, DescribeAclsResponse,
-    ListConfigResourcesRequest, ListConfigResourcesResponse, ListTransactionsRequest,
-    ListTransactionsResponse, UpdateFeaturesRequest, UpdateFeaturesResponse,
-    create_acls_request::AclCreation, delete_acls_request::DeleteAclsFilter,
+    DescribeClusterRequest, DescribeClusterResponse, IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse, ListConfigResourcesRequest, ListConfigResourcesResponse,
+    ListTransactionsRequest, ListTransactionsResponse, UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
+    create_acls_request::AclCreation,
+    delete_acls_request::DeleteAclsFilter,
+    incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
     update_features_request::FeatureUpdateKey,
 };
-use ottla_storage::fs::MemoryFileSystem;
+use ottla_storage::{
+    fs::{FileSystem, MemoryFileSystem},
+    snapshot,
+};
 use ottla_testkit::{TestNode, config};
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, WallMs};
 
 fn node() -> TestNode {
     let disk = Arc::new(MemoryFileSystem::new());
@@ -204,4 +212,106 @@ fn a_downgrade_names_the_feature_that_prevents_it() {
          metadata.version downgrade from 30 to 29. Refusing to perform the requested downgrade because it \
          might delete metadata information."
     );
+}
+
+/// Covers: KIP-919.
+#[test]
+fn controllers_are_described_only_if_they_can_register() {
+    for (version, expected) in [
+        ("3.6-IV2", ErrorCode::UNSUPPORTED_VERSION),
+        ("3.7-IV0", ErrorCode::NONE),
+    ] {
+        let disk: Arc<dyn FileSystem> = Arc::new(MemoryFileSystem::new());
+        // The cluster id is that of every `TestNode`.
+        let cluster_id = Some("4L6g3nShT-eMCtK--X86sw");
+        ottla_node::open_storage(&disk, &config(&[]), cluster_id, WallMs(0), 1).expect("a format");
+        let bootstrap = Bootstrap::for_version(version.parse().expect("a version"));
+        let records = bootstrap
+            .records()
+            .iter()
+            .map(|it| it.encode().expect("a record"));
+        snapshot::write_bootstrap(&*disk, Path::new("/data"), records.collect(), WallMs(0))
+            .expect("a file");
+        let mut node = TestNode::start(disk, config(&[])).expect("a start");
+        for (endpoint_type, expected) in [(1, ErrorCode::NONE), (2, expected)] {
+            node.use_controller_listener(endpoint_type == 2);
+            let request = DescribeClusterRequest {
+                endpoint_type,
+                ..DescribeClusterRequest::default()
+            };
+            let response = node.ask(2, &request);
+            let code = response.read(DescribeClusterResponse::decode).error_code;
+            assert_eq!(code, expected, "{version}");
+        }
+    }
+}
+
+#[test]
+fn the_refusal_of_a_group_setting_names_the_allowed_values() {
+    let mut node = node();
+    for (key, value, rule) in [
+        (
+            "consumer.session.timeout.ms",
+            "10",
+            "must be in the range 45000 to 60000 inclusive.",
+        ),
+        (
+            "share.delivery.count.limit",
+            "11",
+            "must be in the range 2 to 10 inclusive.",
+        ),
+        (
+            "streams.assignment.interval.ms",
+            "15001",
+            "must be in the range 0 to 15000 inclusive.",
+        ),
+        (
+            "streams.num.standby.replicas",
+            "3",
+            "must be less than or equal to 2",
+        ),
+        (
+            "streams.num.warmup.replicas",
+            "21",
+            "must be less than or equal to 20",
+        ),
+        (
+            "streams.task.offset.interval.ms",
+            "1",
+            "must be greater than or equal to 15000",
+        ),
+        (
+            "streams.assignor.name",
+            "Sticky",
+            "'Sticky' is not a registered task assignor. Registered assignors are: [sticky].",
+        ),
+        (
+            "streams.rack.aware.assignment.tags",
+            "a,,a",
+            "must not contain duplicate tag keys.",
+        ),
+    ] {
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![AlterConfigsResource {
+                resource_type: 32,
+                resource_name: "group".into(),
+                configs: vec![AlterableConfig {
+                    name: key.into(),
+                    value: Some(value.into()),
+                    ..AlterableConfig::default()
+                }],
+                ..AlterConfigsResource::default()
+            }],
+            ..IncrementalAlterConfigsRequest::default()
+        };
+        let response = node.ask(1, &request);
+        let result = &response
+            .read(IncrementalAlterConfigsResponse::decode)
+            .responses[0];
+        assert_eq!(result.error_code, ErrorCode::INVALID_CONFIG, "{key}");
+        assert_eq!(
+            result.error_message.as_deref(),
+            Some(&*format!("{key} {rule}"))
+        );
+    }
 }

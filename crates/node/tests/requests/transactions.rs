@@ -384,7 +384,7 @@ fn a_producer_needs_a_transactional_id_and_its_coordinator() {
         response.error_code
     };
     assert_eq!(init(""), ErrorCode::INVALID_REQUEST);
-    assert_eq!(init(ID), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    assert_eq!(init(ID), ErrorCode::NOT_COORDINATOR);
 }
 
 #[test]

@@ -96,17 +96,17 @@ fn groups_keep_to_the_bounds_of_the_node() {
         (
             "consumer.session.timeout.ms",
             "10",
-            "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms",
+            "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.",
         ),
         (
             "share.heartbeat.interval.ms",
             "20000",
-            "share.heartbeat.interval.ms must be less than or equal to group.share.max.heartbeat.interval.ms",
+            "share.heartbeat.interval.ms must be in the range 5000 to 15000 inclusive.",
         ),
         (
             "streams.num.standby.replicas",
             "3",
-            "streams.num.standby.replicas must be less than or equal to group.streams.max.standby.replicas",
+            "streams.num.standby.replicas must be less than or equal to 2",
         ),
     ] {
         assert_eq!(
