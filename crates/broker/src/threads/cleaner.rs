@@ -11,7 +11,6 @@ use ottla_config::BrokerConfig;
 use ottla_node::{CleaningFault, CleaningJob, Node};
 use ottla_storage::{CleanError, Cleaned, OffsetMap};
 use ottla_types::Saturate;
-use parking_lot::Mutex;
 use tracing::{error, info, warn};
 
 use super::{Threads, dispatch::Dispatch, rate::Rate};
@@ -75,7 +74,7 @@ struct CleanerPool {
     node: Arc<Node>,
     clock: Clock,
     dispatch: Dispatch,
-    rate: Arc<Mutex<Rate>>,
+    rate: Arc<Rate>,
     stopped: Receiver<()>,
 }
 
@@ -142,7 +141,7 @@ struct CleanerThread {
     clock: Clock,
     dispatch: Dispatch,
     stopped: Receiver<()>,
-    rate: Arc<Mutex<Rate>>,
+    rate: Arc<Rate>,
     map: OffsetMap,
 }
 
@@ -183,9 +182,9 @@ impl CleanerThread {
             ..
         } = self;
         let mut pace = |bytes: u64| {
-            let limit = node.config().logs.cleaner_io_max_bytes_per_second;
-            let pause = rate.lock().pause(clock.mono(), bytes, limit);
-            wait(stopped, pause)
+            let limit = || node.config().logs.cleaner_io_max_bytes_per_second;
+            let read = || (clock.mono(), limit());
+            rate.pace(bytes, read, |pause| wait(stopped, pause))
         };
         match node.clean(clock.now(), &job, map, &mut pace) {
             Ok(cleaned) => {

@@ -9,7 +9,6 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use ottla_config::BrokerConfig;
 use ottla_node::{Move, MoveStep, Node};
 use ottla_types::Saturate;
-use parking_lot::Mutex;
 use tracing::{error, info};
 
 use super::{Threads, dispatch::Dispatch, rate::Rate};
@@ -31,7 +30,7 @@ struct MoverThread {
     dispatch: Dispatch,
     wakeups: Receiver<()>,
     stopped: Receiver<()>,
-    rate: Arc<Mutex<Rate>>,
+    rate: Arc<Rate>,
 }
 
 /// Starts the threads; a message on `wakeups` wakes one of them. If a thread is stopped during a move, the partial copy
@@ -43,7 +42,7 @@ pub(crate) fn start(
     dispatch: &Dispatch,
     wakeups: &Receiver<()>,
 ) -> Result<Threads, StartError> {
-    let rate = Arc::new(Mutex::new(Rate::default()));
+    let rate = Arc::new(Rate::default());
     let count = config.logs.move_threads.max(1);
     Threads::start("log-mover", count, &dispatch.failed, |_, stopped| {
         let thread = MoverThread {
@@ -95,8 +94,8 @@ impl MoverThread {
             let mut out = Vec::new();
             let step = self.node.step_move(self.clock.now(), moving, &mut out);
             self.dispatch.carry_out(out);
-            let pause = match step {
-                Ok(MoveStep::Copied(bytes)) => self.pause(bytes),
+            let bytes = match step {
+                Ok(MoveStep::Copied(bytes)) => bytes,
                 Ok(MoveStep::Waiting) => return self.wait(RETRY_INTERVAL),
                 Ok(MoveStep::Done) => {
                     info!("Finished moving {} between log directories", moving.name());
@@ -111,19 +110,20 @@ impl MoverThread {
                     return true;
                 }
             };
-            if !self.wait(pause) {
+            if !self.pace(bytes) {
                 return false;
             }
         }
         true
     }
 
-    /// The pause after copying `bytes` that keeps the rate below the limit.
+    /// Sleeps until the limit allows the copied `bytes`. Returns `false` if the thread must stop.
     #[expect(clippy::cast_precision_loss, reason = "a rate need not be exact")]
-    fn pause(&self, bytes: u64) -> Duration {
-        let limit: u64 = self.node.config().logs.move_max_bytes_per_second.saturate();
-        self.rate
-            .lock()
-            .pause(self.clock.mono(), bytes, limit as f64)
+    fn pace(&self, bytes: u64) -> bool {
+        let read = || {
+            let limit: u64 = self.node.config().logs.move_max_bytes_per_second.saturate();
+            (self.clock.mono(), limit as f64)
+        };
+        self.rate.pace(bytes, read, |pause| self.wait(pause))
     }
 }
