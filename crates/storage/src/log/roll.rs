@@ -235,10 +235,10 @@ impl Log {
     }
 }
 
-/// The number of entries in a full index.
+/// The number of entries in a full index. With fewer than two in the time index, each batch gets its own segment.
 fn capacity<E: Entry>(bytes: u64) -> usize {
     let bytes: usize = bytes.saturate();
-    (bytes / E::SIZE).max(2)
+    bytes / E::SIZE
 }
 
 /// Index entries hold positions in 31 bits.

@@ -56,7 +56,7 @@ fn configs() -> impl Strategy<Value = LogConfig> {
     (
         prop_oneof![Just(400_u64), Just(2_000), Just(1 << 20)],
         prop_oneof![Just(0_u64), Just(100), Just(300)],
-        prop_oneof![Just(24_u64), Just(1 << 20)],
+        prop_oneof![Just(12_u64), Just(24), Just(1 << 20)],
         prop_oneof![Just(50_i64), Just(i64::MAX)],
         any::<bool>(),
     )

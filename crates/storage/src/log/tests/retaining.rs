@@ -178,13 +178,16 @@ fn a_segment_is_closed_by_size_time_index_and_offset() {
     assert!(log.roll_if_old(at(252)).unwrap());
     assert!(!log.roll_if_old(at(999)).unwrap(), "an empty one stays");
 
-    let log = open(LogConfig {
-        segment_index_bytes: 16,
-        index_interval_bytes: 0,
-        ..LogConfig::default()
-    });
-    append_each(&log, 6);
-    assert_eq!(bases(&log), [0, 2, 4], "index");
+    for (segment_index_bytes, batches) in [(4, 1), (12, 1), (23, 1), (24, 2)] {
+        let log = open(LogConfig {
+            segment_index_bytes,
+            index_interval_bytes: 0,
+            ..LogConfig::default()
+        });
+        append_each(&log, 6);
+        let expected: Vec<i64> = (0..6).step_by(batches).collect();
+        assert_eq!(bases(&log), expected, "index of {segment_index_bytes}");
+    }
 
     let log = open(LogConfig::default());
     append(&log, &["a"]);
