@@ -29,7 +29,7 @@ impl RemoteLogs {
         }
         let (purpose, timestamp) = match query {
             OffsetQuery::LatestTiered | OffsetQuery::PendingUpload => {
-                return self.upload_offset(partition, query).map(Poll::Ready);
+                return self.upload_offset(partition, query, bound).map(Poll::Ready);
             }
             OffsetQuery::Timestamp(timestamp) => (Purpose::Search, WallMs(timestamp)),
             OffsetQuery::MaxTimestamp => {
@@ -69,24 +69,27 @@ impl RemoteLogs {
         &self,
         partition: &Partition,
         query: OffsetQuery,
+        bound: ReadBound,
     ) -> Result<FoundOffset, ErrorCode> {
+        let visible_end = partition.visible_end(bound);
         let log = partition.log();
         let (history, local_start) = (history_of(&log), log.local_start_offset());
         let catalogue = self.catalogue.read();
-        let Some(remote) = catalogue.loaded_log(partition.id())? else {
-            return Ok(FoundOffset::NONE);
+        let remote = catalogue.loaded_log(partition.id())?;
+        let offset = match (query, remote.filter(|it| it.finished_bytes() > 0)) {
+            (OffsetQuery::PendingUpload, Some(remote)) => {
+                Some(uploaded_end(remote, &history, local_start))
+            }
+            // A log that starts before its first segment has uploads which the catalogue does not show.
+            (OffsetQuery::PendingUpload, None) => {
+                (log.log_start_offset() == local_start).then_some(local_start)
+            }
+            (_, Some(remote)) => Some(uploaded_end(remote, &history, local_start).plus(-1))
+                .filter(|last| remote.locate(&history, *last).is_some()),
+            (_, None) => None,
         };
-        let end = uploaded_end(remote, &history, local_start);
-        let offset = match query {
-            OffsetQuery::LatestTiered if remote.locate(&history, end.plus(-1)).is_some() => {
-                end.plus(-1)
-            }
-            OffsetQuery::PendingUpload
-                if remote.finished_bytes() > 0 && end < log.log_end_offset() =>
-            {
-                end
-            }
-            _ => return Ok(FoundOffset::NONE),
+        let Some(offset) = offset.filter(|it| *it < visible_end) else {
+            return Ok(FoundOffset::NONE);
         };
         Ok(FoundOffset {
             offset,

@@ -130,3 +130,14 @@ fn list_offsets_answers_as_apache_kafka_does() {
     script.wait_for_local_start(T, 76);
     script.check_answers([76, 47, 75, 76, 75, -1, -1]);
 }
+
+#[test]
+fn the_log_start_is_pending_before_the_first_upload() {
+    let mut script = Script::new(&[]);
+    script.create(T, &[1, 2], &[("internal.segment.bytes", "2048")]);
+    script.write_offsets(0..4, None);
+    script.check_answers([4, 0, 2, 0, -1, 0, 2]);
+
+    script.delete_records(T, 1);
+    script.check_answers([4, 1, 2, 1, -1, 1, 2]);
+}
