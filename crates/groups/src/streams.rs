@@ -74,6 +74,15 @@ pub(crate) struct Progress {
     endpoint_epoch: Option<i32>,
     /// The last report of each member on the states of its tasks.
     task_offsets: BTreeMap<Arc<str>, TaskOffsets>,
+    /// The epoch that came in one response with a member's current tasks. A member that sends it knows them.
+    told_with: BTreeMap<Arc<str>, i32>,
+}
+
+impl Progress {
+    fn forget_member(&mut self, id: &str) {
+        self.task_offsets.remove(id);
+        self.told_with.remove(id);
+    }
 }
 
 /// The configuration of a topology, and what it was made from.

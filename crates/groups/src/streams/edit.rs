@@ -82,7 +82,7 @@ impl Edit<'_> {
 
     pub(super) fn remove_member(&mut self, id: &Arc<str>) {
         self.group.remove_member(id);
-        self.group.progress.task_offsets.remove(id);
+        self.group.progress.forget_member(id);
         let tags = self.state().epoch.configs.get(RACK_AWARE_TAGS).cloned();
         self.raise_epoch(true, tags.unwrap_or_default());
     }

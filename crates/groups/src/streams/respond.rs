@@ -53,7 +53,17 @@ impl Edit<'_> {
         let is_joining = heartbeat.request.member_epoch == JOIN;
         let has_changed = !current.assigned.keys().eq(former.current.assigned.keys());
         let has_moved = member.metadata.endpoint != former.metadata.endpoint;
-        let is_told = is_joining || has_changed || heartbeat.has_missed_tasks(current);
+        let told_with = &mut self.group.progress.told_with;
+        let is_acknowledged =
+            told_with.get(&heartbeat.member_id) == Some(&heartbeat.request.member_epoch);
+        let may_have_missed = !is_acknowledged && heartbeat.reports_other_tasks(current);
+        let is_told = is_joining || has_changed || may_have_missed;
+        if is_told && current.epoch != former.current.epoch {
+            told_with.insert(Arc::clone(&heartbeat.member_id), current.epoch);
+        } else if has_changed || current.epoch != heartbeat.request.member_epoch && !is_told {
+            // The member can now have its epoch without knowing its tasks.
+            told_with.remove(&heartbeat.member_id);
+        }
         let epoch = &mut self.group.progress.endpoint_epoch;
         if is_told && member.metadata.endpoint.is_some() || has_moved {
             *epoch = Some(epoch.map_or(0, |epoch| epoch.saturating_add(1)));
@@ -175,9 +185,9 @@ impl Edit<'_> {
 }
 
 impl Heartbeat<'_> {
-    /// Whether the member reports other tasks than it has: an earlier answer was lost. Apache Kafka
+    /// Whether the member reports other tasks than it has, as it does after a lost response. Apache Kafka
     /// 4.3 does not tell them again, so that the tasks have no owner until the member joins again.
-    fn has_missed_tasks(&self, current: &CurrentAssignment) -> bool {
+    fn reports_other_tasks(&self, current: &CurrentAssignment) -> bool {
         let owned = self.owned.as_ref();
         owned.is_some_and(|owned| !owned.iter().eq(current.assigned.keys()))
     }

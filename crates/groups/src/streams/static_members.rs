@@ -58,7 +58,7 @@ impl Edit<'_> {
             return;
         };
         self.group.remove_member(former);
-        self.group.progress.task_offsets.remove(former);
+        self.group.progress.forget_member(former);
         self.put(Change::Member(Arc::clone(id), Some(member.metadata)));
         self.put(Change::Target(
             Arc::clone(id),
