@@ -54,6 +54,7 @@ final class Meters {
 
     private static class Shared {
         public void stop() { }
+        public void processWith(Object processor, Object name, Object context) { }
     }
 
     @SuppressWarnings("unchecked")
