@@ -59,7 +59,21 @@ impl Configuration {
     }
 }
 
+/// Existing repartition topics influence the counts only if the computed ones do not fit. Otherwise a topic that is
+/// created later than the others, or again, could get another count than its changelogs have.
 fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, TopicFault> {
+    match count_tasks_keeping(topology, topics, &Topics::default()) {
+        Err(TopicFault::Mismatch(_)) => count_tasks_keeping(topology, topics, topics),
+        outcome => outcome,
+    }
+}
+
+/// `kept` has the repartition topics that may keep their counts.
+fn count_tasks_keeping(
+    topology: &Topology,
+    topics: &Topics,
+    kept: &Topics,
+) -> Result<TaskCounts, TopicFault> {
     let subtopologies = topology.subtopologies.values();
     let sources = subtopologies.flat_map(|part| &part.source_topics);
     let missing = sources.clone().filter(|name| topics.get(name).is_none());
@@ -70,7 +84,7 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
     let existing = |name: &Arc<str>| topics.get(name).map(Topic::partition_count);
     let counts = sources.filter_map(|name| Some((Arc::clone(name), existing(name)?)));
     let mut counts: BTreeMap<_, _> = counts.collect();
-    count_repartition_topics(topology, topics, &mut counts)?;
+    count_repartition_topics(topology, kept, &mut counts)?;
     copartition(topology, &mut counts)?;
 
     let mut configured = TaskCounts::default();
@@ -124,11 +138,11 @@ fn count_tasks(topology: &Topology, topics: &Topics) -> Result<TaskCounts, Topic
 ///
 /// The topics can form a loop, as in a foreign-key join. So, as in Apache Kafka, the subtopologies take turns in rounds,
 /// and each sizes its sinks as soon as one of its inputs has a count. The result depends on their order, which differs
-/// between Kafka's two protocols. An existing topic therefore keeps any count that is also that of a source topic or
+/// between Kafka's two protocols. A topic of `kept` therefore keeps any count that is also that of a source topic or
 /// of a repartition topic with a fixed count.
 fn count_repartition_topics(
     topology: &Topology,
-    topics: &Topics,
+    kept: &Topics,
     counts: &mut BTreeMap<Arc<str>, i32>,
 ) -> Result<(), TopicFault> {
     let mut parts = Vec::from_iter(&topology.subtopologies);
@@ -158,7 +172,7 @@ fn count_repartition_topics(
         };
         is_done[at] = true;
         for sink in &parts[at].repartition_sinks {
-            let existing = topics.get(sink).map(Topic::partition_count);
+            let existing = kept.get(sink).map(Topic::partition_count);
             let count = existing.filter(|it| origins.contains(it));
             counts
                 .entry(Arc::clone(sink))

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_protocol::messages::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
-    streams_group_heartbeat_request::{Subtopology, TopicInfo, Topology},
+    streams_group_heartbeat_request::{CopartitionGroup, Subtopology, TopicInfo, Topology},
 };
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{TestNode, config};
@@ -97,6 +97,59 @@ fn a_member_gets_its_tasks_once_the_topics_of_the_stores_exist() {
     let image = node.node().image();
     let changelog = image.topics().by_name("app-store-changelog");
     assert_eq!(changelog.expect("a topic").partitions.len(), 2);
+}
+
+/// An application that repartitions `clicks`, joins it with `orders`, and aggregates the result by another key.
+fn join_and_aggregate() -> Topology<'static> {
+    let internal = |name: &'static str| {
+        vec![TopicInfo {
+            name: name.into(),
+            replication_factor: 1,
+            ..TopicInfo::default()
+        }]
+    };
+    let repartition = Subtopology {
+        subtopology_id: "0".into(),
+        source_topics: vec!["clicks".into()],
+        repartition_sink_topics: vec!["joined".into()],
+        ..Subtopology::default()
+    };
+    let join = Subtopology {
+        subtopology_id: "1".into(),
+        source_topics: vec!["orders".into()],
+        repartition_source_topics: internal("joined"),
+        repartition_sink_topics: vec!["grouped".into()],
+        copartition_groups: vec![CopartitionGroup {
+            source_topics: vec![0],
+            repartition_source_topics: vec![0],
+            ..CopartitionGroup::default()
+        }],
+        ..Subtopology::default()
+    };
+    let aggregate = Subtopology {
+        subtopology_id: "2".into(),
+        repartition_source_topics: internal("grouped"),
+        state_changelog_topics: internal("changelog"),
+        ..Subtopology::default()
+    };
+    Topology {
+        subtopologies: vec![repartition, join, aggregate],
+        ..Topology::default()
+    }
+}
+
+#[test]
+fn a_repartition_topic_that_is_created_late_fits_the_existing_changelog() {
+    let mut node = node();
+    for (name, count) in [("clicks", 4), ("joined", 2), ("changelog", 4)] {
+        node.create_topic(name, count, &[]);
+    }
+    let first = beat(&mut node, 0, Some(join_and_aggregate()));
+    assert!(first.missing_topics().is_some(), "{:?}", first.statuses);
+    node.advance(Duration::from_secs(2));
+    let image = node.node().image();
+    let grouped = image.topics().by_name("grouped");
+    assert_eq!(grouped.expect("a topic").partitions.len(), 4);
 }
 
 #[test]
