@@ -6,6 +6,9 @@ use crate::{
     terms::RACK_AWARE_SELECTOR,
 };
 
+/// Each cleaner thread needs more than this share of `log.cleaner.dedupe.buffer.size`.
+const DEDUPE_BYTES_PER_THREAD: i64 = 1_048_576;
+
 /// A key and its bounds.
 macro_rules! bounded {
     ($group:literal, $name:literal) => {
@@ -37,6 +40,12 @@ pub(crate) fn check_single_values(config: &BrokerConfig) -> Result<(), ConfigErr
                 )
         )
     };
+    config.check_scrub_interval()?;
+    let logs = &config.logs;
+    require(
+        logs.cleaner_threads > 0 && logs.cleaner_dedupe_buffer_bytes > DEDUPE_BYTES_PER_THREAD,
+        Requirement::DedupeBuffer,
+    )?;
     let first = broken(config, false).find(is_of_one_value);
     first.map_or(Ok(()), Err)
 }
@@ -102,7 +111,7 @@ fn logs(config: &BrokerConfig) -> Outcomes {
         ),
         require(retention != Some(0), Requirement::Retention),
         require(
-            per_thread.is_some_and(|bytes| bytes > 1_048_576),
+            per_thread.is_some_and(|bytes| bytes > DEDUPE_BYTES_PER_THREAD),
             Requirement::DedupeBuffer,
         ),
         require(

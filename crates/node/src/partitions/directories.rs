@@ -89,6 +89,8 @@ pub struct Directory {
     first_dirty: Mutex<PartitionOffsets>,
     partitions: AtomicU64,
     is_cordoned: AtomicBool,
+    /// Whether `cordoned.log.dirs` names it, even if the metadata version has no cordons.
+    is_avoided: AtomicBool,
     is_unconfirmed: AtomicBool,
     listed: ListedReplicas,
     /// Its copy of the node's history at the start.

@@ -528,9 +528,23 @@ fn a_request_to_a_controller_can_only_remove_cordons() {
 }
 
 #[test]
-fn cordons_wait_for_their_metadata_version() {
+fn a_controller_refuses_background_settings_that_every_broker_would_skip() {
+    let (_, mut node) = node();
+    node.use_controller_listener(true);
+    for (key, refused, accepted) in [
+        ("ottla.scrub.interval.ms", "0", "-1"),
+        ("log.cleaner.threads", "0", "2"),
+        ("log.cleaner.dedupe.buffer.size", "1048576", "4000000"),
+    ] {
+        let code = node.configure((4, ""), key, refused);
+        assert_eq!(code, ErrorCode::INVALID_REQUEST, "{key}");
+        assert_eq!(node.configure((4, ""), key, accepted), OK, "{key}");
+    }
+}
+
+/// A node whose metadata version has no cordons. Its metadata log is in `/data`.
+fn node_before_cordons(config: BrokerConfig) -> TestNode {
     let disk = Arc::new(MemoryFileSystem::new());
-    let config = config(&[("cordoned.log.dirs", "*")]);
     let fs: Arc<dyn ottla_storage::fs::FileSystem> = Arc::<MemoryFileSystem>::clone(&disk);
     // The cluster id is that of every `TestNode`.
     let cluster_id = Some("4L6g3nShT-eMCtK--X86sw");
@@ -542,7 +556,22 @@ fn cordons_wait_for_their_metadata_version() {
         .map(|it| it.encode().expect("a record"));
     snapshot::write_bootstrap(&*fs, Path::new("/data"), records.collect(), WallMs(0))
         .expect("a file");
-    let mut node = TestNode::start(disk, config).expect("a start");
+    TestNode::start(disk, config).expect("a start")
+}
+
+#[test]
+fn a_listed_directory_is_avoided_before_the_metadata_version_of_cordons() {
+    let settings = [("log.dirs", "/data,/b"), ("cordoned.log.dirs", "/data")];
+    let mut node = node_before_cordons(config(&settings));
+    assert_eq!(node.create_topic("t", 4, &[]).error_code, OK);
+    let (partitions, b) = (node.node().all_partitions(), id_of(&node, "/b"));
+    let places = Vec::from_iter(partitions.iter().map(|it| it.directory()));
+    assert_eq!(places, [b; 4]);
+}
+
+#[test]
+fn cordons_wait_for_their_metadata_version() {
+    let mut node = node_before_cordons(config(&[("cordoned.log.dirs", "*")]));
     assert_eq!(cordoned(&mut node), [""; 0]);
     assert_eq!(cordon(&mut node, ""), ErrorCode::INVALID_CONFIG);
     assert_eq!(node.create_topic("t", 1, &[]).error_code, OK);

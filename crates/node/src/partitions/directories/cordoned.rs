@@ -23,20 +23,19 @@ impl Directory {
 }
 
 impl Directories {
-    /// Applies `cordoned.log.dirs`. It is ignored at a metadata version at which the controller would not honour it.
+    /// Applies `cordoned.log.dirs`. At a metadata version at which the controller would not honour it, no directory counts
+    /// as cordoned, but new replicas still go to the others if there are any.
     pub(crate) fn cordon(&self, config: &BrokerConfig, version: MetadataVersion) {
-        let paths: &[String] = if version.has_cordoned_directories() {
-            &config.logs.cordoned_dirs
-        } else {
-            &[]
-        };
+        let paths = &config.logs.cordoned_dirs;
         let dir_indexes: Vec<usize> = paths
             .iter()
             .filter_map(|path| self.index_of(path))
             .collect();
         let is_all = paths.iter().any(|path| path == ALL);
         for (dir_index, directory) in self.all.iter().enumerate() {
-            let is_cordoned = is_all || dir_indexes.contains(&dir_index);
+            let is_named = is_all || dir_indexes.contains(&dir_index);
+            let is_cordoned = is_named && version.has_cordoned_directories();
+            directory.is_avoided.store(is_named, Ordering::Relaxed);
             directory.is_cordoned.store(is_cordoned, Ordering::Relaxed);
         }
     }

@@ -125,7 +125,7 @@ impl Directories {
         let emptiest = || {
             online().min_by_key(|(_, directory)| {
                 (
-                    directory.is_cordoned(),
+                    directory.is_avoided.load(Ordering::Relaxed),
                     directory.space.is_full() || directory.condition().hangs(),
                     count(directory),
                 )

@@ -167,6 +167,7 @@ impl Directories {
                 first_dirty: Mutex::new(first_dirty),
                 partitions: AtomicU64::new(0),
                 is_cordoned: AtomicBool::new(false),
+                is_avoided: AtomicBool::new(false),
                 // The marker beside the metadata log concerns replicas, not that directory.
                 is_unconfirmed: AtomicBool::new(is_unconfirmed && handle.path() != metadata_path),
                 listed: ListedReplicas::new(listed),
