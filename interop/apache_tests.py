@@ -71,13 +71,17 @@ def choose(classes: list[TestClass], words: list[str], part: tuple[int, int]) ->
     methods: dict[TestClass, set[str]] = {} if words else {test: set(test.methods) for test in classes}
     for word in words:
         name, *method = word.split("#")[:2]
-        found = [test for test in classes if (test.module == name or f".{test.name}".endswith(f".{name}")) and set(method) <= set(test.methods)]
+        named = [test for test in classes if test.module == name or f".{test.name}".endswith(f".{name}")]
+        found = [test for test in named if set(method) <= set(test.methods)]
         if not found:
-            raise Failure(f"no test matches '{word}'; --list prints the classes")
+            hint = f"{named[0].name} has {', '.join(named[0].methods)}" if named else "--list prints the classes"
+            raise Failure(f"no test matches '{word}'; {hint}")
         for test in found:
             methods.setdefault(test, set()).update(method or test.methods)
     chosen = [replace(test, methods=tuple(sorted(some)), is_partial=len(some) < len(test.methods)) for test, some in methods.items()]
     chosen.sort(key=lambda test: (-len(test.methods), test.name))
+    if part[0] > len(chosen):
+        raise Failure(f"part {part[0]} of {len(chosen)} classes is empty")
     return chosen[part[0] - 1 :: part[1]]
 
 
@@ -85,9 +89,11 @@ def rows_of(results: Results, test: TestClass) -> list[Result]:
     return [row for row in results.of_class(test.name) if not test.is_partial or "#" not in row.case or set(row.case.split("#")) & set(test.methods)]
 
 
-def repeat_surprises(results: Results, classes: list[TestClass], expected: Expected) -> int:
-    """Forgets the unexpected failures, so that they run again. A failure outside the cases repeats its whole class."""
-    surprises = {row.case for test in classes for row in rows_of(results, test) if expected.is_surprise(row)}
+def repeat_surprises(run: Run, classes: list[TestClass], expected: Expected) -> int:
+    """Forgets the unexpected failures, except the crashes of this binary. A failure outside the cases repeats its whole class."""
+    results = run.results
+    rows = [row for test in classes for row in rows_of(results, test) if (row.outcome, row.build) != ("crash", run.build)]
+    surprises = {row.case for row in rows if expected.is_surprise(row)}
     unfinished = {f"{class_of(case)}#" for case in surprises}
     results.forget(lambda row: row.case in surprises or row.case in unfinished or class_of(row.case) in surprises)
     return len(surprises)
@@ -97,10 +103,9 @@ def judge(run: Run, classes: list[TestClass], expected: Expected, counts_matter:
     """Prints the totals, and returns the reasons why the run has failed."""
     rows = [row for test in classes for row in rows_of(run.results, test)]
     passed = {row.case for row in rows if row.outcome == "pass"}
-    for case in sorted(passed.intersection(row.case for row in run.results.retried())):
+    failed_before = {(row.case, row.build) for row in run.results.retried()}
+    for case in sorted(row.case for row in rows if row.case in passed and (row.case, row.build) in failed_before):
         print(f"passed on a later try: {case}")
-    for row in expected.outdated(rows):
-        print(f"passes, but expected.tsv has a reason for it: {row.case}")
     if older := sum(row.build != run.build for row in rows):
         print(f"{older} results are from another binary")
     surprises = [row for row in rows if expected.is_surprise(row)]
@@ -108,8 +113,10 @@ def judge(run: Run, classes: list[TestClass], expected: Expected, counts_matter:
         "unexpected" if row in surprises else entry.result if row.case not in passed and (entry := expected.reason(row.case)) else row.outcome
         for row in rows
     )
-    print(f"{len(classes)} classes:", ", ".join(f"{count} {name}" for name, count in totals.most_common()) or "no case has run")
+    print(f"{len(classes)} classes:", ", ".join(f"{count} {name}" for name, count in totals.most_common()))
     problems = [f"{row.case}: {row.outcome}: {row.note}" for row in surprises]
+    problems += [f"{row.case} passes; delete its reason from expected.tsv, and run with --record" for row in expected.outdated(rows)]
+    problems += [] if rows else ["no case has run"]
     problems += [f"{test.name} has not run to its end" for test in classes if not run.results.is_finished(test)]
     failing = {class_of(row.case) for row in surprises}
     missing = (expected.missing_passes(test, rows_of(run.results, test)) for test in classes if counts_matter and test.name not in failing)
@@ -121,6 +128,10 @@ def run_tests(options: argparse.Namespace, known: list[TestClass], classes: list
     listed = Expected(expected_file.FILE.read_text(encoding="utf-8"))
     # The reasons describe Ottla, so on Apache Kafka every failure is reported.
     expected = Expected("") if is_apache else listed
+    if not is_apache and "server-start" not in process.run([options.ottla.resolve(), "--help"], timeout_s=60):
+        raise Failure(f"{options.ottla} is not Ottla")
+    for left_by_a_kill in options.out.glob("worker-*"):
+        shutil.rmtree(left_by_a_kill)
     if not options.resume:
         for name in ("results.tsv", "retried.tsv"):
             (options.out / name).unlink(missing_ok=True)
@@ -139,7 +150,7 @@ def run_tests(options: argparse.Namespace, known: list[TestClass], classes: list
     build = hashlib.sha256(binary.read_bytes()).hexdigest()[:8] if binary else "apache"
     run = Run(binary, build, options.out, Results(options.out), listed.excluded(), show)
     for attempt in range(options.tries):
-        if count := repeat_surprises(run.results, classes, expected):
+        if count := repeat_surprises(run, classes, expected):
             print(f"Running {count} failed cases again", flush=True)
         run_classes(run, classes, options.jobs if attempt == 0 else (options.jobs + 1) // 2)
     problems = judge(run, classes, expected, counts_matter=not is_apache and not options.record)
@@ -147,8 +158,9 @@ def run_tests(options: argparse.Namespace, known: list[TestClass], classes: list
     if not options.record:
         return problems + [f"{name} is in expected.tsv, but not in the jars" for name in sorted(expected.classes() - names)]
     whole = {test: rows_of(run.results, test) for test in classes}
-    problems += [f"remove the reason for {row.case}" for rows in whole.values() for row in expected.outdated(rows)]
     if not problems:
+        for change in filter(None, (expected.missing_passes(test, rows) for test, rows in whole.items() if test.name in expected.classes())):
+            print(f"recorded although {change}")
         recounted = expected.recounted(whole, names)
         expected_file.FILE.write_text(recounted.text(), encoding="utf-8")
         manual.update(recounted)

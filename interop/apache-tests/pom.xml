@@ -62,6 +62,7 @@
       <id>4.3.1</id>
       <activation><property><name>release</name><value>4.3.1</value></property></activation>
       <dependencies>
+        <dependency><groupId>${kafka}</groupId><artifactId>kafka-streams-scala_2.13</artifactId><version>${release}</version></dependency>
         <dependency><groupId>${kafka}</groupId><artifactId>connect-mirror</artifactId><version>${release}</version></dependency>
         <dependency><groupId>${kafka}</groupId><artifactId>connect-mirror</artifactId><version>${release}</version><classifier>test</classifier></dependency>
         <dependency><groupId>${kafka}</groupId><artifactId>kafka-clients-integration-tests</artifactId><version>${release}</version><classifier>test</classifier></dependency>

@@ -23,16 +23,24 @@ final class Plugins {
         if (settings.getProperty(AUTHORIZER, "").endsWith("TestableStandardAuthorizer")) {
             settings.put(AUTHORIZER, "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
         }
-        nameUnsecuredValidator(settings);
+        completeOAuth(settings);
         if (settings.getProperty(STORE, "").matches(".*\\.(LocalTieredStorage|NoOpRemoteStorageManager)")) useDirectoryAsStore(settings, clusterId);
     }
 
-    /** Unlike Kafka, Ottla accepts unsigned tokens only if their handler is named. Such a test goes on, but never counts as passed. */
-    private static void nameUnsecuredValidator(Properties settings) {
+    /**
+     * Unlike Kafka, Ottla accepts unsigned tokens only if their handler is named, and needs a token for the inter-broker listener. A test that
+     * lacks one of them goes on, but never counts as passed.
+     */
+    private static void completeOAuth(Properties settings) {
         if (!settings.getProperty("sasl.enabled.mechanisms", "").contains("OAUTHBEARER")) return;
         for (String listener : settings.getProperty("listeners").split(",")) {
-            String key = "listener.name." + listener.split(":")[0].strip().toLowerCase(Locale.ROOT) + ".oauthbearer.sasl.server.callback.handler.class";
-            if (settings.putIfAbsent(key, OAuthBearerUnsecuredValidatorCallbackHandler.class.getName()) == null) Results.addedSetting = key;
+            String prefix = "listener.name." + listener.split(":")[0].strip().toLowerCase(Locale.ROOT) + ".oauthbearer.";
+            String handler = prefix + "sasl.server.callback.handler.class", jaas = prefix + "sasl.jaas.config";
+            if (settings.putIfAbsent(handler, OAuthBearerUnsecuredValidatorCallbackHandler.class.getName()) == null) Results.addedSetting = handler;
+            if (settings.getProperty(jaas, "").endsWith(" required ;")) {
+                settings.put(jaas, settings.getProperty(jaas).replace(";", "unsecuredLoginStringClaim_sub=\"broker\";"));
+                Results.addedSetting = jaas;
+            }
         }
     }
 

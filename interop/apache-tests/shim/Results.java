@@ -98,7 +98,8 @@ final class Results implements TestExecutionListener {
                 report(outcome, outcome.equals("internals") ? internals : summary(failure));
                 return;
             }
-            if (test.isTest() || isClass && !hasFailures) Utils.delete(logs().toFile());
+            Path logs = logs();
+            if ((test.isTest() || isClass && !hasFailures) && Node.RUNNING.stream().noneMatch(node -> node.logsInto(logs))) Utils.delete(logs.toFile());
             if (test.isTest()) report(addedSetting != null ? "setting" : hasServer ? "pass" : "no-server", Objects.toString(addedSetting, ""));
         } catch (IOException e) {
             report("fail", "the logs cannot be kept: " + e);

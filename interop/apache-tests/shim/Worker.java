@@ -30,6 +30,8 @@ public final class Worker {
 
     static void tell(String... fields) {
         PARENT.println(String.join("\t", fields));
+        // The runner was killed.
+        if (PARENT.checkError()) Runtime.getRuntime().halt(1);
     }
 
     public static void main(String[] args) throws Exception {

@@ -77,13 +77,19 @@ class Expected:
         return sum(row.outcome == PASS and self.reason(row.case) is None for row in rows)
 
     def missing_passes(self, test: TestClass, rows: list[Result]) -> str | None:
-        """The complaint if cases of a whole class no longer run, or no longer start a server."""
+        """The complaint if cases of a whole class no longer run, no longer start a server, or have slipped under a reason."""
         if test.is_partial:
             return None
         if test.name not in self._passing:
             return f"{test.name} is not in {FILE.name}"
+        for entry, count in self._covered(rows).items():
+            if entry and count > entry.cases:
+                return f"{entry.test}: its reason covers {count} cases, but {entry.cases} are expected"
         found, wanted = self.passes(rows), self._passing[test.name].cases
         return f"{test.name}: {found} cases pass, but {wanted} are expected" if found < wanted else None
+
+    def _covered(self, rows: list[Result]) -> Counter[Entry | None]:
+        return Counter(self.reason(row.case) for row in rows if row.outcome == PASS or row.outcome not in HARMLESS)
 
     def outdated(self, rows: list[Result]) -> list[Result]:
         """The cases that pass although they have a reason. Those that fail on Apache Kafka may do so only sometimes."""
@@ -95,7 +101,7 @@ class Expected:
         entries = [entry for entry in self.entries if class_of(entry.test) in known - names]
         for test, rows in classes.items():
             entries.append(Entry(test.name, PASS, self.passes(rows), f"{test.module} {test.release}"))
-            covered = Counter(self.reason(row.case) for row in rows if row.outcome == PASS or row.outcome not in HARMLESS)
+            covered = self._covered(rows)
             for entry in self._reasons.values():
                 if class_of(entry.test) != test.name:
                     continue

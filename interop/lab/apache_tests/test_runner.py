@@ -47,9 +47,12 @@ class Judging(unittest.TestCase):
             self.assertTrue(EXPECTED.is_surprise(Result(case, outcome)), (case, outcome))
 
     def test_a_case_that_stops_running_is_noticed(self) -> None:
-        for replacement in ([], [Result("a.T#one#1", "no-server")], [Result("a.T#one#1", "aborted")], [Result("a.T#two#3", "pass")]):
+        for replacement in ([], [Result("a.T#one#1", "no-server")], [Result("a.T#one#1", "aborted")]):
             self.assertIn("1 cases pass, but 2", EXPECTED.missing_passes(CLASS, [*replacement, *ROWS[1:]]) or "")
         self.assertIn("is not in", Expected("").missing_passes(CLASS, ROWS) or "")
+
+    def test_a_reason_covers_no_further_cases(self) -> None:
+        self.assertIn("covers 3 cases, but 2", EXPECTED.missing_passes(CLASS, [*ROWS, Result("a.T#two#3", "fail")]) or "")
 
     def test_a_reason_for_a_passing_case_is_outdated(self) -> None:
         passing = Result("a.T#two#1", "pass")

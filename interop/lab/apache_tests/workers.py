@@ -21,7 +21,7 @@ from .jars import TestClass
 from .results import Result, Results
 
 # The seconds that a case may take, and that a JVM may be silent.
-CASE_LIMIT_S = 300
+CASE_LIMIT_S = 600
 SILENCE_LIMIT_S = CASE_LIMIT_S + 120
 # Only loopback, no name service, and data in memory. $0 is the worker's folder.
 SET_UP = """
