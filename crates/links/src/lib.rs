@@ -21,6 +21,7 @@
 //!
 //! K1  every request completes exactly once, with or without a response
 //! K2  no other request is sent on a connection before its ApiVersions request is answered
+//! K3  a connection that begins with a check carries no later request until the caller has accepted it
 
 mod greeting;
 pub mod sasl;
@@ -188,6 +189,8 @@ struct Link<T> {
     waiting: VecDeque<QueuedRequest<T>>,
     sent: VecDeque<SentRequest<T>>,
     next_correlation: i32,
+    /// The number of waiting requests that may be sent before the connection is accepted (K3); `None` for no limit.
+    allowance: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -248,6 +251,7 @@ impl<P: Copy + Ord, T> Links<P, T> {
                 waiting: VecDeque::new(),
                 sent: VecDeque::new(),
                 next_correlation: 0,
+                allowance: None,
             }
         });
         let deadline = now + limit;
@@ -257,6 +261,38 @@ impl<P: Copy + Ord, T> Links<P, T> {
             deadline,
         });
         link.send_waiting(&self.client_id, &mut self.orders, &mut self.completed);
+    }
+
+    /// Opens a connection with `check` as its first request, unless the connection exists. Later requests wait until
+    /// [`Self::accept`] is called, and fail if the connection is closed instead (K3).
+    #[doc(hidden)]
+    pub fn open_checked(
+        &mut self,
+        now: Mono,
+        (purpose, address): (P, &Address),
+        check: impl FnOnce() -> (OutgoingRequest, T),
+        limit: Duration,
+    ) {
+        let key = (purpose, address.clone());
+        if !self.links.contains_key(&key) {
+            let (request, context) = check();
+            self.send(now, (purpose, address), request, context, limit);
+            if let Some(link) = self.links.get_mut(&key) {
+                link.allowance = Some(1);
+            }
+        }
+    }
+
+    /// Sends the requests that wait behind the check of [`Self::open_checked`].
+    #[doc(hidden)]
+    pub fn accept(&mut self, purpose: P, address: &Address) {
+        // A connection that has not sent its check is newer than the one that the caller has judged.
+        if let Some(link) = self.links.get_mut(&(purpose, address.clone()))
+            && link.allowance == Some(0)
+        {
+            link.allowance = None;
+            link.send_waiting(&self.client_id, &mut self.orders, &mut self.completed);
+        }
     }
 
     /// Completes a request that cannot be sent.
@@ -386,12 +422,14 @@ impl<T> Link<T> {
         let Some(versions) = self.versions.take() else {
             return;
         };
-        while let Some(QueuedRequest {
-            context,
-            request,
-            deadline,
-        }) = self.waiting.pop_front()
+        while self.allowance != Some(0)
+            && let Some(QueuedRequest {
+                context,
+                request,
+                deadline,
+            }) = self.waiting.pop_front()
         {
+            self.allowance = self.allowance.map(|count| count - 1);
             let theirs = versions.get(&request.api.0);
             let version =
                 theirs.and_then(|range| request.api.highest_common_version(range.clone()));

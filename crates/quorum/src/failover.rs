@@ -111,6 +111,7 @@ impl Quorum {
                 lifecycle.controller_changed();
             }
             self.links.close(Purpose::Heartbeats, &former);
+            self.links.close(Purpose::Membership, &former);
             if replaces_silent {
                 self.links.close(Purpose::Commands, &former);
                 self.links.close(Purpose::Envelopes, &former);

@@ -4,10 +4,14 @@
 //! of the quorum, and waits while there is none. A client's command is sent again if its response is lost.
 //! It travels in an [`Envelope`], so that the controller authorizes the client; the commands of the node itself, or
 //! of a program that embeds it, are plain requests.
+//!
+//! Neither has a cluster id, and the leader's address may pass to a controller of another cluster, which would accept
+//! them. So each connection for commands begins with a check of the cluster id.
 
 use std::time::Duration;
 
 use ottla_links::{Address, RawResponse, RequestResult};
+use ottla_protocol::messages::FetchResponse;
 use ottla_raft::{Request, RequestId};
 use ottla_types::{ErrorCode, Mono, Now, RequestToken};
 use tracing::info;
@@ -41,6 +45,8 @@ pub(crate) enum Requester {
 pub(crate) enum RequestContext {
     Raft(RequestId, Request, Address),
     Command(PendingCommand),
+    /// The first request of a connection for commands: does the controller belong to this cluster?
+    ClusterCheck(Purpose, Address),
     /// ApiVersions, sent to a new voter: does it support `kraft.version` 1?
     NewVoter(VoterChange, Requester),
     /// ApiVersions, sent to a broker to see whether it is alive.
@@ -62,6 +68,8 @@ pub(crate) struct PendingCommand {
 const MAX_PENDING_COMMANDS: usize = 10_000;
 /// Pause before the waiting commands are sent again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// The same pause after a controller has failed the check of its cluster id.
+const OTHER_CLUSTER_PAUSE: Duration = Duration::from_secs(1);
 /// Time limit of the response to a heartbeat or registration.
 pub(crate) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Interval of a controller's registrations until the metadata has it.
@@ -232,12 +240,18 @@ impl Quorum {
             envelope: None,
             until: now.mono + HEARTBEAT_TIMEOUT,
         };
-        self.send_command(now, (Purpose::Heartbeats, &address), pending);
+        self.send_command(now, (Purpose::Membership, &address), pending);
         true
     }
 
     fn send_command(&mut self, now: Now, to: (Purpose, &Address), pending: PendingCommand) {
         let limit = pending.until.since(now.mono);
+        // A registration has the cluster id, and a heartbeat has the epoch of a registration.
+        if to.0 != Purpose::Heartbeats {
+            let context = || RequestContext::ClusterCheck(to.0, to.1.clone());
+            let check = || (self.encoder.cluster_check(), context());
+            self.links.open_checked(now.mono, to, check, limit);
+        }
         let request = match &pending.envelope {
             Some(envelope) => envelope
                 .encode()
@@ -271,12 +285,35 @@ impl Quorum {
                 self.on_answered(now, id, &request, &from, &result)
             }
             RequestContext::Command(pending) => self.on_command_answered(now, pending, result),
+            RequestContext::ClusterCheck(purpose, address) => {
+                self.on_cluster_checked(now, (purpose, &address), &result);
+            }
             RequestContext::NewVoter(change, requester) => {
                 return self.add_voter(now, &change, requester, &result);
             }
             RequestContext::Probe(probe) => return self.on_probed(now, &probe, &result),
         }
         Ok(())
+    }
+
+    /// Sends the commands that wait on a new connection, or closes it so that they are repeated until they time out.
+    /// The log line about another cluster comes from the requests of `Raft`, which are refused too.
+    fn on_cluster_checked(&mut self, now: Now, to: (Purpose, &Address), result: &RequestResult) {
+        let is_accepted = match result {
+            // A node that refuses the check as unauthorized or unsupported refuses the commands for the same reason.
+            RequestResult::Answered(answer) => answer
+                .read(FetchResponse::decode)
+                .is_some_and(|it| it.error_code != ErrorCode::INCONSISTENT_CLUSTER_ID),
+            RequestResult::Unsupported => true,
+            // The connection is closed already.
+            _ => return,
+        };
+        if is_accepted {
+            self.links.accept(to.0, to.1);
+        } else {
+            self.links.close(to.0, to.1);
+            self.retry_commands_at = now.mono + OTHER_CLUSTER_PAUSE;
+        }
     }
 
     /// The reply in a response of the controller; `None` if it is malformed. `NOT_CONTROLLER` repeats the request.
@@ -363,7 +400,7 @@ impl Quorum {
         match (pending.requester, reply) {
             (requester, Some(reply)) => self.answer(now, requester, Some(reply)),
             (Requester::Client(_), None) => {
-                self.retry_commands_at = now.mono + RETRY_PAUSE;
+                self.retry_commands_at = self.retry_commands_at.max(now.mono + RETRY_PAUSE);
                 self.pending_commands.push_back(pending);
             }
             (requester, None) => self.answer(now, requester, None),

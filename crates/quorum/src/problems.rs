@@ -73,6 +73,19 @@ impl Quorum {
         self.problems.0.values().next().map(|(line, _)| &**line)
     }
 
+    /// The log line about a quorum member of another cluster, unless this node has heard its own leader since.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn other_cluster(&self) -> Option<&str> {
+        let mut problems = self.problems.0.iter();
+        let found = problems.find(|(subject, (line, at))| {
+            matches!(subject, Subject::Member(_))
+                && self.leader_seen_at <= Some(*at)
+                && line.ends_with(OTHER_CLUSTER)
+        });
+        found.map(|(_, (line, _))| &**line)
+    }
+
     /// Announces a change of the leader. While no leader is reachable, the announcement waits for the first contact.
     pub(crate) fn note_leader(&mut self, leader: BrokerId) {
         if !self.is_leader_lost {
@@ -225,7 +238,8 @@ impl Quorum {
 }
 
 const OTHER_CLUSTER: &str = "The nodes have different cluster ids: correct the controller addresses, or format the \
-                             new node with the cluster id of the others.";
+                             new node with the cluster id of the others. If a controller has formatted a new \
+                             cluster by mistake, check its log.dirs and its working directory.";
 const NOT_AUTHORIZED: &str = "Grant this node ClusterAction on the cluster.";
 
 /// The error, its message if there is one, and the remedy.

@@ -145,6 +145,8 @@ pub(crate) enum Purpose {
     Raft,
     /// Registrations and heartbeats of a broker.
     Heartbeats,
+    /// A controller's own registration and changes of the voter set.
+    Membership,
     /// Commands for the controller.
     Commands,
     /// Forwarded requests of clients, which must not delay ISR changes.

@@ -365,3 +365,71 @@ fn nodes_with_only_compose_variables_form_one_cluster() {
     broker.wait_for("Kafka Server started");
     controller.wait_for("Unfenced broker 2");
 }
+
+/// Asks the broker at `address` to create a topic, and returns the error code.
+fn create_topic(address: &str, name: &str, timeout_ms: i32) -> ErrorCode {
+    use ottla_protocol::messages::{
+        CreateTopicsRequest, CreateTopicsResponse, create_topics_request::CreatableTopic,
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            ..Default::default()
+        }],
+        timeout_ms,
+        ..Default::default()
+    };
+    let frame = encode_request(7, &RequestHeader::default(), &request).unwrap();
+    let mut stream = TcpStream::connect(address).unwrap();
+    stream.write_all(&frame.to_vec().unwrap()).unwrap();
+    let mut length = [0; 4];
+    stream.read_exact(&mut length).unwrap();
+    let mut frame = vec![0; u32::from_be_bytes(length).try_into().unwrap()];
+    stream.read_exact(&mut frame).unwrap();
+    let (_, mut body) = parse_response(ApiKey::CREATE_TOPICS, 7, &frame).unwrap();
+    CreateTopicsResponse::decode(&mut body, 7).unwrap().topics[0].error_code
+}
+
+#[test]
+fn a_broker_forwards_nothing_to_a_controller_of_another_cluster() {
+    let cluster = Cluster::start();
+    let mut broker = cluster.add_broker(&[]);
+    let address = address_in(&broker.wait_for("Listening on PLAINTEXT://"));
+    assert_eq!(create_topic(&address, "before", 60_000), ErrorCode::NONE);
+
+    let listeners = format!(
+        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{}",
+        cluster.controller
+    );
+    let settings = [
+        &listeners,
+        "controller.quorum.voters=1@localhost:0",
+        "controller.listener.names=CONTROLLER",
+    ];
+    let original = cluster.server.kill();
+    // The first request waits in the broker, so it is sent as soon as the address accepts connections.
+    assert_eq!(
+        create_topic(&address, "early", 100),
+        ErrorCode::REQUEST_TIMED_OUT
+    );
+    let other = Server::start_with(TempDir::new().unwrap(), &settings);
+    broker.wait_for("INCONSISTENT_CLUSTER_ID");
+    assert_eq!(
+        create_topic(&address, "late", 2000),
+        ErrorCode::REQUEST_TIMED_OUT
+    );
+    for name in ["early", "late"] {
+        assert_eq!(create_topic(other.address(), name, 60_000), ErrorCode::NONE);
+    }
+
+    let mut health = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    health.args(["health", "--bootstrap-server", &address]);
+    let report = String::from_utf8(health.output().unwrap().stdout).unwrap();
+    assert!(report.contains("INCONSISTENT_CLUSTER_ID"), "{report}");
+
+    other.kill();
+    let _restarted = Server::start_with(original, &settings);
+    assert_eq!(create_topic(&address, "after", 60_000), ErrorCode::NONE);
+}

@@ -7,6 +7,7 @@ use std::{sync::Arc, thread::JoinHandle, time::Duration};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
+use ottla_node::health::{Problem, Raised, Severity};
 use ottla_quorum::{MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
 use ottla_types::{ErrorCode, Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
@@ -113,6 +114,7 @@ impl MetadataThread {
             publisher: publisher_handle,
             backlog: Backlog::new(),
             has_started: false,
+            other_cluster: None,
             is_shutting_down: false,
             must_end: false,
             awaits_shutdown: None,
@@ -147,6 +149,8 @@ struct QuorumThread {
     observer: QuorumObserver,
     backlog: Backlog<MetadataRequest>,
     has_started: bool,
+    /// The health problem of a controller that belongs to another cluster.
+    other_cluster: Option<Raised>,
     is_shutting_down: bool,
     must_end: bool,
     awaits_shutdown: Option<Sender<()>>,
@@ -335,12 +339,25 @@ impl QuorumThread {
         }
     }
 
+    /// Keeps a problem in the health report while a controller's address leads to another cluster.
+    fn report_other_cluster(&mut self) {
+        let raised = self.other_cluster.take();
+        self.other_cluster = self.quorum.other_cluster().map(|line| {
+            raised.unwrap_or_else(|| {
+                let brief = "a controller has another cluster id";
+                let problem = Problem::new(Severity::Failing, brief, line);
+                self.node.problems().raise(problem)
+            })
+        });
+    }
+
     fn turn(&mut self) -> Result<(), MetadataLogError> {
         self.quorum.published(self.publisher.published());
         let directories = self.node.directories();
         self.quorum.cordon(directories.cordoned());
         self.quorum.stay_fenced(directories.has_unreported_loss());
         let outputs = self.quorum.turn(self.clock.now())?;
+        self.report_other_cluster();
         let mut out = Vec::new();
         let mut for_publisher = Vec::new();
         for output in outputs {

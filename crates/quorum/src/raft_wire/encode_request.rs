@@ -43,6 +43,15 @@ impl RequestEncoder {
         }
     }
 
+    /// A Fetch request without partitions. A controller checks the cluster id first, so it answers at once: with
+    /// `INCONSISTENT_CLUSTER_ID` if it belongs to another cluster, and with `INVALID_REQUEST` otherwise.
+    pub(crate) fn cluster_check(&self) -> OutgoingRequest {
+        OutgoingRequest::new(FetchRequest {
+            cluster_id: self.cluster(),
+            ..FetchRequest::default()
+        })
+    }
+
     fn cluster<'a>(&self) -> Option<Cow<'a, str>> {
         Some(Cow::Owned(self.cluster_id.clone()))
     }
