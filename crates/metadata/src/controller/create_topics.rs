@@ -395,7 +395,7 @@ impl Controller {
         let mut brokers = replicas
             .into_iter()
             .filter_map(|id| self.image.cluster().broker(*id));
-        match brokers.find(|it| applies && it.is_cordoned()) {
+        match brokers.find(|it| applies && self.is_cordoned_now(it)) {
             Some(broker) => Err(Refusal::new(
                 ErrorCode::INVALID_REPLICA_ASSIGNMENT,
                 format!(
@@ -404,6 +404,18 @@ impl Controller {
                 ),
             )),
             None => Ok(()),
+        }
+    }
+
+    /// Whether all log directories of a broker are cordoned. A stored `*` or empty list counts at once, since a client
+    /// may see its change before the broker's heartbeat reports it. Only the broker can interpret paths.
+    fn is_cordoned_now(&self, broker: &Broker) -> bool {
+        let (configs, id) = (self.image.configs(), broker.id.to_string());
+        let stored = configs.value(ConfigKind::BROKER, &id, "cordoned.log.dirs");
+        match stored.map(str::trim) {
+            Some("*") => true,
+            Some("") => false,
+            _ => broker.is_cordoned(),
         }
     }
 

@@ -177,6 +177,33 @@ fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_one() {
 }
 
 #[test]
+fn a_stored_cordon_counts_before_the_heartbeat_that_reports_it() {
+    use ottla_metadata::{AlterConfigs, ConfigResource};
+    let store = |world: &mut World, value: &str| {
+        let entry = ("cordoned.log.dirs".to_owned(), Some(value.to_owned()));
+        let resource = ConfigResource {
+            kind: ottla_metadata::ConfigKind::BROKER,
+            name: "3".into(),
+        };
+        let decided = world.decide(AlterConfigs {
+            resources: vec![(resource, vec![entry])],
+            refused: Vec::new(),
+            validate_only: false,
+        });
+        assert_eq!(decided.reply[0].1, Ok(()));
+    };
+    let mut world = world();
+    store(&mut world, "*");
+    let refused = Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT);
+    assert_eq!(reassign(&mut world, Some(&[1, 3])), refused);
+    let mut heartbeat = world.heartbeat_of(3);
+    heartbeat.cordoned_log_dirs = Some(world.broker(3).log_dirs.clone());
+    world.decide(heartbeat).reply.unwrap();
+    store(&mut world, "");
+    assert_eq!(reassign(&mut world, Some(&[1, 3])), Ok(()));
+}
+
+#[test]
 fn a_damaged_replica_hands_over_and_does_not_become_the_only_one() {
     let mut world = world();
     sync(&mut world, &[1, 2]);
