@@ -121,14 +121,21 @@ fn start(
     for warning in system.warnings() {
         warn!("{warning}");
     }
-    info!("Log directories: {}", loaded.config.logs.dirs.join(", "));
+    let directories = ottla_broker::absolute_directories(&loaded.config);
+    info!("Log directories: {directories}");
     let options = Options {
         config: loaded.config,
         cluster_id: loaded.cluster_id,
         loggers,
     };
     let broker = Broker::start_server(options, &defaults, || signals.were_received());
-    let broker = broker.map_err(|error| chain(&error))?;
+    let broker = broker.map_err(|error| {
+        if error.is_unformatted() {
+            format!("{error} The log directories are {directories}.")
+        } else {
+            chain(&error)
+        }
+    })?;
     for warning in deferred.iter().filter(|it| it.holds_with(&broker.config())) {
         warn!("{warning}");
     }

@@ -495,6 +495,16 @@ pub struct Stopped {
     _running: Running,
 }
 
+/// The absolute paths of a node's log directories, for a message. They reveal a wrong working directory.
+#[doc(hidden)]
+#[must_use]
+pub fn absolute_directories(config: &BrokerConfig) -> String {
+    let layout = ottla_storage::directory::Layout::of(config);
+    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let paths = layout.all().map(|it| absolute(it).display().to_string());
+    Vec::from_iter(paths).join(", ")
+}
+
 /// Renames partition directories that belong to no partition of this node.
 fn rename_strays(node: &Node) -> Result<(), StartError> {
     let image = node.image();
@@ -536,10 +546,17 @@ pub(crate) fn open_node(
         warn!("Stopping serving logs in dir {path}");
     }
     if is_new {
-        info!(
-            "Formatting the log directories with metadata.version {}.",
-            MetadataVersion::DEFAULT
-        );
+        let (paths, id) = (absolute_directories(config), &identity.cluster_id);
+        let version = MetadataVersion::DEFAULT;
+        if ottla_quorum::is_sole_voter(config) {
+            info!(
+                "Formatting the log directories {paths} for a new cluster with id {id} and metadata.version {version}."
+            );
+        } else {
+            info!(
+                "Formatting the log directories {paths} for cluster {id} with metadata.version {version}."
+            );
+        }
     }
     let directories = Directories::new(
         fs,

@@ -118,6 +118,13 @@ pub enum StartError {
 }
 
 impl StartError {
+    /// Whether no log directory is formatted. The message of that error names no path.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_unformatted(&self) -> bool {
+        matches!(self, Self::Format(FormatError::Unformatted))
+    }
+
     pub(crate) const fn system(what: &'static str) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::System { what, source }
     }

@@ -70,6 +70,8 @@ mod tiering;
 mod validation;
 
 pub use admin_defaults::AdminDefaults;
+#[doc(hidden)]
+pub use broker::absolute_directories;
 pub use broker::{Broker, Options, Stopped};
 pub use builder::{Builder, EmbeddedCluster, Topic};
 pub use dry_run::{DryRun, DryRunScope};

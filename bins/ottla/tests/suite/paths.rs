@@ -93,3 +93,75 @@ fn a_directory_that_is_named_twice_stops_the_start() {
         assert!(log.contains("Duplicate log directory found"), "{log}");
     }
 }
+
+/// The standard output of a tool that is run against `server`.
+fn run_tool(server: &Server, arguments: &[&str]) -> String {
+    let mut tool = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    tool.args(arguments);
+    tool.args(["--bootstrap-server", server.address()]);
+    String::from_utf8(tool.output().unwrap().stdout).unwrap()
+}
+
+#[tokio::test]
+async fn a_move_to_a_relative_path_is_verified_unless_the_path_is_ambiguous() {
+    let directory = TempDir::new().unwrap();
+    let plan = directory.path().join("plan.json");
+    let command = command(&directory, &["log.dirs=x/a,y/a", "cordoned.log.dirs=y/a"]);
+    let server = Server::spawn(command, directory);
+    let admin = Admin::new(ClientConfig::new(server.address()).unwrap());
+    admin.create_topics(&[NewTopic::new("t")]).await.unwrap();
+    server.wait_for("Created log for partition t-0");
+    for (path, is_there) in [
+        ("x/a", true),
+        ("./x//a/", true),
+        ("y/a", false),
+        ("a", false),
+    ] {
+        let entry = format!(r#""topic":"t","partition":0,"replicas":[1],"log_dirs":["{path}"]"#);
+        let text = format!(r#"{{"version":1,"partitions":[{{{entry}}}]}}"#);
+        fs::write(&plan, text).unwrap();
+        let file = plan.to_str().unwrap();
+        let arguments = [
+            "reassign-partitions",
+            "--verify",
+            "--reassignment-json-file",
+            file,
+        ];
+        let output = run_tool(&server, &arguments);
+        let expected = if is_there {
+            "completed successfully"
+        } else {
+            "is not being moved"
+        };
+        assert!(output.contains(expected), "{path}: {output}");
+    }
+}
+
+#[test]
+fn the_lines_of_a_first_start_have_absolute_paths() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().canonicalize().unwrap().join("a");
+    let path = path.display();
+    let voters = "controller.quorum.voters=1@127.0.0.1:0,2@localhost:0";
+    let output = server::refused(&mut command(&directory, &["log.dirs=a", voters]));
+    let log = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        log.contains(&format!("The log directories are {path}.")),
+        "{log}"
+    );
+
+    let log = Server::spawn(command(&directory, &["log.dirs=a"]), directory).into_log();
+    assert!(log.contains(&format!("Log directories: {path}")), "{log}");
+    assert!(
+        log.contains(&format!("{path} for a new cluster with id ")),
+        "{log}"
+    );
+}
+
+#[test]
+fn health_names_a_cordon_that_keeps_an_internal_topic_from_being_created() {
+    let settings = ["cordoned.log.dirs=*", "offsets.topic.replication.factor=2"];
+    let server = Server::start_with(TempDir::new().unwrap(), &settings);
+    let output = run_tool(&server, &["health"]);
+    assert!(output.contains("(cordoned.log.dirs)"), "{output}");
+}

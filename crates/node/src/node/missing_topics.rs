@@ -61,6 +61,11 @@ impl Node {
             .filter(|it| !it.is_cordoned() && !image.configs().is_drained(it.id))
             .count()
             .saturate();
+        let remedy = if image.cluster().brokers().any(|it| it.is_cordoned()) {
+            "Lift the cordon of a broker (cordoned.log.dirs), start more brokers"
+        } else {
+            "Start more brokers"
+        };
         // Nearly every cluster has consumer groups, but many never see a transaction or a share group.
         let factors = [
             (config.offsets.topic_replication_factor, Severity::Degraded),
@@ -80,7 +85,7 @@ impl Node {
             };
             let reason = match refusal {
                 _ if factor > brokers && is_missing(topic) => format!(
-                    "{setting} is {factor}, and only {brokers} broker(s) can take replicas. Start more brokers, or lower the \
+                    "{setting} is {factor}, and only {brokers} broker(s) can take replicas. {remedy}, or lower the \
                      setting and restart"
                 ),
                 Some((_, reason)) => reason,

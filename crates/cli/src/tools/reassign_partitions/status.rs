@@ -1,10 +1,13 @@
 //! `--list` and `--verify`: the state of reassignments, and the removal of throttles after them.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path, PathBuf},
+};
 
 use ottla_client::{
     Admin, ClientError, ErrorCode, TopicPartition,
-    admin::partitions::{Replica, ReplicaLocation},
+    admin::partitions::{LogDir, Replica, ReplicaLocation},
 };
 use serde_json::json;
 
@@ -111,7 +114,8 @@ pub(super) async fn verify(
     }
     let wanted = Vec::from_iter(target.directories.keys().cloned());
     let mut locations = admin.locate_replicas(&wanted).await?;
-    let replicas = target.directories.iter().map(|(replica, path)| {
+    let directories = resolve_targets(admin, &target, &locations).await?;
+    let replicas = directories.iter().map(|(replica, path)| {
         let location = locations.remove(replica).unwrap_or_default();
         (
             replica,
@@ -135,6 +139,41 @@ pub(super) async fn verify(
         output::json(out, &document(&partitions, &replicas, clears));
     }
     Ok(())
+}
+
+/// The target directory of each replica, spelled as its broker reports it if it can be identified.
+async fn resolve_targets(
+    admin: &Admin,
+    target: &Assignment,
+    locations: &BTreeMap<Replica, ReplicaLocation>,
+) -> Result<BTreeMap<Replica, String>, ClientError> {
+    let targets = target.directories.iter();
+    let mut targets = BTreeMap::from_iter(targets.map(|(it, path)| (it.clone(), path.clone())));
+    let unmatched = targets.iter().filter(|(replica, path)| {
+        let location = locations.get(*replica);
+        location.and_then(|it| it.future.as_ref().or(it.current.as_ref())) != Some(*path)
+    });
+    let mut brokers = Vec::from_iter(unmatched.map(|(replica, _)| replica.broker));
+    brokers.dedup();
+    for (broker, directories) in admin.describe_log_dirs(&brokers).await {
+        let directories = directories?;
+        for (_, path) in targets.iter_mut().filter(|(it, _)| it.broker == broker) {
+            if let Some(directory) = only_match(&directories, path) {
+                path.clone_from(&directory.path);
+            }
+        }
+    }
+    Ok(targets)
+}
+
+/// The directory that `target` names, if there is exactly one. The broker's working directory is unknown, so a relative
+/// path names each directory that ends with its components.
+fn only_match<'a>(directories: &'a [LogDir], target: &str) -> Option<&'a LogDir> {
+    let components = Path::new(target).components();
+    let tail: PathBuf = components.filter(|it| *it != Component::CurDir).collect();
+    let is_named = |it: &&LogDir| !target.is_empty() && Path::new(&it.path).ends_with(&tail);
+    let mut named = directories.iter().filter(is_named);
+    named.next().filter(|_| named.next().is_none())
 }
 
 async fn partition_states<'a>(
