@@ -409,7 +409,7 @@ impl Controller {
 
     /// Whether all log directories of a broker are cordoned. A stored `*` or empty list counts at once, since a client
     /// may see its change before the broker's heartbeat reports it. Only the broker can interpret paths.
-    fn is_cordoned_now(&self, broker: &Broker) -> bool {
+    pub(super) fn is_cordoned_now(&self, broker: &Broker) -> bool {
         let (configs, id) = (self.image.configs(), broker.id.to_string());
         let stored = configs.value(ConfigKind::BROKER, &id, "cordoned.log.dirs");
         match stored.map(str::trim) {

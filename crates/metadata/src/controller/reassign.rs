@@ -129,6 +129,9 @@ impl Controller {
                 self.check_not_cordoned(
                     target.iter().filter(|it| !partition.replicas.contains(it)),
                 )?;
+                if self.leaves_only_cordoned(&original, target) {
+                    self.check_not_cordoned(target)?;
+                }
                 // During a reassignment, the replication factor is that of its target.
                 let is_kept = |id: &&BrokerId| !partition.removing_replicas.contains(id);
                 let (from, to) = (
@@ -146,6 +149,18 @@ impl Controller {
             }
         };
         Ok(self.change_record(topic, index, change, BrokerChange::default()))
+    }
+
+    /// Whether a reassignment removes a partition's last replica on a broker that is not cordoned.
+    fn leaves_only_cordoned(&self, original: &[BrokerId], target: &[BrokerId]) -> bool {
+        let is_cordoned = |id: &BrokerId| {
+            let broker = self.image.cluster().broker(*id);
+            broker.is_some_and(|it| self.is_cordoned_now(it))
+        };
+        let version = self.image.features().metadata_version();
+        version.refuses_cordoned_assignments()
+            && target.iter().all(is_cordoned)
+            && !original.iter().all(is_cordoned)
     }
 }
 

@@ -173,6 +173,7 @@ fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_one() {
     }
     let refused = Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT);
     assert_eq!(reassign(&mut world, Some(&[1, 3])), refused);
+    assert_eq!(reassign(&mut world, Some(&[2])), refused);
     assert_eq!(reassign(&mut world, Some(&[2, 1])), Ok(()));
 }
 
