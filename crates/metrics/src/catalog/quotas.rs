@@ -4,7 +4,7 @@ use crate::metric::declare;
 
 declare! {
     title: "Quotas",
-    introduction: "Served by brokers, for clients that have a quota and were active in its window (`quota.window.num` samples). A label is left out if the quota does not depend on it. Each kind of quota has at most 1,000 series, and none for a name of more than 255 bytes.",
+    introduction: "Served by brokers, for clients that have a quota and were active or throttled in its window (`quota.window.num` samples). A label is left out if the quota does not depend on it. Each kind of quota has at most 1,000 series, and none for a name of more than 255 bytes.",
 
     /// Bytes produced per second.
     PRODUCE_RATE: Gauge ["user", "client_id"] = Confluent "kafka_server_produce_byte_rate";

@@ -6,11 +6,16 @@ use ottla_types::Mono;
 
 use super::{Usage, Window, throttle_time};
 
+/// The longest time for which a throttle keeps its client from being idle.
+const MAX_REPORTED_PAUSE: Duration = Duration::from_secs(60);
+
 /// The recent usage of a client. A sample is dropped when its last event is as old as the window is long.
 #[derive(Debug, Default)]
 pub struct Rate {
     /// The oldest first.
     samples: VecDeque<Sample>,
+    /// The end and the length of the latest throttle. A long one outlasts its sample.
+    last_pause: Option<(Mono, Duration)>,
 }
 
 #[derive(Debug)]
@@ -67,10 +72,18 @@ impl Rate {
         if let Some(sample) = self.samples.back_mut().filter(|_| !time.is_zero()) {
             sample.throttles = sample.throttles.saturating_add(1);
             sample.throttled = sample.throttled.saturating_add(time);
+            self.last_pause = Some((sample.last_event + time.min(MAX_REPORTED_PAUSE), time));
         }
     }
 
-    /// The mean of the recorded throttle times in the window; zero if there are none.
+    /// The length of the latest throttle, if it has not ended before the window.
+    fn recent_pause(&self, now: Mono, window: Window) -> Option<Duration> {
+        let (end, length) = self.last_pause?;
+        (now.since(end) < window.length()).then_some(length)
+    }
+
+    /// The mean of the throttle times that were recorded in the window, or else the one that reaches into it; zero
+    /// if there are none.
     #[must_use]
     pub fn mean_throttle(&self, now: Mono, window: Window) -> Duration {
         let live = self.samples.iter().filter(|it| it.is_live(now, window));
@@ -80,7 +93,9 @@ impl Rate {
                 sum.saturating_add(it.throttled),
             )
         });
-        sum.checked_div(count).unwrap_or_default()
+        sum.checked_div(count)
+            .or_else(|| self.recent_pause(now, window))
+            .unwrap_or_default()
     }
 
     /// The usage in the window, and the seconds over which it is averaged.
@@ -101,9 +116,10 @@ impl Rate {
 
 impl Usage for Rate {
     fn is_idle(&self, now: Mono, window: Window) -> bool {
-        !self
+        let has_usage = self
             .samples
             .back()
-            .is_some_and(|it| it.is_live(now, window))
+            .is_some_and(|it| it.is_live(now, window));
+        !has_usage && self.recent_pause(now, window).is_none()
     }
 }

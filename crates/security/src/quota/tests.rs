@@ -119,6 +119,22 @@ fn a_token_bucket_is_overdrawn_and_refilled() {
 }
 
 #[test]
+fn a_throttle_that_is_longer_than_the_window_stays_visible() {
+    let (at, pause) = (Mono::from_ms, Duration::from_secs(20));
+    let mut rate = Rate::default();
+    rate.record(at(0), window(), 1.0);
+    rate.note_throttle(pause);
+    assert!(!rate.is_idle(at(15_000), window()));
+    assert_eq!(rate.mean_throttle(at(15_000), window()), pause);
+    rate.record(at(20_000), window(), 1.0);
+    assert_eq!(rate.mean_throttle(at(30_999), window()), pause);
+    assert_eq!(rate.mean_throttle(at(31_000), window()), Duration::ZERO);
+
+    rate.note_throttle(Duration::from_secs(86_400));
+    assert!(!rate.is_idle(at(90_999), window()) && rate.is_idle(at(91_000), window()));
+}
+
+#[test]
 fn a_quota_of_zero_gives_the_longest_throttle() {
     let throttle = |extra| Rate::default().throttle(Mono(0), window(), 0.0, extra);
     assert_eq!(
