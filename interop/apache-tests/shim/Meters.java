@@ -25,7 +25,8 @@ final class Meters {
             for (String name : List.of("throttle-time", "byte-rate", "request-time")) {
                 String family = ("kafka_server_" + quota + "_" + name).toLowerCase(Locale.ROOT).replace('-', '_');
                 for (Sample sample : node.samples(family)) {
-                    var tags = Map.of("user", sample.labels().getOrDefault("user", ""), "client-id", sample.labels().getOrDefault("client_id", ""));
+                    var tags = Map.of("user", encoded(sample.labels().getOrDefault("user", "")),
+                        "client-id", sample.labels().getOrDefault("client_id", ""));
                     // The mean of no throttles is 0 in Prometheus, and NaN in Java.
                     metrics.addMetric(metrics.metricName(name, quota, tags), live(() -> node.samples(family).stream()
                         .filter(now -> now.labels().equals(sample.labels()) && now.value() > 0).mapToDouble(Sample::value).findAny().orElse(Double.NaN)));
@@ -63,6 +64,11 @@ final class Meters {
         field.setAccessible(true);
         var key = new MetricName(group, type, name, null, group + ":type=" + type + ",name=" + name + tags);
         ((Map<MetricName, Metric>) field.get(KafkaYammerMetrics.defaultRegistry())).put(key, metric);
+    }
+
+    /** A user's name as Kafka's metrics spell it. */
+    private static String encoded(String user) {
+        return java.net.URLEncoder.encode(user, java.nio.charset.StandardCharsets.UTF_8).replace("*", "%2A").replace("+", "%20");
     }
 
     private static Measurable live(DoubleSupplier value) {

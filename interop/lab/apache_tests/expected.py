@@ -18,6 +18,7 @@ REASONS = {
     "setting": "Added setting",
     "wording": "Message",
     "internals": "JVM objects",
+    "race": "Race",
     "plugin": "Plugin",
     "version": "Version",
     "apache": "Fails on Kafka",
@@ -92,8 +93,8 @@ class Expected:
         return Counter(self.reason(row.case) for row in rows if row.outcome == PASS or row.outcome not in HARMLESS)
 
     def outdated(self, rows: list[Result]) -> list[Result]:
-        """The cases that pass although they have a reason. Those that fail on Apache Kafka may do so only sometimes."""
-        return [row for row in rows if row.outcome == PASS and (entry := self.reason(row.case)) and entry.result != "apache"]
+        """The cases that pass although they have a reason. Two reasons allow either outcome."""
+        return [row for row in rows if row.outcome == PASS and (entry := self.reason(row.case)) and entry.result not in ("apache", "race")]
 
     def recounted(self, classes: dict[TestClass, list[Result]], known: set[str]) -> Expected:
         """The file with the counts of these whole classes, and without the classes that are not `known`."""
