@@ -24,6 +24,8 @@ REASONS = {
     "apache": "Fails on Kafka",
     "host": "Outside host",
 }
+# The reasons of cases that may pass by chance, as when a broker happens to get the producer id 0.
+PASS_BY_CHANCE = ("deliberate", "race", "apache")
 
 
 @dataclass(frozen=True)
@@ -93,8 +95,8 @@ class Expected:
         return Counter(self.reason(row.case) for row in rows if row.outcome == PASS or row.outcome not in HARMLESS)
 
     def outdated(self, rows: list[Result]) -> list[Result]:
-        """The cases that pass although they have a reason. Two reasons allow either outcome."""
-        return [row for row in rows if row.outcome == PASS and (entry := self.reason(row.case)) and entry.result not in ("apache", "race")]
+        """The cases that pass although their reason rules that out."""
+        return [row for row in rows if row.outcome == PASS and (entry := self.reason(row.case)) and entry.result not in PASS_BY_CHANCE]
 
     def recounted(self, classes: dict[TestClass, list[Result]], known: set[str]) -> Expected:
         """The file with the counts of these whole classes, and without the classes that are not `known`."""
