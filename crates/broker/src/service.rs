@@ -236,7 +236,7 @@ impl Service for NodeService {
             connection.set_login_bytes(Some(0));
             connection.set_close_at(Some(self.clock.mono() + self.dispatch.sasl.timeout));
         }
-        // As in Apache Kafka, a plaintext connection without SASL does not count as an authentication.
+        // A plaintext connection without SASL does not count as an authentication, as in Apache Kafka.
         if self.apply_certificate(connection) && connection.is_tls() && !needs_login {
             connection.session.metrics.authenticated_by_tls();
         }

@@ -227,7 +227,7 @@ fn a_change_is_compared_with_the_settings_of_the_broker() {
     }
 }
 
-/// As in Apache Kafka, the controller's settings bound those of groups, and a request to it needs no running broker.
+/// The controller's settings bound those of groups, and a request to it needs no running broker, as in Apache Kafka.
 #[test]
 fn a_controller_checks_what_it_can_know() {
     separate::run(|| {

@@ -44,7 +44,7 @@ impl Coordinator {
         request: &JoinGroupRequest<'static>,
     ) {
         if let Err(code) = self.join_as_classic_member(incoming, request) {
-            // As in Apache Kafka, other refusals have no member id.
+            // `MEMBER_ID_REQUIRED` is the only refusal that carries a member id, as in Apache Kafka.
             let member_id = match code {
                 ErrorCode::MEMBER_ID_REQUIRED => self.member_ids.next_uuid(),
                 _ => String::new(),

@@ -292,7 +292,7 @@ mod tests {
         topology
     }
 
-    /// With the topics `t` and `old` of 4 partitions, and `u` of 2.
+    /// The outcome of a topology in a cluster where the topics `t` and `old` have 4 partitions, and `u` has 2.
     fn configure(text: &str) -> String {
         let mut topics = Topics::default();
         for (name, count) in [("t", 4), ("u", 2), ("old", 4)] {

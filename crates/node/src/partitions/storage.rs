@@ -142,7 +142,7 @@ pub enum FormatError {
     DuplicateDirectory {
         /// The path that comes first in the configuration.
         first: PathBuf,
-        /// The other path.
+        /// The later path in the configuration that leads to the same directory.
         second: PathBuf,
     },
 }
