@@ -1,12 +1,12 @@
 //! Starting and stopping a node.
 
+mod registration;
+
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
-use ottla_config::{BrokerConfig, Endpoint, Value};
-use ottla_metadata::{
-    Bootstrap, MetadataVersion, RegisterBroker, RegisterController, supported_features,
-};
+use ottla_config::{BrokerConfig, Value};
+use ottla_metadata::{Bootstrap, MetadataVersion};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
 use ottla_node::{
     Directories, Loggers, Message, Messenger, Node, OpenedStorage, ReplicaFetchers, open_storage,
@@ -17,10 +17,11 @@ use ottla_storage::{
     fs::{FileSystem, OsFileSystem},
     journal::{Recovered, WrittenBack},
 };
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Saturate, Uuid};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Saturate};
 use tokio::runtime::{Handle, Runtime};
 use tracing::{error, info, warn};
 
+use self::registration::{controller_registration, registration};
 use crate::{
     admin::{self, AdminListener},
     admin_defaults::AdminDefaults,
@@ -29,7 +30,7 @@ use crate::{
     entropy,
     error::{StartError, with_causes},
     failure::Failure,
-    listeners::{Servers, advertised},
+    listeners::Servers,
     metrics::{NodeMetrics, TimedFileSystem},
     network::{
         opa,
@@ -645,53 +646,4 @@ fn check_adopted_acls(config: &BrokerConfig, bootstrap: &Bootstrap) -> Result<()
         return Err(StartError::Unsupported(reason.to_owned()));
     }
     Ok(())
-}
-
-fn registration(
-    config: &BrokerConfig,
-    cluster_id: &str,
-    directories: &Directories,
-    incarnation_id: Uuid,
-    addresses: &[(String, SocketAddr)],
-) -> RegisterBroker {
-    let listeners = &config.listeners;
-    let own: Vec<&Endpoint> = listeners
-        .advertised
-        .iter()
-        .filter(|endpoint| !listeners.is_controller(&endpoint.listener))
-        .collect();
-    RegisterBroker {
-        cluster_id: cluster_id.to_owned(),
-        broker: config.identity.node_id,
-        incarnation_id,
-        listeners: advertised(&own, addresses),
-        features: supported_features(),
-        rack: config.identity.rack.clone(),
-        log_dirs: directories
-            .online()
-            .map(|directory| directory.id())
-            .collect(),
-        previous_broker_epoch: directories.previous_epoch().unwrap_or(BrokerEpoch::NONE),
-    }
-}
-
-fn controller_registration(
-    config: &BrokerConfig,
-    incarnation_id: Uuid,
-    addresses: &[(String, SocketAddr)],
-) -> RegisterController {
-    let listeners = &config.listeners;
-    let own: Vec<&Endpoint> = listeners
-        .advertised
-        .iter()
-        .chain(&listeners.listeners)
-        .filter(|endpoint| listeners.is_controller(&endpoint.listener))
-        .take(listeners.controller_names.len())
-        .collect();
-    RegisterController {
-        controller: config.identity.node_id,
-        incarnation_id,
-        listeners: advertised(&own, addresses),
-        features: supported_features(),
-    }
 }
