@@ -1,5 +1,6 @@
 //! Starting and stopping a node.
 
+mod guest;
 mod registration;
 
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
@@ -17,10 +18,11 @@ use ottla_storage::{
     fs::{FileSystem, OsFileSystem},
     journal::{Recovered, WrittenBack},
 };
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Saturate};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Saturate};
 use tokio::runtime::{Handle, Runtime};
 use tracing::{error, info, warn};
 
+pub(crate) use self::guest::Guest;
 use self::registration::{controller_registration, registration};
 use crate::{
     admin::{self, AdminListener},
@@ -125,7 +127,7 @@ impl Broker {
         defaults: &AdminDefaults,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        Self::start_with(Arc::new(OsFileSystem), options, defaults, true, is_stopped)
+        Self::start_with(Arc::new(OsFileSystem), options, defaults, None, is_stopped)
     }
 
     /// Like [`Self::start`], with the log directories on `fs` instead of the file system of the machine.
@@ -133,18 +135,18 @@ impl Broker {
     /// # Errors
     /// The errors of [`Self::start`].
     pub fn start_on(fs: Arc<dyn FileSystem>, options: Options) -> Result<Self, StartError> {
-        Self::start_with(fs, options, &AdminDefaults::default(), true, || false)
+        Self::start_with(fs, options, &AdminDefaults::default(), None, || false)
     }
 
-    /// Without `owns_process`, the node changes no state of the process, and starts few threads.
+    /// Starts a node that owns its process, unless it is a `guest`.
     pub(crate) fn start_with(
         fs: Arc<dyn FileSystem>,
         options: Options,
         defaults: &AdminDefaults,
-        owns_process: bool,
+        guest: Option<&Guest>,
         is_stopped: impl Fn() -> bool,
     ) -> Result<Self, StartError> {
-        let config = &options.config;
+        let (config, owns_process) = (&options.config, guest.is_none());
         check_protections(config)?;
         let (metrics, clock) = (NodeMetrics::default(), Clock::start());
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
@@ -162,7 +164,8 @@ impl Broker {
         let parts = parts.with_bucket_identity(store.as_ref().map(|it| Arc::clone(&it.identity)));
         let admin = AdminListener::start(config, defaults, parts)?;
         let (now, seed) = (clock.now().wall, entropy::number()?);
-        let opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
+        let mut opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
+        guest.inspect(|it| it.extend(&mut opened.bootstrap));
         let listeners = bind(config)?;
         let mut addresses: Vec<(String, SocketAddr)> = listeners
             .iter()
@@ -222,7 +225,7 @@ impl Broker {
             movers: mover_wakeups,
         };
         descriptors.share(&dispatch, runtime.get());
-        let servers = Servers::new(config, &node, clock, &dispatch);
+        let servers = Servers::new(config, &dispatch, guest.and_then(|it| it.faults.clone()));
         let mut running = Running::new(dispatch, servers, runtime, store);
         let parts = (quorum, inboxes, listeners);
         match run(&mut running, config, parts, loading_since, is_stopped) {
@@ -321,6 +324,10 @@ impl Broker {
 
     pub(crate) fn node(&self) -> &Node {
         &self.running.dispatch.node
+    }
+
+    pub(crate) fn now(&self) -> Now {
+        self.running.dispatch.clock.now()
     }
 
     pub(crate) const fn failure(&self) -> &Failure {

@@ -10,6 +10,8 @@ mod unsynced;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use ottla_config::SecurityProtocol;
+use ottla_node::Loggers;
+use ottla_security::Secret;
 use ottla_storage::fs::{FileSystem, OsFileSystem};
 
 pub use self::cluster::EmbeddedCluster;
@@ -39,7 +41,10 @@ const MAX_NODES: i32 = 9;
 pub struct Builder {
     settings: Settings,
     topics: Vec<Topic>,
+    users: Vec<(String, Secret)>,
     directory: Option<PathBuf>,
+    temporary_parent: Option<PathBuf>,
+    loggers: Option<Arc<Loggers>>,
     file_system: Arc<dyn FileSystem>,
     timeout: Duration,
 }
@@ -56,7 +61,10 @@ impl Default for Builder {
         Self {
             settings: Settings::default(),
             topics: Vec::new(),
+            users: Vec::new(),
             directory: None,
+            temporary_parent: None,
+            loggers: None,
             file_system: Arc::new(OsFileSystem),
             timeout: Duration::from_secs(60),
         }
@@ -100,6 +108,53 @@ impl Builder {
     pub const fn schema_registry(mut self) -> Self {
         self.settings.has_registry = true;
         self
+    }
+
+    /// Serves the console and the metrics on a free port of each node. See [`Broker::admin_url`].
+    #[cfg(feature = "console")]
+    pub const fn console(mut self) -> Self {
+        self.settings.has_console = true;
+        self
+    }
+
+    /// Sets the ports for clients, one for each node. 0 stands for a free port.
+    pub fn ports(mut self, ports: impl IntoIterator<Item = u16>) -> Self {
+        self.settings.ports = Vec::from_iter(ports);
+        self
+    }
+
+    /// Sets the SCRAM-SHA-512 password of a user.
+    pub fn scram_user(mut self, name: impl Into<String>, password: impl Into<String>) -> Self {
+        self.users.push((name.into(), Secret::new(password.into())));
+        self
+    }
+
+    /// Enables [`EmbeddedCluster::inject`]. The nodes then reach each other on a listener of their own, `INTERNAL`, which
+    /// faults do not affect.
+    pub const fn fault_injection(mut self) -> Self {
+        self.settings.has_faults = true;
+        self
+    }
+
+    /// Creates the temporary directory in `parent`.
+    #[doc(hidden)]
+    pub fn temporary_parent(mut self, parent: impl Into<PathBuf>) -> Self {
+        self.temporary_parent = Some(parent.into());
+        self
+    }
+
+    /// Gives all nodes the levels that the process's logging uses.
+    #[doc(hidden)]
+    pub fn loggers(mut self, loggers: Arc<Loggers>) -> Self {
+        self.loggers = Some(loggers);
+        self
+    }
+
+    /// Whether the builder sets `key` itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn manages(key: &str) -> bool {
+        settings::MANAGED.contains(&key)
     }
 
     /// Creates a topic with the default replication factor, unless it exists.

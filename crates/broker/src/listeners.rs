@@ -8,10 +8,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use ottla_config::{BrokerConfig, Endpoint};
 use ottla_metadata::Endpoint as AdvertisedEndpoint;
 use ottla_net::{LimitWatch, Listener, ResponseMemory, Server};
-use ottla_node::{
-    Node,
-    health::{HealthSource, Problem, Severity},
-};
+use ottla_node::health::{HealthSource, Problem, Severity};
 use ottla_types::Mono;
 use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
 use tracing::warn;
@@ -19,7 +16,7 @@ use tracing::warn;
 pub(crate) use self::check::check_settings;
 use self::{changes::BrokerListeners, check::ListenerCheck};
 use crate::{
-    clock::Clock,
+    faults::Faults,
     network::{
         memory::{self, MemoryBounds},
         sockets::{limits, listener_limits, names::hostname},
@@ -63,10 +60,10 @@ impl HealthSource for Limits {
 impl Servers {
     pub(crate) fn new(
         config: &BrokerConfig,
-        node: &Arc<Node>,
-        clock: Clock,
         dispatch: &Dispatch,
+        faults: Option<Arc<Faults>>,
     ) -> Self {
+        let (node, clock) = (&dispatch.node, dispatch.clock);
         let bounds = MemoryBounds::of(config);
         let responses = ResponseMemory::new(bounds.responses);
         let service = Arc::new(NodeService {
@@ -75,6 +72,7 @@ impl Servers {
             dispatch: dispatch.clone(),
             controller_listeners: config.listeners.controller_names.clone(),
             responses: responses.clone(),
+            faults,
         });
         let server = || {
             Server::with_response_memory(

@@ -19,6 +19,7 @@ use ottla_types::{Mono, RequestToken, effort};
 use self::history::History;
 use crate::{
     clock::Clock,
+    faults::{Effect, Faults},
     metrics::{self, ConnectionMetrics},
     threads::dispatch::Dispatch,
 };
@@ -35,6 +36,7 @@ pub(crate) struct NodeService {
     pub(crate) dispatch: Dispatch,
     pub(crate) controller_listeners: Vec<String>,
     pub(crate) responses: ResponseMemory,
+    pub(crate) faults: Option<Arc<Faults>>,
 }
 
 /// The state of one connection.
@@ -59,6 +61,8 @@ impl Client {
 #[derive(Debug)]
 pub(crate) enum Waiting {
     Request(Parked),
+    /// A request whose response an injected fault drops.
+    Unanswered(Parked),
     /// A failed login, with the answer that precedes the close.
     FailedLogin(Option<Frame>),
 }
@@ -183,6 +187,22 @@ impl NodeService {
     }
 }
 
+/// Closes the connection in place of a reply, once the request has been carried out.
+fn without_response(reply: NetReply<Waiting>) -> NetReply<Waiting> {
+    match reply {
+        NetReply::Parked {
+            parked: Waiting::Request(parked),
+            deadline,
+            ..
+        } => NetReply::Parked {
+            parked: Waiting::Unanswered(parked),
+            deadline,
+            holds_others: true,
+        },
+        _ => NetReply::Close,
+    }
+}
+
 impl Service for NodeService {
     type Session = Client;
     type Parked = Waiting;
@@ -293,6 +313,14 @@ impl Service for NodeService {
             });
             return;
         }
+        let faults = (self.faults.as_deref()).filter(|it| it.apply_to(&connection.peer().listener));
+        let drops_response = match faults.and_then(|it| it.take(first, &self.node.image())) {
+            Some(Effect::Respond(frame)) => return replies.push(NetReply::Ready(frame)),
+            Some(Effect::Close) => return replies.push(NetReply::Close),
+            effect => effect.is_some(),
+        };
+        // Each request is compared with the pending faults.
+        let requests = requests.take(if faults.is_some() { 1 } else { usize::MAX });
         let mut dispatch_early = |outputs, why| match why {
             Early::BeforeNextDisk => {
                 self.dispatch.carry_out(outputs);
@@ -324,11 +352,13 @@ impl Service for NodeService {
             // The outcome of the writes is unknown, which a closed connection tells the producer.
             decided = vec![Reply::Close];
         }
-        replies.extend(
-            decided
-                .into_iter()
-                .map(|reply| self.reply(&connection.session.node, reply)),
-        );
+        replies.extend(decided.into_iter().map(|reply| {
+            let reply = self.reply(&connection.session.node, reply);
+            match drops_response {
+                true => without_response(reply),
+                false => reply,
+            }
+        }));
     }
 
     fn resume(
@@ -339,6 +369,9 @@ impl Service for NodeService {
     ) -> NetReply<Waiting> {
         let parked = match parked {
             Waiting::Request(parked) => parked,
+            Waiting::Unanswered(parked) => {
+                return without_response(self.resume(connection, Waiting::Request(parked), cause));
+            }
             Waiting::FailedLogin(frame) => return frame.map_or(NetReply::Close, NetReply::Last),
         };
         self.report_memory();
@@ -417,7 +450,7 @@ impl Service for NodeService {
             .connection_closed(connection.session.node.facts(), &mut out);
         self.dispatch.carry_out(out);
         for parked in parked {
-            if let Waiting::Request(parked) = parked {
+            if let Waiting::Request(parked) | Waiting::Unanswered(parked) = parked {
                 self.count_parked(&connection.session.node, &parked, -1);
                 self.node.cancel(parked);
             }

@@ -1,5 +1,7 @@
 //! The running nodes of a [`Builder`], and their stops and restarts.
 
+mod control;
+
 use std::{
     fmt,
     net::SocketAddr,
@@ -11,6 +13,8 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
+use ottla_node::Loggers;
+use ottla_security::Secret;
 use ottla_storage::fs::FileSystem;
 use tracing::error;
 
@@ -22,8 +26,9 @@ use super::{
     unsynced::Unsynced,
 };
 use crate::{
-    broker::{Broker, Options},
+    broker::{Broker, Guest, Options},
     error::{StartError, with_causes},
+    faults::Faults,
     running::Ending,
 };
 
@@ -46,6 +51,11 @@ pub struct EmbeddedCluster {
     cluster_id: String,
     fs: Arc<dyn FileSystem>,
     timeout: Duration,
+    guest: Guest,
+    loggers: Option<Arc<Loggers>>,
+    /// The topics and users of the first start.
+    topics: Vec<Topic>,
+    users: Vec<(String, Secret)>,
     data: Data,
 }
 
@@ -60,14 +70,15 @@ struct Member {
 impl EmbeddedCluster {
     pub(super) fn start(builder: Builder) -> Result<Self, StartError> {
         let settings = &builder.settings;
-        let data = Data::new(builder.directory)?;
+        let data = Data::new(builder.directory, builder.temporary_parent)?;
         let fs = match data.is_temporary() {
             true => Arc::new(Unsynced(builder.file_system)),
             false => builder.file_system,
         };
         let (mut reserved, mut voters, mut servers) = (Vec::new(), Vec::new(), Vec::new());
-        for id in 1..=settings.nodes {
-            let ports = Ports::reserve(settings.protocol, settings.has_registry)?;
+        let wanted = settings.ports.iter().copied().chain(std::iter::repeat(0));
+        for (id, port) in (1..=settings.nodes).zip(wanted) {
+            let ports = Ports::reserve(settings, port)?;
             voters.push(format!("{id}@{}", ports.controller));
             servers.push(ports.clients.to_string());
             reserved.push((id, ports));
@@ -81,16 +92,31 @@ impl EmbeddedCluster {
                 broker: None,
             });
         }
+        let faults = || Arc::new(Faults::new(settings.protocol.to_string()));
         let mut cluster = Self {
             members,
             bootstrap_servers: servers.join(","),
             cluster_id: data.cluster_id(&*fs, settings.nodes)?,
             fs,
             timeout: builder.timeout,
+            guest: Guest {
+                faults: settings.has_faults.then(faults),
+                first_producer_id: 0,
+            },
+            loggers: builder.loggers,
+            topics: builder.topics,
+            users: builder.users,
             data,
         };
-        cluster.start_stopped(|_| true, &builder.topics)?;
+        cluster.start_first()?;
         Ok(cluster)
+    }
+
+    /// Starts all nodes, and creates the topics and users of the builder.
+    fn start_first(&mut self) -> Result<(), StartError> {
+        self.start_stopped(|_| true, &self.topics.clone())?;
+        let probe = self.probe(Deadline::after(self.timeout));
+        (self.users.iter()).try_for_each(|(name, password)| probe.set_password(name, password))
     }
 
     /// The value of `bootstrap.servers` for clients: the addresses of all nodes, including stopped ones.
@@ -158,17 +184,35 @@ impl EmbeddedCluster {
     ///
     /// # Errors
     /// When the node is running or does not start in time, or when it would not form a majority with the running nodes.
-    /// Use [`Self::restart`] then.
+    /// Use [`Self::start_nodes`] or [`Self::restart`] then.
     pub fn start_node(&mut self, id: i32) -> Result<(), StartError> {
-        let reason = if self.member(id)?.broker.is_some() {
-            "it is running"
-        } else if !self.is_majority(self.running() + 1) {
-            "a majority of the nodes must run; use restart"
-        } else {
-            return self.start_stopped(|it| it == id, &[]);
-        };
-        let message = format!("node {id} cannot be started: {reason}");
-        Err(StartError::InvalidArgument(message))
+        self.start_nodes(&[id])
+    }
+
+    /// Starts several stopped nodes together.
+    ///
+    /// # Errors
+    /// The errors of [`Self::start_node`].
+    pub fn start_nodes(&mut self, ids: &[i32]) -> Result<(), StartError> {
+        let count = self.members.iter().filter(|it| ids.contains(&it.id));
+        let has_majority = self.is_majority(self.running() + count.count());
+        for &id in ids {
+            let reason = if self.member(id)?.broker.is_some() {
+                "it is running"
+            } else if !has_majority {
+                "a majority of the nodes must run; use restart"
+            } else {
+                continue;
+            };
+            let message = format!("node {id} cannot be started: {reason}");
+            return Err(StartError::InvalidArgument(message));
+        }
+        // Until the controller has fenced a killed node, it refuses its successor for a whole session.
+        if self.is_majority(self.running()) {
+            let probe = self.probe(Deadline::after(self.timeout));
+            probe.wait_until_fenced(ids)?;
+        }
+        self.start_stopped(|it| ids.contains(&it), &[])
     }
 
     /// Calls [`Self::stop_node`] and [`Self::start_node`].
@@ -249,14 +293,14 @@ impl EmbeddedCluster {
             let options = Options {
                 config: member.config.clone(),
                 cluster_id: Some(self.cluster_id.clone()),
-                loggers: Arc::default(),
+                loggers: self.loggers.clone().unwrap_or_default(),
             };
             let is_stopped = || error.get().is_some() || deadline.has_passed();
             match Broker::start_with(
                 Arc::clone(&self.fs),
                 options,
                 &crate::admin_defaults::AdminDefaults::default(),
-                false,
+                Some(&self.guest),
                 is_stopped,
             ) {
                 Ok(broker) => member.broker = Some(broker),

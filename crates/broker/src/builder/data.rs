@@ -20,12 +20,13 @@ pub(super) struct Data {
 }
 
 impl Data {
-    /// Uses `given`, or else creates a temporary directory.
-    pub(super) fn new(given: Option<PathBuf>) -> Result<Self, StartError> {
+    /// Uses `given`, or else creates a temporary directory, by default in the system's.
+    pub(super) fn new(given: Option<PathBuf>, parent: Option<PathBuf>) -> Result<Self, StartError> {
         let (path, temporary) = match given {
             Some(path) => (path, None),
             None => {
-                let created = tempfile::Builder::new().prefix("ottla-").tempdir();
+                let parent = parent.unwrap_or_else(tempfile::env::temp_dir);
+                let created = tempfile::Builder::new().prefix("ottla-").tempdir_in(parent);
                 let created =
                     created.map_err(StartError::system("create a temporary directory"))?;
                 (created.path().to_owned(), Some(created))
@@ -83,6 +84,14 @@ impl Data {
         match stored.into_iter().find_map(|(_, cluster_id)| cluster_id) {
             Some(cluster_id) => Ok(cluster_id),
             None => Ok(entropy::uuid()?.to_string()),
+        }
+    }
+
+    /// Removes the data of a node, if it has any.
+    pub(super) fn remove_node(&self, id: i32) -> Result<(), StartError> {
+        match std::fs::remove_dir_all(self.of_node(id)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.map_err(StartError::system("remove a node's data")),
         }
     }
 

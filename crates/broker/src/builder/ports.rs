@@ -9,9 +9,9 @@ use std::{
     net::{Ipv4Addr, SocketAddr},
 };
 
-use ottla_config::SecurityProtocol;
 use socket2::{Domain, Socket, Type};
 
+use super::settings::Settings;
 use crate::error::StartError;
 
 /// The ports of one node.
@@ -19,40 +19,44 @@ use crate::error::StartError;
 pub(super) struct Ports {
     pub(super) controller: SocketAddr,
     pub(super) plaintext: SocketAddr,
-    /// The same as `plaintext` if clients use that protocol.
+    /// The same as `plaintext` if clients have no listener of their own.
     pub(super) clients: SocketAddr,
     pub(super) registry: Option<SocketAddr>,
+    pub(super) console: Option<SocketAddr>,
     _reservations: Vec<Socket>,
 }
 
 impl Ports {
-    pub(super) fn reserve(
-        protocol: SecurityProtocol,
-        has_registry: bool,
-    ) -> Result<Self, StartError> {
+    /// Reserves the ports that `settings` need. `for_clients` may be 0.
+    pub(super) fn reserve(settings: &Settings, for_clients: u16) -> Result<Self, StartError> {
         let mut reservations = Vec::new();
-        let mut next = || {
-            let (socket, port) = reserve().map_err(StartError::system("reserve a port"))?;
+        let mut next = |port| {
+            let (socket, port) = reserve(port).map_err(|source| match port {
+                0 => StartError::system("reserve a port")(source),
+                _ => StartError::Bind {
+                    address: (Ipv4Addr::LOCALHOST, port).into(),
+                    source,
+                },
+            })?;
             reservations.push(socket);
             Ok::<_, StartError>(SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
         };
-        let (controller, plaintext) = (next()?, next()?);
-        let clients = match protocol {
-            SecurityProtocol::Plaintext => plaintext,
-            _ => next()?,
-        };
-        let registry = has_registry.then(next).transpose()?;
+        let clients = next(for_clients)?;
         Ok(Self {
-            registry,
-            controller,
-            plaintext,
+            controller: next(0)?,
+            plaintext: match settings.has_client_listener() {
+                true => next(0)?,
+                false => clients,
+            },
             clients,
+            registry: settings.has_registry.then(|| next(0)).transpose()?,
+            console: settings.has_console.then(|| next(0)).transpose()?,
             _reservations: reservations,
         })
     }
 }
 
-fn reserve() -> io::Result<(Socket, u16)> {
+fn reserve(port: u16) -> io::Result<(Socket, u16)> {
     // BSD systems let two sockets share a port only if their addresses differ.
     let ip = if cfg!(target_os = "linux") {
         Ipv4Addr::LOCALHOST
@@ -60,8 +64,10 @@ fn reserve() -> io::Result<(Socket, u16)> {
         Ipv4Addr::UNSPECIFIED
     };
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-    socket.bind(&SocketAddr::from((ip, 0)).into())?;
-    // After the bind: with this option, the system may choose a port that another such socket holds.
+    // A given port may have connections in TIME_WAIT. But with this option, a free port may be one that another such
+    // socket holds.
+    socket.set_reuse_address(port != 0)?;
+    socket.bind(&SocketAddr::from((ip, port)).into())?;
     socket.set_reuse_address(true)?;
     let address = socket.local_addr()?.as_socket();
     let address = address.ok_or_else(|| io::Error::other("the socket has no IP address"))?;
@@ -76,7 +82,7 @@ mod tests {
 
     #[test]
     fn a_port_is_held_but_refuses_connections_while_nobody_listens() {
-        let ports = Ports::reserve(SecurityProtocol::Plaintext, false).unwrap();
+        let ports = Ports::reserve(&Settings::default(), 0).unwrap();
         let listener = TcpListener::bind(ports.clients).unwrap();
         TcpStream::connect(ports.clients).unwrap();
         drop(listener);

@@ -2,10 +2,14 @@
 //!
 //! Metadata is read from the images of the nodes. Requests go to their plaintext listeners, like those between nodes.
 
+mod changes;
+mod cleanup;
+
 use std::{
     error::Error,
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
+    sync::Arc,
     time::Duration,
 };
 
@@ -64,6 +68,10 @@ impl Deadline {
         self.timeout.saturating_sub(self.elapsed()).max(MAX_PAUSE)
     }
 
+    fn remaining_ms(self) -> i32 {
+        i32::try_from(self.remaining().as_millis()).unwrap_or(i32::MAX)
+    }
+
     pub(super) fn error(self, state: &str) -> StartError {
         StartError::NotReady(format!("after {} s, {state}", self.timeout.as_secs_f64()))
     }
@@ -113,7 +121,44 @@ impl Probe<'_> {
         })
     }
 
-    fn repeat(&self, check: impl Fn() -> Result<(), Pending>) -> Result<(), StartError> {
+    /// Waits until the stopped nodes `ids` are fenced.
+    pub(super) fn wait_until_fenced(&self, ids: &[i32]) -> Result<(), StartError> {
+        self.repeat(|| {
+            let image = self.first()?.0.node().image();
+            let mut brokers = image.cluster().brokers();
+            let unfenced = brokers.find(|it| !it.fenced && ids.contains(&it.id.0));
+            unfenced.map_or(Ok(()), |it| {
+                Err(Pending::Retry(format!("node {} is not fenced", it.id.0)))
+            })
+        })
+    }
+
+    /// The newest metadata of the running nodes, which must have `topic`.
+    pub(super) fn image_with(&self, topic: &str) -> Result<Arc<Image>, StartError> {
+        let reason = match self.newest_image() {
+            Some(image) if image.topics().by_name(topic).is_some() => return Ok(image),
+            Some(_) => format!("there is no topic {}", Quoted(topic)),
+            None => "no node runs".to_owned(),
+        };
+        Err(StartError::InvalidArgument(reason))
+    }
+
+    fn newest_image(&self) -> Option<Arc<Image>> {
+        let images = self.nodes.iter().map(|(it, _)| it.node().image());
+        images.max_by_key(|it| it.position().offset)
+    }
+
+    /// Waits until all nodes have the metadata that any of them has now.
+    fn wait_for_metadata(&self) -> Result<(), StartError> {
+        let newest = self.newest_image().map(|it| it.position().offset);
+        let lags = |broker: &Broker| Some(broker.node().image().position().offset) < newest;
+        self.repeat(|| match self.nodes.iter().any(|(it, _)| lags(it)) {
+            true => Err(Pending::Retry("a node lacks metadata".to_owned())),
+            false => Ok(()),
+        })
+    }
+
+    fn repeat(&self, mut check: impl FnMut() -> Result<(), Pending>) -> Result<(), StartError> {
         loop {
             let outcome = check();
             let mut causes = self.nodes.iter().filter_map(|(it, _)| it.failure().cause());
@@ -157,7 +202,7 @@ impl Probe<'_> {
     fn create_topics(&self, topics: &[Topic]) -> Result<(), Pending> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
-            timeout_ms: i32::try_from(self.deadline.remaining().as_millis()).unwrap_or(i32::MAX),
+            timeout_ms: self.deadline.remaining_ms(),
             ..CreateTopicsRequest::default()
         };
         let version = CREATE_TOPICS_VERSION;

@@ -1,7 +1,10 @@
 //! The configuration of each node of a [`Builder`](super::Builder): defaults for tests, the user's settings, and the
 //! keys that the builder manages.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use ottla_config::{BrokerConfig, SecurityProtocol, Sources, Warning};
 use ottla_types::text::Quoted;
@@ -11,7 +14,7 @@ use super::{data::Data, ports::Ports};
 use crate::error::StartError;
 
 /// The keys that users cannot set.
-const MANAGED: [&str; 14] = [
+pub(super) const MANAGED: [&str; 14] = [
     "advertised.listeners",
     "broker.id",
     "controller.listener.names",
@@ -53,6 +56,10 @@ pub(super) struct Settings {
     pub(super) nodes: i32,
     pub(super) protocol: SecurityProtocol,
     pub(super) has_registry: bool,
+    pub(super) has_console: bool,
+    pub(super) has_faults: bool,
+    /// The ports for clients; empty for free ones.
+    pub(super) ports: Vec<u16>,
     /// By node and key. The settings for all nodes have `None`, which sorts first.
     given: BTreeMap<(Option<i32>, String), String>,
 }
@@ -63,6 +70,9 @@ impl Default for Settings {
             nodes: 1,
             protocol: SecurityProtocol::Plaintext,
             has_registry: false,
+            has_console: false,
+            has_faults: false,
+            ports: Vec::new(),
             given: BTreeMap::new(),
         }
     }
@@ -75,6 +85,9 @@ impl fmt::Debug for Settings {
             .field("nodes", &self.nodes)
             .field("protocol", &self.protocol)
             .field("has_registry", &self.has_registry)
+            .field("has_console", &self.has_console)
+            .field("has_faults", &self.has_faults)
+            .field("ports", &self.ports)
             .field("keys", &self.given.keys())
             .finish()
     }
@@ -85,8 +98,25 @@ impl Settings {
         self.given.insert((node, key), value);
     }
 
-    /// Refuses managed keys, and settings for nodes that do not exist.
+    /// Whether clients use another listener than the nodes.
+    pub(super) fn has_client_listener(&self) -> bool {
+        self.has_faults || self.protocol != SecurityProtocol::Plaintext
+    }
+
+    /// Refuses managed keys, settings for nodes that do not exist, and ports that do not fit the nodes.
     pub(super) fn check(&self) -> Result<(), StartError> {
+        if !self.ports.is_empty() && usize::try_from(self.nodes) != Ok(self.ports.len()) {
+            return Err(StartError::InvalidArgument(format!(
+                "{} node(s) need as many ports, not {}",
+                self.nodes,
+                self.ports.len()
+            )));
+        }
+        let mut seen = BTreeSet::new();
+        if let Some(port) = (self.ports.iter()).find(|it| **it != 0 && !seen.insert(**it)) {
+            let message = format!("the port {port} is given to two nodes");
+            return Err(StartError::InvalidArgument(message));
+        }
         for (node, key) in self.given.keys() {
             if MANAGED.contains(&key.as_str()) {
                 return Err(StartError::InvalidArgument(format!(
@@ -117,17 +147,23 @@ impl Settings {
             own.registry
                 .map(|it| ("ottla.schema.registry.listener", it.to_string())),
         );
+        all.extend((own.console).map(|it| ("ottla.admin.listener", it.to_string())));
         for ((node, key), value) in &self.given {
             if node.is_none_or(|node| node == id) {
                 all.insert(key, value.clone());
             }
         }
+        let mut internal = "PLAINTEXT";
+        if self.has_faults {
+            internal = "INTERNAL";
+            all.insert("inter.broker.listener.name", internal.to_owned());
+        }
         let mut listeners = format!(
-            "PLAINTEXT://{},CONTROLLER://{}",
+            "{internal}://{},CONTROLLER://{}",
             own.plaintext, own.controller
         );
-        let mut protocols = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned();
-        if self.protocol != SecurityProtocol::Plaintext {
+        let mut protocols = format!("{internal}:PLAINTEXT,CONTROLLER:PLAINTEXT");
+        if self.has_client_listener() {
             listeners += &format!(",{}://{}", self.protocol, own.clients);
             protocols += &format!(",{0}:{0}", self.protocol);
         }

@@ -2,6 +2,8 @@
 
 mod arguments;
 pub(crate) mod client;
+mod control;
+mod faults;
 mod features;
 mod lifecycle;
 mod panics;

@@ -142,6 +142,27 @@ impl Node {
         self.partitions.take_filthiest(now, faults)
     }
 
+    /// Reserves one log until [`Node::clean`] returns, whatever its dirty ratio. `None` if it cannot be cleaned now.
+    ///
+    /// # Errors
+    /// When its dirty range cannot be determined.
+    #[doc(hidden)]
+    pub fn take_for_cleaning(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+    ) -> Result<Option<CleaningJob>, StorageError> {
+        self.partitions.take_for_cleaning(now, partition)
+    }
+
+    /// Notes how far `other`, a node in the same process, has compacted its replica `copy`.
+    #[doc(hidden)]
+    pub fn learn_cleaned_offset(&self, other: &Self, copy: &Partition) {
+        let broker = (other.node_id(), other.broker_epoch());
+        let offset = other.partitions.cleaned_offset(copy);
+        (self.partitions).note_cleaned_offset(copy.id(), broker, offset);
+    }
+
     /// Cleans a log, with `map` for its keys. `pace` limits the rate. Blocks.
     ///
     /// # Errors

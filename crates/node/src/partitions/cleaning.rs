@@ -78,14 +78,7 @@ impl HostedPartitions {
         for partition in self.map.load().iter() {
             let config = partition.config();
             let id = id_of(partition);
-            if !config.cleanup.compact
-                || partition.is_retired()
-                || partition.log().fault().is_some()
-                || self.moves.of(partition).is_some()
-                || state.in_progress.contains(&id)
-                || state.uncleanable.contains(&id)
-                || !partition.log().damaged_segments().is_empty()
-            {
+            if !self.may_clean(&state, partition) {
                 continue;
             }
             match self.dirtiness(now, partition) {
@@ -117,6 +110,33 @@ impl HostedPartitions {
             partition: Arc::clone(partition),
             dirty,
         })
+    }
+
+    /// Implements [`Node::take_for_cleaning`](crate::Node::take_for_cleaning).
+    pub(crate) fn take_for_cleaning(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+    ) -> Result<Option<CleaningJob>, StorageError> {
+        let mut state = self.cleaning.state.lock();
+        if !self.may_clean(&state, partition) {
+            return Ok(None);
+        }
+        let dirty = self.dirtiness(now, partition)?;
+        state.in_progress.insert(id_of(partition));
+        let partition = Arc::clone(partition);
+        Ok(Some(CleaningJob { partition, dirty }))
+    }
+
+    fn may_clean(&self, state: &State, partition: &Arc<Partition>) -> bool {
+        let id = id_of(partition);
+        partition.config().cleanup.compact
+            && !partition.is_retired()
+            && partition.log().fault().is_none()
+            && self.moves.of(partition).is_none()
+            && !state.in_progress.contains(&id)
+            && !state.uncleanable.contains(&id)
+            && partition.log().damaged_segments().is_empty()
     }
 
     /// Implements [`Node::clean`](crate::Node::clean).

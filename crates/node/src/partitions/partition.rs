@@ -281,7 +281,9 @@ impl Partition {
     }
 
     /// The topic's configuration.
-    pub(crate) fn config(&self) -> Arc<TopicConfig> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn config(&self) -> Arc<TopicConfig> {
         self.config.load_full()
     }
 
