@@ -9,6 +9,7 @@ pub(crate) mod manual;
 pub(crate) mod mirror;
 pub(crate) mod registry;
 pub(crate) mod retired;
+pub(crate) mod test_broker;
 
 /// The most threads of a long-running command for logins, host names and long computations. Further work waits for one.
 const BLOCKING_THREADS: usize = 64;

@@ -12,6 +12,7 @@ mod stderr;
 
 use std::{
     fmt::{self, Write as _},
+    fs::File,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -50,6 +51,14 @@ pub(crate) fn start(environment: &Environment) -> (Arc<Loggers>, Vec<String>) {
     let log = Log::new(Arc::clone(&loggers), local_zone(environment));
     let is_installed = tracing::subscriber::set_global_default(log).is_ok();
     (loggers, if is_installed { mistakes } else { Vec::new() })
+}
+
+/// Starts logging to `file`. Of the environment, only `OTTLA_LOG` and `TZ` apply.
+pub(crate) fn start_in_file(environment: &Environment, file: File) -> Result<Arc<Loggers>, String> {
+    stderr::replace_by(file);
+    let own = ["OTTLA_LOG", "TZ"].map(|name| Some((name, environment.get(name)?)));
+    let (loggers, mistakes) = start(&Environment::of(&Vec::from_iter(own.into_iter().flatten())));
+    mistakes.into_iter().next().map_or(Ok(loggers), Err)
 }
 
 /// The time zone of the log lines: that in `TZ`, else the machine's.

@@ -1,9 +1,13 @@
 //! Writing to standard error without ever failing or waiting long.
 
 use std::{
+    fs::File,
     io::{self, Write},
     os::fd::AsFd,
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use rustix::{
@@ -13,6 +17,14 @@ use rustix::{
 
 /// Lines that were lost since the last one that was written.
 static LOST: AtomicU64 = AtomicU64::new(0);
+
+/// The file that takes the lines in place of standard error.
+static REPLACEMENT: OnceLock<File> = OnceLock::new();
+
+/// Writes all later lines to `file`. Only the first call has an effect.
+pub(super) fn replace_by(file: File) {
+    REPLACEMENT.get_or_init(|| file);
+}
 
 /// How long a line waits for the reader of the log. Once a line was lost, the next ones do not wait.
 const PATIENCE: Timespec = Timespec {
@@ -28,7 +40,14 @@ const CHUNK: usize = 4096;
 /// Any client can cause a log line. Therefore, if the disk is full, or the reader of the log has ended or
 /// hangs, the line is lost and the server continues.
 pub(super) fn write_line(line: &str) {
-    let mut stream = io::stderr().lock();
+    let stream = io::stderr().lock();
+    match REPLACEMENT.get() {
+        Some(file) => write_to(file, line),
+        None => write_to(stream, line),
+    }
+}
+
+fn write_to(mut stream: impl Write + AsFd, line: &str) {
     let lost = LOST.load(Ordering::Relaxed);
     let patience = if lost == 0 {
         PATIENCE

@@ -1,0 +1,143 @@
+//! The running cluster of a test broker, which carries out requests.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use ottla_broker::{Broker, EmbeddedCluster, Loggers, StartError};
+use serde_json::{Value, json};
+
+use super::{options::Options, requests::Request, scratch::Scratch, security::Security};
+
+/// The version of the protocol. It changes only if a wrapper that knows this one would break.
+const PROTOCOL: u32 = 1;
+
+pub(super) struct Session {
+    cluster: EmbeddedCluster,
+    nodes: i32,
+    /// The nodes that were started while no majority could run. Like any node without a quorum, they serve nobody.
+    waiting: BTreeSet<i32>,
+    description: Value,
+}
+
+impl Session {
+    pub(super) fn start(
+        options: &Options,
+        scratch: &Scratch,
+        loggers: Arc<Loggers>,
+        has_socket: bool,
+    ) -> Result<Self, String> {
+        let security = options.secure.then(|| Security::create(scratch.path()));
+        let security = (security.transpose())
+            .map_err(|error| format!("cannot create the certificates: {error}"))?;
+        let mut builder = options.builder()?;
+        if let Some(security) = &security {
+            builder = security.apply(builder, options);
+        }
+        let builder = builder.loggers(loggers).temporary_parent(scratch.path());
+        let cluster = builder.start().map_err(|error| message(&error))?;
+        let nodes = (1..=options.nodes).map(|id| {
+            let address = cluster.address(id).map(|it| it.to_string());
+            json!({"id": id, "address": address})
+        });
+        let servers = cluster.bootstrap_servers();
+        let mut description = json!({
+            "protocol": PROTOCOL,
+            "version": env!("CARGO_PKG_VERSION"),
+            "bootstrap_servers": servers,
+            "cluster_id": cluster.cluster_id(),
+            "nodes": Vec::from_iter(nodes),
+            "schema_registry_url": cluster.schema_registry_url(),
+            "console_url": cluster.node(1).and_then(Broker::admin_url),
+            "java": {"bootstrap.servers": servers},
+            "librdkafka": {"bootstrap.servers": servers},
+            "security": null,
+            "directory": cluster.directory().to_string_lossy(),
+            "log_file": scratch.log().to_string_lossy(),
+            "control_socket": has_socket.then(|| scratch.socket().to_string_lossy().into_owned()),
+        });
+        security.inspect(|it| it.describe(&mut description));
+        Ok(Self {
+            cluster,
+            nodes: options.nodes,
+            waiting: BTreeSet::new(),
+            description,
+        })
+    }
+
+    /// The first line.
+    pub(super) fn description(&self) -> Value {
+        self.description.clone()
+    }
+
+    /// Carries out a request, and returns its results as an object.
+    pub(super) fn carry_out(&mut self, request: Request) -> Result<Value, String> {
+        let cluster = &mut self.cluster;
+        let done = |()| json!({});
+        let outcome = match request {
+            Request::Describe => Ok(self.description()),
+            Request::CreateTopic(topic) => cluster.create_topic(topic).map(done),
+            Request::StopNode(id) | Request::KillNode(id) if self.waiting.contains(&id) => {
+                self.waiting.remove(&id);
+                Ok(done(()))
+            }
+            Request::StopNode(id) => cluster.stop_node(id).map(done),
+            Request::KillNode(id) => cluster.kill_node(id).map(done),
+            Request::StartNode(id) => self.start_node(id).map(done),
+            Request::Leader(topic, partition) => {
+                (cluster.leader(&topic, partition)).map(|id| json!({"leader": id}))
+            }
+            Request::MoveLeader(topic, partition, node) => {
+                (cluster.move_leader(&topic, partition, node)).map(|id| json!({"leader": id}))
+            }
+            Request::RunRetention(topic) => cluster.run_retention(&topic).map(done),
+            Request::RunCompaction(topic) => cluster.run_compaction(&topic).map(done),
+            Request::Inject(fault) => cluster.inject(fault).map(done),
+            Request::PendingFaults => Ok(json!({"pending": cluster.pending_faults()})),
+            Request::ClearFaults => {
+                cluster.clear_faults();
+                Ok(done(()))
+            }
+            Request::Reset => cluster.reset().map(|()| self.waiting.clear()).map(done),
+        };
+        outcome.map_err(|error| message(&error))
+    }
+
+    /// Starts a node. Without a majority, it waits for the node that completes one.
+    fn start_node(&mut self, id: i32) -> Result<(), StartError> {
+        let runs = |id: &i32| self.cluster.node(*id).is_some();
+        if runs(&id) || self.cluster.address(id).is_none() {
+            // The cluster has the error for this.
+            return self.cluster.start_node(id);
+        }
+        if !self.waiting.insert(id) {
+            let reason = format!("node {id} cannot be started: it is waiting for a majority");
+            return Err(StartError::InvalidArgument(reason));
+        }
+        let (up, down): (Vec<_>, Vec<_>) =
+            (1..=self.nodes).partition(|id| runs(id) || self.waiting.contains(id));
+        if up.len() <= down.len() {
+            return Ok(());
+        }
+        let ids = Vec::from_iter(std::mem::take(&mut self.waiting));
+        self.cluster.start_nodes(&ids)
+    }
+
+    pub(super) fn stop(self) -> Result<(), String> {
+        self.cluster.stop().map_err(|error| message(&error))
+    }
+}
+
+/// The message of an error, with the causes that it does not repeat.
+fn message(error: &StartError) -> String {
+    let mut text = match error {
+        StartError::NotReady(state) => state.clone(),
+        _ => error.to_string(),
+    };
+    let mut source = std::error::Error::source(error);
+    while let Some(cause) = source {
+        if !text.contains(&cause.to_string()) {
+            text = format!("{text}: {cause}");
+        }
+        source = cause.source();
+    }
+    text
+}
