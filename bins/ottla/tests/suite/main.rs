@@ -18,4 +18,5 @@ mod output;
 mod paths;
 #[path = "../server/mod.rs"]
 mod server;
+mod test_broker;
 mod upgrade;

@@ -49,13 +49,13 @@ macro_rules! with {
 
 /// The table of APIs: those whose response has one error for the whole request, and those with a function.
 macro_rules! apis {
-    (whole { $($whole:ident: $response:ident,)* } parts { $($parts:ident: $function:ident,)* }) => {
+    (whole { $($whole:ident: $($response:ident)::+,)* } parts { $($parts:ident: $function:ident,)* }) => {
         /// The APIs that can be refused.
         pub(super) const APIS: &[ApiKey] = &[$(ApiKey::$parts,)* $(ApiKey::$whole,)*];
 
         fn dispatch(api: ApiKey, mut it: Refused<'_>) -> Outcome {
             match api {
-                $(ApiKey::$whole => it.answer(&with!(m::$response { error_code: it.code })),)*
+                $(ApiKey::$whole => it.answer(&with!(m::$($response)::+ { error_code: it.code })),)*
                 $(ApiKey::$parts => $function(&mut it),)*
                 _ => Ok(Answer::Unaffected),
             }
@@ -72,7 +72,7 @@ apis! {
         LIST_GROUPS: ListGroupsResponse,
         CONSUMER_GROUP_HEARTBEAT: ConsumerGroupHeartbeatResponse,
         SHARE_GROUP_HEARTBEAT: ShareGroupHeartbeatResponse,
-        STREAMS_GROUP_HEARTBEAT: StreamsGroupHeartbeatResponse,
+        STREAMS_GROUP_HEARTBEAT: v4_4::StreamsGroupHeartbeatResponse,
         SHARE_FETCH: ShareFetchResponse,
         SHARE_ACKNOWLEDGE: ShareAcknowledgeResponse,
         INIT_PRODUCER_ID: InitProducerIdResponse,

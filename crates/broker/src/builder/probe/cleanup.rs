@@ -29,21 +29,15 @@ impl<'a> Probe<'a> {
     /// Closes the active segments of a topic, and compacts all that its settings and open transactions allow.
     pub(in crate::builder) fn run_compaction(&self, topic: &str) -> Result<(), StartError> {
         let replicas = self.close_segments(topic, "compact")?;
-        for (broker, partition) in &replicas {
-            self.compact(broker, partition)?;
-        }
-        // A replica begins to expire a tombstone only when it knows that the others have compacted past it.
-        let mut followers = Vec::new();
+        // A replica removes a tombstone only when it knows that the others have compacted past it.
         for (broker, partition) in &replicas {
             for (other, copy) in &replicas {
                 if copy.index() == partition.index() && !Arc::ptr_eq(copy, partition) {
                     (broker.node()).learn_cleaned_offset(other.node(), copy);
-                    followers.push((broker, partition));
                 }
             }
         }
-        followers.dedup_by(|a, b| Arc::ptr_eq(a.1, b.1));
-        (followers.into_iter()).try_for_each(|(broker, partition)| self.compact(broker, partition))
+        (replicas.iter()).try_for_each(|(broker, partition)| self.compact(broker, partition))
     }
 
     fn compact(&self, broker: &Broker, partition: &Arc<Partition>) -> Result<(), StartError> {
@@ -51,6 +45,8 @@ impl<'a> Probe<'a> {
         let logs = &node.config().logs;
         let bytes = logs.cleaner_dedupe_buffer_bytes.min(i32::MAX.into());
         let mut map = OffsetMap::new(bytes.saturate(), logs.cleaner_io_buffer_load_factor, seed);
+        // A log without dirty records would keep its expired tombstones.
+        let mut from = partition.log().log_start_offset();
         self.repeat(|| {
             let name = partition.name();
             let refused = |error: &dyn std::error::Error| {
@@ -58,9 +54,12 @@ impl<'a> Probe<'a> {
             };
             let job = node.take_for_cleaning(broker.now(), partition);
             let job = job.map_err(|error| refused(&error))?;
-            let job = job.ok_or_else(|| Pending::Retry(format!("{name} is busy or damaged")))?;
+            let mut job =
+                job.ok_or_else(|| Pending::Retry(format!("{name} is busy or damaged")))?;
+            job.dirty.first_dirty = from;
             let cleaned = node.clean(broker.now(), &job, &mut map, &mut |_| true);
-            match cleaned.map_err(|error| refused(&error))?.end >= job.dirty.first_uncleanable {
+            from = cleaned.map_err(|error| refused(&error))?.end;
+            match from >= job.dirty.first_uncleanable {
                 true => Ok(()),
                 false => Err(Pending::Retry(format!("{name} is not compacted yet"))),
             }

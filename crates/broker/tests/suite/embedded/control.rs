@@ -5,7 +5,7 @@ use std::{net::TcpListener, ops::ControlFlow, time::Duration};
 use ottla_broker::{Broker, EmbeddedCluster, Topic};
 use ottla_client::{
     AutoOffsetReset, Consumer, ConsumerConfig, Decompressor, ProduceRecord, Producer,
-    ProducerConfig, Subscription,
+    ProducerConfig, TopicPartition,
 };
 
 use super::client::{TOPIC, block_on, connector, produce, round_trip};
@@ -35,7 +35,7 @@ pub(super) async fn read(kafka: &EmbeddedCluster, last: &str) -> String {
         ..ConsumerConfig::default()
     };
     let mut consumer = Consumer::new(connector(kafka.bootstrap_servers()), config);
-    consumer.subscribe(Subscription::Topics(vec![TOPIC.into()]));
+    consumer.assign([TopicPartition::new(TOPIC, 0)]);
     let (mut words, mut decompressor) = (Vec::<String>::new(), Decompressor::new());
     let text = |bytes: Option<&[u8]>| String::from_utf8(bytes.unwrap_or_default().into()).unwrap();
     while words.last().is_none_or(|it| it != last) {

@@ -9,7 +9,7 @@ use ottla_broker::{Broker, EmbeddedCluster, Fault};
 use ottla_client::{ProduceRecord, Producer, ProducerConfig};
 use ottla_protocol::{
     ApiKey, ErrorCode, Request, Response as _, encode_request,
-    messages::{self as m, RequestHeader, v4_4},
+    messages::{self as m, RequestHeader},
     parse_response,
 };
 

@@ -1,0 +1,258 @@
+//! `ottla test-broker` as a process: its protocol, its end, and the command after `--`.
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader, Write as _},
+    os::unix::{net::UnixStream, process::CommandExt as _},
+    path::Path,
+    process::{Child, Command, Stdio},
+};
+
+use ottla_test_wait::{self as wait, Lines};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+const OTTLA: &str = env!("CARGO_BIN_EXE_ottla");
+
+fn command(temporary: &Path, arguments: &[&str]) -> Command {
+    let mut command = Command::new(OTTLA);
+    command.arg("test-broker").args(arguments);
+    command.env("TMPDIR", temporary);
+    command.env("KAFKA_LISTENERS", "nonsense");
+    command
+}
+
+fn entries(directory: &Path) -> usize {
+    fs::read_dir(directory).unwrap().count()
+}
+
+struct Running {
+    process: Child,
+    output: Lines,
+    first_line: Value,
+}
+
+impl Running {
+    fn start(command: &mut Command) -> Self {
+        let command = command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut process = command.spawn().unwrap();
+        let output = Lines::of(process.stdout.take().unwrap());
+        Self {
+            first_line: output.find("").parse().unwrap(),
+            process,
+            output,
+        }
+    }
+
+    fn ask(&mut self, request: impl std::fmt::Display) -> Value {
+        writeln!(self.process.stdin.as_ref().unwrap(), "{request}").unwrap();
+        self.output.find("").parse().unwrap()
+    }
+
+    fn must(&mut self, request: &Value) -> Value {
+        let answer = self.ask(request);
+        assert_eq!(answer["ok"], true, "{request}: {answer}");
+        answer
+    }
+
+    fn stop(mut self) {
+        drop(self.process.stdin.take());
+        assert!(wait::for_exit(&mut self.process).success());
+    }
+
+    /// The output of a tool that connects with the Java settings of the first line.
+    fn tool(&self, arguments: &[&str]) -> String {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for (key, value) in self.first_line["java"].as_object().unwrap() {
+            writeln!(&file, "{key}={}", value.as_str().unwrap()).unwrap();
+        }
+        let mut tool = Command::new(OTTLA);
+        tool.args(arguments)
+            .arg("--command-config")
+            .arg(file.path());
+        let servers = self.first_line["bootstrap_servers"].as_str().unwrap();
+        let output = tool.args(["--bootstrap-server", servers]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+}
+
+#[test]
+fn the_end_of_input_removes_everything() {
+    let temporary = TempDir::new().unwrap();
+    let options = [
+        "--topic=orders:3",
+        "--topic-config=orders:retention.ms=5000",
+        "--secure",
+        "--console",
+        "--schema-registry",
+    ];
+    let mut broker = Running::start(&mut command(temporary.path(), &options));
+    for field in ["schema_registry_url", "console_url", "log_file"] {
+        assert!(broker.first_line[field].is_string(), "{field}");
+    }
+    for _ in 0..2 {
+        let topic = broker.tool(&["topics", "--describe", "--topic", "orders"]);
+        assert!(topic.contains("PartitionCount: 3") && topic.contains("retention.ms=5000"));
+        broker.must(&json!({"command": "reset"}));
+    }
+    broker.stop();
+    assert_eq!(entries(temporary.path()), 0);
+}
+
+#[test]
+fn a_wrong_request_gets_an_error_and_changes_nothing() {
+    let temporary = TempDir::new().unwrap();
+    let mut broker = Running::start(&mut command(temporary.path(), &[]));
+    let long = format!(r#"{{"command": "{}"}}"#, "x".repeat(1 << 20));
+    for (request, cause) in [
+        ("kill", "not JSON"),
+        ("[]", "JSON object"),
+        (&long, "at most 1048576 bytes"),
+        ("{}", "lacks command"),
+        (r#"{"command": "halt"}"#, r#"no command "halt""#),
+        (r#"{"command": "kill_node", "node": "1"}"#, "whole number"),
+        (
+            r#"{"command": "kill_node", "node": 4294967297}"#,
+            "cannot be",
+        ),
+        (
+            r#"{"command": "kill_node", "node": 1, "now": 1}"#,
+            "no argument",
+        ),
+        (r#"{"command": "start_node", "node": 2}"#, "no node 2"),
+        (r#"{"command": "start_node", "node": 1}"#, "it is running"),
+        (
+            r#"{"command": "create_topic", "name": "a", "partitions": -1}"#,
+            "at least 1",
+        ),
+        (r#"{"command": "run_retention", "topic": "a"}"#, "no topic"),
+    ] {
+        let answer = broker.ask(request);
+        assert!(
+            answer["error"].as_str().unwrap().contains(cause),
+            "{answer}"
+        );
+    }
+    let create = json!({"id": "x", "command": "create_topic", "name": "a", "partitions": null});
+    assert_eq!(broker.ask(create), json!({"id": "x", "ok": true}));
+    broker.stop();
+}
+
+#[test]
+fn nodes_return_one_by_one_after_all_have_stopped() {
+    let temporary = TempDir::new().unwrap();
+    let options = [
+        "--nodes=3",
+        "--topic=a",
+        "--set=broker.session.timeout.ms=3000",
+    ];
+    let mut broker = Running::start(&mut command(temporary.path(), &options));
+    for action in ["kill_node", "start_node"] {
+        for node in 1..=3 {
+            broker.must(&json!({"command": action, "node": node}));
+        }
+    }
+    let moved = json!({"command": "move_leader", "topic": "a", "partition": 0, "node": 3});
+    assert_eq!(broker.must(&moved)["leader"], 3);
+    broker.stop();
+}
+
+#[test]
+fn a_start_that_fails_prints_one_line_and_leaves_nothing() {
+    let temporary = TempDir::new().unwrap();
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = format!("--port={}", taken.local_addr().unwrap().port());
+    for (option, cause) in [
+        ("--set=no.such=1", "not a broker setting"),
+        ("--set=num.partitions=a\nb", "num.partitions"),
+        ("--set=listeners=a", "sets listeners itself"),
+        ("--topic=a:0", "1 or more"),
+        ("--topic-config=a:b=c", "no --topic"),
+        ("--nodes=0", "1 to 9"),
+        ("--unknown", "--unknown"),
+        (&port, "in use"),
+    ] {
+        for rest in [&[][..], &["--", "echo", "ran"]] {
+            let mut command = command(temporary.path(), &[option]);
+            let output = command.args(rest).output().unwrap();
+            let error = String::from_utf8(output.stderr).unwrap();
+            assert!(
+                error.contains(cause) && error.lines().count() == 1,
+                "{error}"
+            );
+            assert_eq!((output.status.code(), output.stdout.len()), (Some(1), 0));
+            assert_eq!(entries(temporary.path()), 0);
+        }
+    }
+}
+
+#[test]
+fn a_later_broker_removes_only_the_files_of_a_killed_one() {
+    let temporary = TempDir::new().unwrap();
+    let start = || Running::start(&mut command(temporary.path(), &[]));
+    let foreign = temporary.path().join("ottla-test-mine");
+    fs::create_dir(&foreign).unwrap();
+    fs::write(foreign.join("owner"), "somebody").unwrap();
+    let (mut killed, mut living) = (start(), start());
+    killed.process.kill().unwrap();
+    killed.process.wait().unwrap();
+    start().stop();
+    let exists = |it: &Running| Path::new(it.first_line["directory"].as_str().unwrap()).exists();
+    assert!(!exists(&killed) && exists(&living) && foreign.exists());
+    living.must(&json!({"command": "create_topic", "name": "a"}));
+    living.stop();
+}
+
+#[test]
+fn a_given_directory_outlives_the_broker() {
+    let (temporary, data) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let option = format!("--dir={}", data.path().display());
+    let mut broker = Running::start(&mut command(temporary.path(), &[&option, "--secure"]));
+    broker.must(&json!({"command": "create_topic", "name": "kept"}));
+    broker.stop();
+    let broker = Running::start(&mut command(temporary.path(), &[&option, "--secure"]));
+    assert!(broker.tool(&["topics", "--list"]).contains("kept"));
+    broker.stop();
+}
+
+#[test]
+fn a_command_gets_the_address_and_gives_the_exit_code() {
+    let temporary = TempDir::new().unwrap();
+    let script = format!("'{OTTLA}' topics --list; exit 7");
+    let arguments = ["--topic=orders", "--", "sh", "-c", &script];
+    let output = command(temporary.path(), &arguments).output().unwrap();
+    assert!(String::from_utf8(output.stdout).unwrap().contains("orders"));
+    assert_eq!(output.status.code(), Some(7));
+    assert_eq!(entries(temporary.path()), 0);
+}
+
+/// A command that prints the first line, and waits for the end of its input.
+fn waiting_command(temporary: &Path) -> Running {
+    let script = r#"printf '%s\n' "$OTTLA_TEST_BROKER"; exec cat"#;
+    Running::start(command(temporary, &["--", "sh", "-c", script]).process_group(0))
+}
+
+#[test]
+fn a_command_reaches_the_control_socket_and_gets_signals() {
+    let temporary = TempDir::new().unwrap();
+    let mut runner = waiting_command(temporary.path());
+    let socket =
+        UnixStream::connect(runner.first_line["control_socket"].as_str().unwrap()).unwrap();
+    writeln!(&socket, r#"{{"command": "pending_faults"}}"#).unwrap();
+    let answer = BufReader::new(&socket).lines().next().unwrap().unwrap();
+    assert_eq!(answer, r#"{"ok":true,"pending":0}"#);
+    kill_process(Pid::from_child(&runner.process), Signal::TERM).unwrap();
+    assert_eq!(wait::for_exit(&mut runner.process).code(), Some(143));
+    assert_eq!(entries(temporary.path()), 0);
+}
+
+#[test]
+fn a_killed_process_group_leaves_nothing() {
+    let temporary = TempDir::new().unwrap();
+    let mut runner = waiting_command(temporary.path());
+    kill_process_group(Pid::from_child(&runner.process), Signal::KILL).unwrap();
+    runner.process.wait().unwrap();
+    wait::until("the files are removed", || entries(temporary.path()) == 0);
+}
