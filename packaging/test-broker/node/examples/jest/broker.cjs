@@ -1,0 +1,2 @@
+// The global set-up.
+module.exports = require("ottla").globalSetup({ topics: ["orders"] });

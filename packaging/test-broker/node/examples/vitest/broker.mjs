@@ -1,0 +1,4 @@
+// The global set-up.
+import { globalSetup } from "ottla";
+
+export default globalSetup({ topics: ["orders"] });

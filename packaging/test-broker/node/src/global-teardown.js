@@ -1,0 +1,3 @@
+// The module for Jest's `globalTeardown`.
+"use strict";
+module.exports = require("./global.js").globalTeardown;

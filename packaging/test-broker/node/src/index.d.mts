@@ -1,0 +1,2 @@
+// The public types for `import`.
+export * from "./index.js";
