@@ -96,8 +96,12 @@ def junit(space: Workspace) -> None:
 
 
 def spring(space: Workspace) -> None:
-    space.test("spring", "test", classes=["ShopTest", "ContextTest", "StandaloneTest", "ExtensionTest", "FailingTest"], failures=3)
+    classes = ["ShopTest", "ContextTest", "PlainContextTest", "StandaloneTest", "ExtensionTest", "FailingTest"]
+    space.test("spring", "test", classes=classes, failures=3)
     passed("jvm: the Spring Boot example passes, as do the annotation's tests with and without a context")
+    without = "-Dmaven.test.dependency.excludes=org.springframework.kafka:spring-kafka-test,org.apache.kafka:kafka-clients"
+    space.test("spring", "surefire:test", without, "-Dtest=PlainContextTest", classes=["PlainContextTest"])
+    passed("jvm: the jar's hooks leave a Spring project without spring-kafka-test alone")
     name = "spring/src/test/java/example/shop/ShopTest.java"
     source = (space.project.directory / name).read_text()
     source = source.replace("ottla.test.spring.EmbeddedOttla", "org.springframework.kafka.test.context.EmbeddedKafka")
