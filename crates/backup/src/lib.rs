@@ -30,6 +30,12 @@ pub use job::{Job, ListedTopic, Outcome, OutcomeMark};
 #[error("{0}")]
 pub struct Error(String);
 
+impl From<ottla_client::relay::exact::Failure> for Error {
+    fn from(failure: ottla_client::relay::exact::Failure) -> Self {
+        Self(failure.0)
+    }
+}
+
 /// Adds what was being done to an error.
 trait Context<T> {
     fn context(self, action: impl Display) -> Result<T, Error>;

@@ -35,7 +35,6 @@ mod text;
 mod topic;
 mod transactions;
 mod until;
-mod writer;
 
 use ottla_objects::{Bucket, Segments};
 use ottla_tiering::{StoreCause, StoreError};

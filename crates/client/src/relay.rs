@@ -9,6 +9,13 @@
 //! - [`SlotMember`] shares a fixed number of work slots among the members of a consumer group.
 
 #[doc(hidden)]
+pub mod exact;
+#[doc(hidden)]
+pub mod producer_floor;
+#[doc(hidden)]
+pub mod writer;
+
+#[doc(hidden)]
 pub use crate::record_requests::{fetch_once, produce_once};
 pub use crate::{
     consumer::{

@@ -34,6 +34,8 @@ mod effect;
 mod error;
 mod load;
 mod node;
+#[doc(hidden)]
+pub mod patterns;
 mod properties;
 mod schema;
 mod terms;

@@ -5,7 +5,6 @@
 mod clients;
 mod describe;
 mod file;
-mod filter;
 mod flow;
 mod loops;
 mod mistakes;

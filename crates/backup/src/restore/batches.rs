@@ -3,16 +3,11 @@
 use std::{ops::Range, sync::Arc};
 
 use bytes::{Bytes, BytesMut};
-use ottla_records::{
-    AnyBatch, BatchBuilder, BatchError, Decompressor, HEADER_LEN, LeaderEpoch, Offset,
-    ProducerEpoch, ProducerId, TimestampType, any_batches, control::EndTxnMarker, recompute_crc,
-    stamp,
-};
+use ottla_client::relay::exact;
+pub(super) use ottla_client::relay::exact::restored_producer;
+use ottla_records::{AnyBatch, BatchError, Decompressor, any_batches};
 use ottla_tiering::{RemoteSegment, SegmentStore as _, StoreCause, StoreError};
-use ottla_types::{
-    Uuid,
-    system_topics::{FIRST_RESTORED_PRODUCER, RESTORE_GENERATION},
-};
+use ottla_types::Uuid;
 
 use super::{Source, is_of_object, origin::Origin};
 use crate::{
@@ -21,7 +16,6 @@ use crate::{
     state::Chunk,
 };
 
-const PRODUCER_ID_AT: usize = 43;
 const READ_BYTES: u64 = 4 << 20;
 const CUT_BATCH: &str = "it ends within a batch";
 
@@ -171,74 +165,6 @@ pub(crate) async fn check_chunk(archive: &Archive, chunk: &Chunk) -> Result<(), 
     }
 }
 
-/// The id of a producer in the target. Each cluster counts its producers from 0, so an id from an earlier restore moves on to
-/// the next generation, and stays apart from those that the source has assigned.
-pub(super) const fn restored_producer(id: i64) -> i64 {
-    let id = if id >= FIRST_RESTORED_PRODUCER {
-        (id - FIRST_RESTORED_PRODUCER) + RESTORE_GENERATION
-    } else {
-        id
-    };
-    id | FIRST_RESTORED_PRODUCER
-}
-
-/// The part of `batch` within `offsets`, in the current format and with a restored producer id; `None` if there is none.
-pub(super) fn prepare(
-    batch: &AnyBatch<'_>,
-    offsets: &Range<i64>,
-    decompressor: &mut Decompressor,
-) -> Result<Option<Vec<u8>>, StoreError> {
-    let base = batch.base_offset(decompressor).map_err(corrupt)?.0;
-    let next = batch.header().last_offset().next().0;
-    let kept = base.max(offsets.start)..next.min(offsets.end);
-    let mut bytes = match batch {
-        _ if kept.is_empty() => return Ok(None),
-        AnyBatch::V2(_) if kept == (base..next) => batch.bytes().to_vec(),
-        _ => rebuild(batch, kept, decompressor)?,
-    };
-    if let AnyBatch::V2(batch) = batch
-        && batch.has_producer_id()
-        && let Some((header, payload)) = bytes.split_first_chunk_mut::<HEADER_LEN>()
-    {
-        let id = restored_producer(batch.producer_id().0);
-        header[PRODUCER_ID_AT..][..8].copy_from_slice(&id.to_be_bytes());
-        recompute_crc(header, payload);
-    }
-    Ok(Some(bytes))
-}
-
-fn rebuild(
-    batch: &AnyBatch<'_>,
-    kept: Range<i64>,
-    decompressor: &mut Decompressor,
-) -> Result<Vec<u8>, StoreError> {
-    let header = batch.header();
-    let mut builder = BatchBuilder::new()
-        .base_offset(Offset(kept.start))
-        .compression(header.compression().map_err(corrupt)?);
-    if header.timestamp_type() == Some(TimestampType::LogAppendTime) {
-        builder = builder.log_append_time(header.max_timestamp());
-    }
-    if let AnyBatch::V2(batch) = batch {
-        let (id, epoch) = (batch.producer_id(), batch.producer_epoch());
-        builder = builder.producer(id, epoch, batch.base_sequence());
-        if batch.is_transactional() {
-            builder = builder.transactional();
-        }
-        if batch.is_control() {
-            builder = builder.control();
-        }
-    }
-    for record in batch.records(decompressor).map_err(corrupt)? {
-        let record = record.map_err(corrupt)?;
-        if kept.contains(&record.offset.0) {
-            builder.append_view(&record);
-        }
-    }
-    builder.keep_last_offset(Offset(kept.end - 1));
-    builder.build().map_err(corrupt)
-}
-
 /// The offset and timestamp of each record, and whether it is a transaction marker.
 pub(super) fn visit_times(
     block: &[u8],
@@ -256,29 +182,21 @@ pub(super) fn visit_times(
     Ok(())
 }
 
-/// A batch without records, after which the log ends at `end`.
-pub(super) fn filler(end: i64) -> Result<Vec<u8>, StoreError> {
-    let last = Offset(end - 1);
-    let mut builder = BatchBuilder::new().base_offset(last);
-    builder.keep_last_offset(last);
-    builder.build().map_err(corrupt)
+/// [`exact::prepare`], for a stored batch.
+pub(super) fn prepare(
+    batch: &AnyBatch<'_>,
+    offsets: &Range<i64>,
+    decompressor: &mut Decompressor,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    exact::prepare(batch, offsets, decompressor).map_err(corrupt)
 }
 
 pub(super) fn abort_marker(
-    (id, epoch): (i64, i16),
+    producer: (i64, i16),
     offset: i64,
     timestamp: i64,
 ) -> Result<Vec<u8>, StoreError> {
-    let marker = EndTxnMarker {
-        committed: false,
-        coordinator_epoch: 0,
-    };
-    let batch = marker.batch(ProducerId(id), ProducerEpoch(epoch), timestamp);
-    let mut batch = batch.map_err(corrupt)?;
-    if let Some(header) = batch.first_chunk_mut() {
-        stamp(header, Offset(offset), LeaderEpoch::NONE);
-    }
-    Ok(batch)
+    exact::abort_marker(producer, offset, timestamp).map_err(corrupt)
 }
 
 pub(crate) fn fuzz(bytes: &[u8]) {
@@ -294,7 +212,11 @@ pub(crate) fn fuzz(bytes: &[u8]) {
 
 #[cfg(test)]
 mod tests {
-    use ottla_records::{BatchView, Compression, RecordDraft, WallMs};
+    use ottla_records::{
+        BatchBuilder, BatchView, Compression, Offset, ProducerEpoch, ProducerId, RecordDraft,
+        WallMs,
+    };
+    use ottla_types::system_topics::FIRST_RESTORED_PRODUCER;
 
     use super::*;
 

@@ -256,7 +256,7 @@ impl GroupPlan {
             };
             results.into_values().collect::<Result<(), ClientError>>()
         };
-        let committed = super::writer::retry(attempt).await;
+        let committed = ottla_client::relay::writer::retry(attempt).await;
         committed.context(format_args!(
             "set the offsets of the group {}",
             Quoted(&self.id)

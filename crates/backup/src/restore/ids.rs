@@ -3,51 +3,24 @@
 //! A client may outlive its cluster. If a new producer got its id, the records of one would count as duplicates of the
 //! other's. The source has given out ids after its last backup, and so may another cluster that was restored from it.
 
-use std::time::Duration;
-
 use ottla_client::{
-    Admin, AlterConfig, ClientError,
-    protocol::messages::{InitProducerIdRequest, InitProducerIdResponse},
+    Admin, AlterConfig,
+    relay::producer_floor::{producer_floor, wait_for_floor},
 };
 use ottla_types::system_topics::{PRODUCER_ID_FLOOR, SCHEMA_ID_FLOOR};
-use tokio::time::{Instant, sleep};
 
-use super::{Plan, effects::Inputs, steps::all_brokers, writer::retry};
+use super::{Plan, effects::Inputs, steps::all_brokers};
 use crate::{
     Context, Error,
     archive::{self, Archive},
 };
 
-/// The rate at which the floor rises, which is above that at which a cluster gives out producer ids. At this rate since
-/// 1970, ids stay below the 48 bits that a restored batch has for them until the year 2108.
-const PRODUCER_IDS_PER_MS: i64 = 64;
-/// The room for the blocks of producer ids that brokers hold.
-const PRODUCER_ID_GAP: i64 = 10_000_000;
 const SCHEMA_ID_GAP: i32 = 10_000;
-/// The time in which a broker must learn of the floor.
-const FLOOR_TIMEOUT: Duration = Duration::from_secs(30);
-const FLOOR_PAUSE: Duration = Duration::from_millis(50);
-
 /// The new floors. `None` leaves one as it is.
 #[derive(Debug, Default)]
 pub(super) struct Floors {
     pub(super) producer: Option<i64>,
     pub(super) schema: Option<i32>,
-}
-
-/// A floor that grows with `now`, so each restore of a backup gets other ids. `known` is a next id of the source, with its time.
-fn producer_floor(now: i64, known: Option<(i64, i64)>) -> i64 {
-    let after = |(id, time): (i64, i64)| {
-        id.saturating_add(
-            now.saturating_sub(time)
-                .max(0)
-                .saturating_mul(PRODUCER_IDS_PER_MS),
-        )
-    };
-    known
-        .map_or(0, after)
-        .max(after((0, 0)))
-        .saturating_add(PRODUCER_ID_GAP)
 }
 
 /// The highest floor of schema ids among the other clusters with a backup in the bucket.
@@ -138,51 +111,6 @@ impl Floors {
         };
         let altered = admin.alter_configs(&all_brokers(), &self.changes()).await;
         altered.context("raise the producer ids and schema ids")?;
-        for broker in admin.brokers().await.context("list the brokers")? {
-            let (id, deadline) = (broker.id, Instant::now() + FLOOR_TIMEOUT);
-            let action = format!("get a producer id from broker {id}");
-            while retry(async || next_producer_id(admin, id).await)
-                .await
-                .context(&action)?
-                < floor
-            {
-                if Instant::now() >= deadline {
-                    return Err(Error(format!(
-                        "Broker {id} still gives out producer ids that the source may have used, so nothing was restored. All \
-                         brokers and controllers need a release of Ottla that has the setting {PRODUCER_ID_FLOOR}."
-                    )));
-                }
-                sleep(FLOOR_PAUSE).await;
-            }
-        }
-        Ok(())
-    }
-}
-
-async fn next_producer_id(admin: &Admin, broker: i32) -> Result<i64, ClientError> {
-    let request = InitProducerIdRequest {
-        transactional_id: None,
-        ..InitProducerIdRequest::default()
-    };
-    let reply = admin.cluster().node(broker).await?.call(&request).await?;
-    let response = reply.decode(InitProducerIdResponse::decode)?;
-    ClientError::check(response.error_code, None)?;
-    Ok(response.producer_id)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_restore_gets_producer_ids_of_its_own() {
-        let now = 1_800_000_000_000;
-        let first = producer_floor(now, None);
-        assert!((1 << 46..1 << 48).contains(&first));
-        assert!(producer_floor(now + 60_000, Some((5000, now))) > first + 1_000_000);
-        // The clock of the next restore is behind.
-        let second = producer_floor(now - 60_000, Some((first + 5000, now)));
-        assert!(second > first + PRODUCER_ID_GAP);
-        assert!(producer_floor(now + 60_000, Some((first + 5000, now))) > second + 1_000_000);
+        Ok(wait_for_floor(admin, floor, "restored").await?)
     }
 }

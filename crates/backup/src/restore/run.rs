@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
+use ottla_client::relay::writer::{self, Writer};
 use ottla_client::{Admin, AlterConfig, ConfigResource, TopicPartition};
 use ottla_records::{Decompressor, any_batches};
 use ottla_tiering::StoreError;
@@ -17,7 +18,6 @@ use super::{
     plan::TopicPlan,
     quotas,
     target::own_settings,
-    writer::{self, Writer},
 };
 use crate::{Context, Error, archive::corrupt};
 

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use ottla_client::{AutoOffsetReset, Connector, Isolation};
 
+use ottla_config::patterns::Filter;
+
 use super::{
     file::shown,
-    filter::Filter,
     flow::{Flow, Guarantee, InternalTopic, Side},
 };
 

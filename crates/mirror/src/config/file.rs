@@ -11,7 +11,7 @@ use std::{
 use ottla_config::Properties;
 use ottla_types::text::Escaped;
 
-use super::filter::Patterns;
+use ottla_config::patterns::Patterns;
 
 /// Longer keys and values are cut in messages.
 const MAX_SHOWN_CHARS: usize = 120;

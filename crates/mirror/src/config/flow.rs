@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 
 use ottla_client::{Connector, ConsumerConfig, ProducerConfig};
 
-use super::filter::{Filter, Patterns};
 use crate::policy::Policy;
+use ottla_config::patterns::{Filter, Patterns};
 
 /// A direction of mirroring, from one cluster to another.
 ///

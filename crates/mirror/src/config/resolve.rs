@@ -7,10 +7,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{Connector, Isolation};
 
+use ottla_config::patterns::Filter;
+
 use super::{
     clients::{Clients, Role},
     file::{File, Scope, Setting},
-    filter::Filter,
     flow::{
         Checkpoints, Flow, Guarantee, Heartbeats, InternalTopic, Location, OffsetSyncs,
         ProducerSettings, Side, Topics, Worker,

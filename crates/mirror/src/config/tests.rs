@@ -2,7 +2,9 @@ use std::time::Duration;
 
 use ottla_client::{AutoOffsetReset, Compression, Connector, Isolation};
 
-use super::{filter::Patterns, *};
+use ottla_config::patterns::Patterns;
+
+use super::*;
 
 const BASE: &str =
     "clusters = A, B\nA.bootstrap.servers = a:1\nB.bootstrap.servers = b:2\nA->B.enabled = true\n";

@@ -9,28 +9,36 @@ use regex::Regex;
 
 /// Names that match `include` and do not match `exclude`.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Filter {
-    pub(crate) include: Patterns,
-    pub(crate) exclude: Patterns,
+pub struct Filter {
+    /// The names to select.
+    pub include: Patterns,
+    /// The exceptions.
+    pub exclude: Patterns,
 }
 
 impl Filter {
-    pub(crate) fn accepts(&self, name: &str) -> bool {
+    /// Whether `name` is selected.
+    #[must_use]
+    pub fn accepts(&self, name: &str) -> bool {
         self.include.matches(name) && !self.exclude.matches(name)
     }
 }
 
 /// A list of expressions, one of which must match a whole name. An empty list matches nothing.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Patterns {
-    pub(crate) items: Arc<[String]>,
+pub struct Patterns {
+    /// The expressions as they were given.
+    pub items: Arc<[String]>,
     /// Each alternative is a list of expressions, with the result that each must have.
     alternatives: Arc<[Vec<(Regex, bool)>]>,
 }
 
 impl Patterns {
-    /// Compiles a comma-separated list. The error is the reason why it cannot be used.
-    pub(crate) fn parse(list: &str) -> Result<Self, String> {
+    /// Compiles a comma-separated list.
+    ///
+    /// # Errors
+    /// The reason why it cannot be used.
+    pub fn parse(list: &str) -> Result<Self, String> {
         let items = list.split(',').map(str::trim).filter(|it| !it.is_empty());
         let items: Vec<String> = items.map(str::to_owned).collect();
         if items.is_empty() {
@@ -49,7 +57,9 @@ impl Patterns {
         })
     }
 
-    pub(crate) fn matches(&self, name: &str) -> bool {
+    /// Whether one of the expressions matches all of `name`.
+    #[must_use]
+    pub fn matches(&self, name: &str) -> bool {
         let holds = |(regex, expected): &(Regex, bool)| regex.is_match(name) == *expected;
         self.alternatives.iter().any(|it| it.iter().all(holds))
     }

@@ -2,10 +2,19 @@
 //!
 //! Each request names the log end that it expects, and the leader refuses it at any other. So after a failure the writer asks
 //! where the log ends, and sends only the batches from there on.
+#![allow(
+    clippy::missing_errors_doc,
+    reason = "each failure is a sentence with its cause"
+)]
 
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
-use ottla_client::{
+use ottla_records::{BatchHeader, batches};
+use ottla_types::{Saturate, TopicId};
+use tokio::time::{Instant, sleep};
+
+use super::exact::{Context, Failure, abort_marker, filler};
+use crate::{
     Admin, ClientError, ErrorCode, Isolation, TopicPartition,
     admin::OffsetQuery,
     protocol::{
@@ -16,12 +25,6 @@ use ottla_client::{
         },
     },
 };
-use ottla_records::{BatchHeader, batches};
-use ottla_types::{Saturate, TopicId};
-use tokio::time::{Instant, sleep};
-
-use super::batches::{abort_marker, filler};
-use crate::{Context, Error};
 
 /// The client id by which a leader knows the requests of a restore.
 const CLIENT_ID: &str = "__ottla_restore";
@@ -36,14 +39,15 @@ const UPLOAD_STALL_TIME: Duration = Duration::from_secs(900);
 const UPLOAD_PAUSE: Duration = Duration::from_secs(1);
 
 /// A client whose Produce requests are those of a restore.
-pub(super) fn client(admin: &Admin) -> Admin {
+#[must_use]
+pub fn client(admin: &Admin) -> Admin {
     let mut connector = admin.cluster().connector().clone();
     CLIENT_ID.clone_into(&mut connector.config.client_id);
     Admin::new(connector)
 }
 
 /// Repeats `attempt` after errors that may pass, such as those of a topic that a broker does not know yet.
-pub(super) async fn retry<T>(
+pub async fn retry<T>(
     mut attempt: impl AsyncFnMut() -> Result<T, ClientError>,
 ) -> Result<T, ClientError> {
     let deadline = Instant::now() + RETRY_TIME;
@@ -76,8 +80,9 @@ impl Backlog {
     }
 }
 
+/// The writer of one partition, whose topic has `ottla.restore.in.progress`.
 #[derive(Debug)]
-pub(super) struct Writer<'a> {
+pub struct Writer<'a> {
     client: &'a Admin,
     partition: TopicPartition,
     /// The leader and the topic's id.
@@ -93,11 +98,12 @@ pub(super) struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) async fn open(
+    /// Continues at the end of the log. `offsets` are the start and the end that it is to have.
+    pub async fn open(
         client: &'a Admin,
         partition: TopicPartition,
         offsets: Range<i64>,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, Failure> {
         let mut writer = Self {
             client,
             partition,
@@ -115,12 +121,13 @@ impl<'a> Writer<'a> {
     }
 
     /// The offset after all batches that were added.
-    pub(super) fn end(&self) -> i64 {
+    #[must_use]
+    pub fn end(&self) -> i64 {
         self.log_end.max(self.pending_end)
     }
 
     /// Adds a batch, unless the log has it.
-    pub(super) async fn add(&mut self, batch: &[u8]) -> Result<(), Error> {
+    pub async fn add(&mut self, batch: &[u8]) -> Result<(), Failure> {
         let header = BatchHeader::parse(batch).context("read a batch")?;
         let (base, Range { start, end }) = (header.base_offset().0, self.offsets.clone());
         // An empty log starts at its first batch, but compaction may have removed the one at the source's log start.
@@ -135,7 +142,7 @@ impl<'a> Writer<'a> {
         self.queue(batch).await
     }
 
-    async fn queue(&mut self, batch: &[u8]) -> Result<(), Error> {
+    async fn queue(&mut self, batch: &[u8]) -> Result<(), Failure> {
         let header = BatchHeader::parse(batch).context("read a batch")?;
         // A leader cannot append batches together that do not fit into one segment.
         let is_far = header.last_offset().0.saturating_sub(self.log_end) > i32::MAX.into();
@@ -149,7 +156,8 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    pub(super) async fn flush(&mut self) -> Result<(), Error> {
+    /// Sends the batches that were added.
+    pub async fn flush(&mut self) -> Result<(), Failure> {
         let size = self.pending.len().saturate();
         let mut has_failed = false;
         let attempt = async || {
@@ -237,13 +245,13 @@ impl<'a> Writer<'a> {
         Ok(answer?.map_or(-1, |it| it.offset))
     }
 
-    async fn ask(&self, query: OffsetQuery, isolation: Isolation) -> Result<i64, Error> {
+    async fn ask(&self, query: OffsetQuery, isolation: Isolation) -> Result<i64, Failure> {
         let offset = retry(async || self.offset(query, isolation).await).await;
         offset.context("read the offsets of the log")
     }
 
     /// Aborts the open transactions, with markers before the offset `limit`. Returns their number.
-    pub(super) async fn abort_open(&mut self, limit: i64) -> Result<u64, Error> {
+    pub async fn abort_open(&mut self, limit: i64) -> Result<u64, Failure> {
         self.flush().await?;
         let producers = retry(async || self.client.producers_of(&self.partition, None).await);
         let mut open = producers.await.context("find the open transactions")?;
@@ -251,7 +259,7 @@ impl<'a> Writer<'a> {
         open.sort_by_key(|it| it.producer_id);
         for producer in &open {
             if self.end() >= limit {
-                return Err(Error(format!(
+                return Err(Failure(format!(
                     "The gap before offset {limit} has no room for the markers that abort the transactions before it."
                 )));
             }
@@ -264,7 +272,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Makes the log reach `end`, also if it has no records there.
-    pub(super) async fn fill_to(&mut self, end: i64) -> Result<(), Error> {
+    pub async fn fill_to(&mut self, end: i64) -> Result<(), Failure> {
         if end <= self.end() {
             return Ok(());
         }
@@ -273,7 +281,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Moves the start of a log without records past its empty batch.
-    pub(super) async fn move_start(&self) -> Result<(), Error> {
+    pub async fn move_start(&self) -> Result<(), Failure> {
         if self.offsets.start <= 0 {
             return Ok(());
         }
@@ -293,11 +301,11 @@ impl<'a> Writer<'a> {
     }
 
     /// Waits while the leader's uploads are far behind, so that the disks do not fill. Calls `on_wait` if it waits.
-    pub(super) async fn wait_for_uploads(
+    pub async fn wait_for_uploads(
         &mut self,
         segment_bytes: u64,
         on_wait: impl FnOnce(),
-    ) -> Result<(), Error> {
+    ) -> Result<(), Failure> {
         let limit = segment_bytes
             .saturating_mul(2)
             .saturating_add(UPLOAD_BACKLOG_BYTES);
@@ -316,7 +324,7 @@ impl<'a> Writer<'a> {
             if uploaded > progress.0 {
                 progress = (uploaded, Instant::now());
             } else if progress.1.elapsed() > UPLOAD_STALL_TIME {
-                return Err(Error(
+                return Err(Failure(
                     "The cluster has uploaded nothing of it for 15 minutes. `ottla health` shows the cause.".to_owned(),
                 ));
             }
