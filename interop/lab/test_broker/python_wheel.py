@@ -126,5 +126,8 @@ def _other_tools(project: Project, scripts: Path, wheel: Path) -> None:
         passed("python: mypy sees the types of the installed package")
 
     project.run([scripts / "pip", "uninstall", "--yes", "ottla"])
-    require(not list(scripts.parent.rglob("ottla*")), "pip has left files of the package")
+    # The .pyc files that pytest writes for a plugin are unknown to pip.
+    left = [path for path in scripts.parent.rglob("*") if "ottla" in str(path.relative_to(scripts.parent))
+            and path.is_file() and path.suffix != ".pyc"]
+    require(not left, f"pip has left {left}")
     passed("python: pip uninstalls the package and the executable")

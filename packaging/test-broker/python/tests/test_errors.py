@@ -62,7 +62,7 @@ def test_a_taken_port() -> None:
 
 
 def test_an_unsupported_platform() -> None:
-    script = "import os, subprocess, sys; sys.platform = 'win32'; del os.register_at_fork; import ottla; ottla.Broker().start()"
+    script = "import os, subprocess, sys; sys.platform = 'win32'; del os.fork, os.register_at_fork; import ottla; ottla.Broker().start()"
     errors = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=False).stderr
     assert errors.count("Traceback") == 1 and "Ottla runs on Linux and macOS, not on win32" in errors
 
@@ -117,9 +117,9 @@ def test_a_broker_that_has_died() -> None:
                 noticed.describe()
     with pytest.raises(BrokerError, match="has died"), Broker() as unnoticed:
         os.kill(unnoticed.pid, signal.SIGKILL)
-    # The next start removes the files.
-    with Broker():
-        assert not noticed.directory.exists() and not unnoticed.directory.exists()
+    # The next broker removes the files.
+    Broker().start().stop()
+    assert not noticed.directory.exists() and not unnoticed.directory.exists()
 
 
 def test_calls_in_the_wrong_state() -> None:

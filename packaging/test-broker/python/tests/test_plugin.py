@@ -84,21 +84,22 @@ def test_a_wrong_marker_gives_one_line(pytester: pytest.Pytester, arguments: str
 
 
 def test_options_that_would_be_ignored_fail_the_test(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(test_second_module="""
+        import pytest
+
+        @pytest.fixture(scope="session")
+        def kafka_broker_session_options():
+            return {"nodes": 3}
+
+        def test(kafka_broker_session):
+            pass
+    """)
     result = run(pytester, """
         import pytest
 
         @pytest.mark.kafka_broker(nodes=3)
-        def test_marker(kafka_broker_session):
+        def test(kafka_broker_session):
             pass
-
-        class TestOverride:
-            @pytest.fixture(scope="session")
-            @classmethod
-            def kafka_broker_session_options(cls):
-                return {"nodes": 3}
-
-            def test(self, kafka_broker_session):
-                pass
     """)
     result.assert_outcomes(failed=2)
     result.stdout.fnmatch_lines(["The marker kafka_broker does not apply to kafka_broker_session*", "kafka_broker_session runs with other options*"])

@@ -62,7 +62,7 @@ def test_the_answer_to_an_interrupted_call_is_skipped(kafka_broker: Broker, name
     assert kafka_broker.pending_faults() == 0
 
 
-def test_no_call_waits_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_call_waits_forever(monkeypatch: pytest.MonkeyPatch) -> None:
     broker = Broker().start()
     with monkeypatch.context() as patch, paused(broker), pytest.raises(BrokerError, match="did not answer leader within 0.2 s"):
         patch.setattr(broker._process, "_seconds", 0.2)
@@ -75,8 +75,8 @@ def test_no_call_waits_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(BrokerError, match="did not stop within 0.2 s, and was killed"):
         broker.stop()
     assert not _process._running
-    with Broker():
-        assert not broker.directory.exists()
+    Broker().start().stop()
+    assert not broker.directory.exists()
 
 
 def test_a_stop_ends_the_calls_of_other_threads() -> None:

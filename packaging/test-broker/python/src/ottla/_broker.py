@@ -6,8 +6,9 @@ import os
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
+from ._log import Log
 from ._process import Process
 from ._types import BrokerError, Description, Node, Security, Settings, Topic
 
@@ -44,10 +45,9 @@ class Broker:
         self._timeout = timeout
         self._process: Process | None = None
         self._description: Description | None = None
+        self._log: Log | None = None
         # The lock of `start` and `stop`.
         self._lock = threading.RLock()
-        # The open log, which stays readable after a failed broker has removed its files, and its content after the stop.
-        self._log: BinaryIO | bytes = b""
 
     def __enter__(self) -> Broker:  # noqa: PYI034
         return self if self._process else self.start()
@@ -63,7 +63,7 @@ class Broker:
             process = Process(self._options, self._timeout)
             try:
                 self._description = _description(process.first_line())
-                self._log = self._description.log_file.open("rb", buffering=0)
+                self._log = Log(self._description.log_file)
             except BaseException:
                 process.stop()
                 raise
@@ -72,7 +72,7 @@ class Broker:
 
     def stop(self) -> None:
         """Stops the cluster and removes its files. Raises if it has died unnoticed. Does nothing in a forked child."""
-        if self._process and not self._process.is_ours:
+        if (process := self._process) and not process.is_ours:
             return
         with self._lock:
             if not self._process:
@@ -80,13 +80,13 @@ class Broker:
             try:
                 self._process.stop()
             finally:
-                file, self._log, self._process = self._log, self._read_log(0), None
-                if not isinstance(file, bytes):
-                    file.close()
+                self._process = None
+                if self._log:
+                    self._log.close()
 
     def log(self) -> str:
         """The log of all nodes so far, also after the stop. The variable OTTLA_LOG=debug gives more detail."""
-        return self._read_log(0).decode(errors="replace")
+        return self._log.read().decode(errors="replace") if self._log else ""
 
     @property
     def bootstrap_servers(self) -> str:
@@ -230,14 +230,6 @@ class Broker:
 
     def _request(self, command: str, **arguments: object) -> dict[str, Any]:
         return self._running.request(command, arguments)
-
-    def _log_size(self) -> int:
-        log = self._log
-        return len(log) if isinstance(log, bytes) else os.fstat(log.fileno()).st_size
-
-    def _read_log(self, start: int) -> bytes:
-        log = self._log
-        return log[start:] if isinstance(log, bytes) else os.pread(log.fileno(), max(self._log_size() - start, 0), start)
 
 
 def _texts(settings: Settings) -> dict[str, str]:

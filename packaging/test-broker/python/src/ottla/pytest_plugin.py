@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from ._broker import Broker
+from ._log import Log
 from ._types import BrokerError
 
 _PER_TEST, _SESSION, _SESSION_OPTIONS = "kafka_broker", "kafka_broker_session", "kafka_broker_session_options"
@@ -21,13 +22,13 @@ class _Brokers:
     """The brokers of one pytest process, and the hooks that need them."""
 
     def __init__(self) -> None:
-        # Each fixture's broker, and the size of its log when the current test began.
-        self.logs: dict[str, tuple[Broker, int]] = {}
+        # Each fixture's log, and its size when the current test began.
+        self.logs: dict[str, tuple[Log, int]] = {}
         self.session_options: Mapping[str, Any] = {}
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self) -> None:
-        self.logs = {name: (broker, broker._log_size()) for name, (broker, _) in self.logs.items() if name == _SESSION}
+        self.logs = {name: (log, log.size()) for name, (log, _) in self.logs.items() if name == _SESSION}
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_call(self, item: pytest.Item) -> None:
@@ -45,11 +46,11 @@ class _Brokers:
         report = (yield).get_result()
         if not report.failed:
             return
-        for name, (broker, start) in self.logs.items():
+        for name, (log, start) in self.logs.items():
             if name == _PER_TEST or name in getattr(item, "fixturenames", ()):
-                shown = max(start, broker._log_size() - _LOG_BYTES)
+                shown = max(start, log.size() - _LOG_BYTES)
                 omitted = f"[{shown - start} earlier bytes are left out]\n" if shown > start else ""
-                text = broker._read_log(shown).decode(errors="replace") or "[nothing was logged during this test]"
+                text = log.read(shown).decode(errors="replace") or "[nothing was logged during this test]"
                 report.sections.append((f"Captured log of {name}", omitted + text))
 
 
@@ -92,7 +93,8 @@ def _brokers(config: pytest.Config) -> _Brokers:
 def _serve(config: pytest.Config, fixture: str, options: Mapping[str, Any]) -> Iterator[Broker]:
     with _without_traceback():
         broker = Broker(**options).start()
-    _brokers(config).logs[fixture] = (broker, 0)
+    assert broker._log
+    _brokers(config).logs[fixture] = (broker._log, 0)
     yield broker
     with _without_traceback():
         broker.stop()
