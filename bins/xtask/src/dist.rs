@@ -1,7 +1,11 @@
-//! `cargo xtask dist`: builds the archive and the Debian package in `target/dist`, with the scripts in `packaging/`.
+//! `cargo xtask dist`: builds the archive, the Debian package and the test broker's packages in `target/dist`, with the
+//! scripts in `packaging/`.
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
+mod binary;
 mod notices;
+mod package;
+mod suites;
 
 use std::{
     fs,
@@ -9,16 +13,17 @@ use std::{
     process::Command,
 };
 
+use self::{package::Package, suites::Suites};
 use crate::steps::{self, StepError, io_error, output};
 
-const USAGE: &str = "cargo xtask dist [--binary PATH] [--no-deb] [--test [TEST OPTIONS]]";
+const USAGE: &str = "cargo xtask dist [--binary PATH] [--packages archive,deb,python,node,jvm] [--no-deb] [--test [TEST OPTIONS]]";
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Options<'a> {
     /// The binary to package, instead of building one.
     binary: Option<&'a str>,
-    no_deb: bool,
-    /// The arguments after `--test`, which belong to `interop/packages.py`.
+    packages: Vec<Package>,
+    /// The arguments after `--test`, which belong to the scripts in `interop/`.
     test: Option<&'a [String]>,
 }
 
@@ -27,14 +32,13 @@ struct Options<'a> {
 /// # Errors
 /// When an argument is unknown, or a step fails.
 pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
-    let options = parse(args)?;
-    let dist = steps::target_dir(root).join("dist");
-    let mut tests = Command::new("python3");
-    tests.arg(root.join("interop/packages.py"));
-    tests.args(options.test.unwrap_or_default());
-    if tests.get_args().any(|arg| arg == "--help") {
-        return steps::run(&mut tests);
+    let options = parse(args, cfg!(target_os = "linux"))?;
+    if options.test.is_some_and(suites::asks_for_help) {
+        return suites::print_help(root);
     }
+    let select = |args| Suites::select(&options.packages, args);
+    let suites = options.test.map(select).transpose()?;
+    let dist = steps::target_dir(root).join("dist");
     let binary = match options.binary {
         Some(path) => PathBuf::from(path),
         None => {
@@ -49,47 +53,75 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let notices = dist.join("THIRD-PARTY-NOTICES");
     fs::write(&notices, notices::collect(root)?).map_err(io_error(&notices))?;
 
-    let mut scripts = vec![("--archive", "packaging/archive/build.sh")];
-    if !options.no_deb {
-        scripts.push(("--deb", "packaging/debian/build.sh"));
+    let mut files = Vec::new();
+    for &package in &options.packages {
+        for name in package.build(root, &binary, &notices, &dist)? {
+            eprintln!("{}", dist.join(&name).display());
+            files.push((package, name));
+        }
     }
-    let mut sums = Command::new("sha256sum");
-    for (option, script) in scripts {
-        let name = output(Command::new(root.join(script)).args([&binary, &notices, &dist]))?;
-        let package = dist.join(&name);
-        eprintln!("{}", package.display());
-        tests.arg(option).arg(package);
-        sums.arg(name);
-    }
-    let checksums = dist.join("SHA256SUMS");
-    fs::write(&checksums, output(sums.current_dir(&dist))? + "\n").map_err(io_error(&checksums))?;
-    eprintln!("{}", checksums.display());
-    options.test.map_or(Ok(()), |_| steps::run(&mut tests))
+    write_checksums(&dist, &files)?;
+    suites.map_or(Ok(()), |suites| suites.run(root, &dist, &files))
 }
 
-fn parse(args: &[String]) -> Result<Options<'_>, StepError> {
+fn write_checksums(dist: &Path, files: &[(Package, String)]) -> Result<(), StepError> {
+    let (program, options): (_, &[&str]) = if cfg!(target_os = "macos") {
+        ("shasum", &["-a", "256"])
+    } else {
+        ("sha256sum", &[])
+    };
+    let mut sums = Command::new(program);
+    sums.args(options).args(files.iter().map(|(_, name)| name));
+    let path = dist.join("SHA256SUMS");
+    fs::write(&path, output(sums.current_dir(dist))? + "\n").map_err(io_error(&path))?;
+    eprintln!("{}", path.display());
+    Ok(())
+}
+
+fn parse(args: &[String], on_linux: bool) -> Result<Options<'_>, StepError> {
+    let usage = || StepError::Usage(USAGE);
     let mut options = Options::default();
+    let (mut named, mut no_deb) = (None, false);
     let mut args = args.iter();
     while let Some(arg) = args.next() {
         match arg.as_str() {
-            "--binary" => options.binary = Some(args.next().ok_or(StepError::Usage(USAGE))?),
-            "--no-deb" => options.no_deb = true,
+            "--binary" => options.binary = Some(args.next().ok_or_else(usage)?),
+            "--packages" => {
+                let names = args.next().ok_or_else(usage)?.split(',');
+                let packages: Option<Vec<_>> = names.map(Package::named).collect();
+                named = Some(packages.ok_or_else(usage)?);
+            }
+            "--no-deb" => no_deb = true,
             "--test" => {
                 options.test = Some(args.as_slice());
                 break;
             }
-            _ => return Err(StepError::Usage(USAGE)),
+            _ => return Err(usage()),
         }
+    }
+    let is_selected = |package: &Package| match &named {
+        Some(named) => named.contains(package),
+        // The image's build uses `--no-deb`, and has no JDK or Maven.
+        None if no_deb => *package == Package::Archive,
+        None => on_linux || package.is_test_broker(),
+    };
+    options.packages = Package::ALL.into_iter().filter(is_selected).collect();
+    if no_deb && options.packages.contains(&Package::Deb) {
+        return Err(usage());
+    }
+    if !on_linux && !options.packages.iter().all(|it| it.is_test_broker()) {
+        let reason = "the archive and the Debian package can be built only on Linux";
+        return Err(StepError::Check(reason.to_owned()));
     }
     Ok(options)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{Package::*, *};
 
-    fn words(line: &str) -> Vec<String> {
-        line.split(' ').map(str::to_owned).collect()
+    pub(super) fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(str::to_owned).collect()
     }
 
     #[test]
@@ -97,12 +129,35 @@ mod tests {
         let args = words("--binary a --test --only helm");
         let expected = Options {
             binary: Some("a"),
-            no_deb: false,
+            packages: Package::ALL.to_vec(),
             test: Some(&args[3..]),
         };
-        assert_eq!(parse(&args).unwrap(), expected);
-        for wrong in ["--binary", "--only helm"] {
-            assert!(matches!(parse(&words(wrong)), Err(StepError::Usage(_))));
+        assert_eq!(parse(&args, true).unwrap(), expected);
+    }
+
+    #[test]
+    fn wrong_arguments_get_the_usage() {
+        for wrong in [
+            "--binary",
+            "--only helm",
+            "--packages",
+            "--packages python,ruby",
+            "--packages deb --no-deb",
+        ] {
+            let args = words(wrong);
+            assert!(matches!(parse(&args, true), Err(StepError::Usage(_))));
         }
+    }
+
+    #[test]
+    fn the_options_and_the_system_select_the_packages() {
+        let selected = |line, on_linux| parse(&words(line), on_linux).map(|it| it.packages);
+        assert_eq!(selected("--no-deb", true).unwrap(), [Archive]);
+        assert_eq!(
+            selected("--packages jvm,deb,jvm", true).unwrap(),
+            [Deb, Jvm]
+        );
+        assert_eq!(selected("", false).unwrap(), [Python, Node, Jvm]);
+        assert!(selected("--packages archive", false).is_err());
     }
 }
