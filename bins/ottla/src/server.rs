@@ -28,6 +28,12 @@ const ADMIN_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr:
 const REGISTRY_ADDRESS: SocketAddr =
     SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8081);
 
+/// The settings of a server without a configuration. A new group does not wait for further members.
+const TRIAL_DEFAULTS: [(&str, &str); 2] = [
+    ("group.initial.rebalance.delay.ms", "0"),
+    ("group.streams.initial.rebalance.delay.ms", "0"),
+];
+
 const USAGE: &str = "\
 USAGE: ottla server-start [-daemon] [server.properties] [--override property=value]*
 Without a configuration file the server listens on localhost:9092. Metrics, health checks and the console are at
@@ -216,12 +222,26 @@ pub(crate) fn sources(
         overrides.push(parse_override(text).map_err(|error| error.to_string())?);
     }
     let environment = container::with_passwords(environment)?;
-    Ok(Sources {
+    let mut sources = Sources {
         file,
         overrides,
         default_log_dir: default_log_dir(&environment),
         environment,
-    })
+    };
+    if is_trial(&sources) {
+        let defaults = TRIAL_DEFAULTS.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        // The later of two overrides counts.
+        sources.overrides.splice(..0, defaults);
+    }
+    Ok(sources)
+}
+
+/// Whether the server is a single node that neither a file nor variables configure.
+fn is_trial(sources: &Sources) -> bool {
+    let variables = sources.variable_settings();
+    sources.file.is_none()
+        && variables.is_ok_and(|(keys, _)| keys.is_empty())
+        && !sources.sets("process.roles")
 }
 
 /// The configuration of a server with these arguments and variables.

@@ -163,6 +163,29 @@ fn a_stored_setting_that_has_become_invalid_is_skipped_and_can_be_repaired() {
 }
 
 #[test]
+fn only_a_server_without_a_configuration_starts_new_groups_at_once() {
+    const KEY: &str = "group.initial.rebalance.delay.ms";
+    let delay = |configure: fn(&mut std::process::Command)| {
+        let directory = TempDir::new().unwrap();
+        let mut command = server::command(directory.path(), "127.0.0.1:0");
+        configure(&mut command);
+        let server = server::Server::spawn(command, directory);
+        let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+            .args(["configs", "--describe", "--all", "--broker", "1"])
+            .args(["--bootstrap-server", server.address()])
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        let (_, rest) = text.split_once(&format!(" {KEY}=")).unwrap();
+        rest.split(' ').next().unwrap().to_owned()
+    };
+    assert_eq!(delay(|_| {}), "0");
+    assert_eq!(delay(|it| _ = it.env("KAFKA_HEAP_OPTS", "-Xmx1G")), "0");
+    assert_eq!(delay(|it| _ = it.env("KAFKA_NUM_PARTITIONS", "2")), "3000");
+    assert_eq!(delay(|it| _ = it.arg(format!("--override={KEY}=7"))), "7");
+}
+
+#[test]
 fn the_sample_client_files_work_without_warnings() {
     let server = server::Server::start_with(
         TempDir::new().unwrap(),
