@@ -16,7 +16,9 @@ use ottla_cli::{Io, expand_profile, tool_for};
 use ottla_types::text::Escaped;
 
 use crate::{
-    commands::{catalog, check, cluster, console, links, manual, mirror, registry, retired},
+    commands::{
+        catalog, check, cluster, console, links, manual, mirror, registry, retired, test_broker,
+    },
     server::stop,
 };
 
@@ -66,6 +68,15 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
     }
     environment::export_kerberos_config();
     let io = Io::process();
+    // Under the name of its script, a tool demands an address as Apache Kafka's does.
+    if script.is_none()
+        && let Some(command) = catalog::client_command(typed)
+    {
+        match cluster::local_server().complete(&command, arguments, &io.err) {
+            Ok(completed) => arguments = completed,
+            Err(code) => return ExitCode::from(u8::try_from(code).unwrap_or(1)),
+        }
+    }
     let outcome = match name {
         "help" if !arguments.is_empty() => {
             let name = lossy(Some(arguments.remove(0)));
@@ -100,6 +111,7 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
             mirror::legacy::run(&parse(arguments), &io)
         }
         mirror::NAME | "connect-mirror-maker" => return mirror::run(script, arguments, &io),
+        test_broker::NAME => return test_broker::run(&arguments, &io),
         "links" => links::run(&parse(arguments), &io),
         "completions" => manual::completions(&parse(arguments), &io),
         "man" => manual::man(&parse(arguments), &io),

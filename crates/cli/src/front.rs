@@ -2,6 +2,7 @@
 //! `--bootstrap-server`.
 
 pub(crate) mod bootstrap;
+pub(crate) mod local;
 mod obsolete;
 mod operands;
 pub(crate) mod profile;

@@ -28,7 +28,7 @@ mod tools;
 pub use args::{suggest::closest, syntax::profile_option};
 pub use controller::{Probe, active_controller, is_serving};
 #[doc(hidden)]
-pub use front::profile::expand_profile;
+pub use front::{local::LocalServer, profile::expand_profile};
 pub use io::{Captured, Io, Sink};
 pub use java::KAFKA_VERSION;
 pub use tools::{

@@ -85,7 +85,7 @@ impl Tool {
     }
 }
 
-fn definition(name: &str) -> Option<&'static Definition> {
+pub(crate) fn definition(name: &str) -> Option<&'static Definition> {
     let mut definitions = DEFINITIONS.iter().map(|(_, definition)| definition);
     definitions.find(|it| it.name == name)
 }

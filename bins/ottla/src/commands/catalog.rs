@@ -3,10 +3,10 @@
 use std::{ffi::OsString, fmt::Write as _};
 
 use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::styling::Style};
-use ottla_cli::{TOOLS, closest};
+use ottla_cli::{TOOLS, Tool, closest};
 
 use crate::{
-    commands::{check, cluster, console, links, manual, mirror, registry},
+    commands::{check, cluster, console, links, manual, mirror, registry, test_broker},
     server::stop,
 };
 
@@ -15,7 +15,7 @@ const ABOUT: &str = "A Kafka server and its tools in one binary";
 /// The end of the help, after the list of commands.
 pub(crate) const HINTS: &str = "\
 `ottla COMMAND --help` prints a command's options; those of Kafka's tools are the same as in Apache Kafka.
-KAFKA_BOOTSTRAP_SERVERS is the default for --bootstrap-server, and `ottla profile` stores addresses with credentials.
+The default for --bootstrap-server is KAFKA_BOOTSTRAP_SERVERS, or else localhost:9092. `ottla profile` stores addresses with credentials.
 Commands that list or describe accept --output json.
 To see more of what the server does, start it with OTTLA_LOG=debug, or change its broker-loggers with `ottla configs`.
 ";
@@ -46,6 +46,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("Server", check::Arguments::command()),
         ("Server", console::Arguments::command()),
         ("Server", registry::Arguments::command()),
+        ("Server", test_broker::Options::command()),
         ("Mirroring", mirror::Arguments::command()),
         ("Mirroring", mirror::legacy::Arguments::command()),
     ];
@@ -71,6 +72,15 @@ pub(crate) fn command() -> Command {
         .after_help(HINTS)
         .disable_help_subcommand(true)
         .subcommands(commands)
+}
+
+/// The options of the command `name`, if it may default to the local server. `check` asks a cluster only on request.
+pub(crate) fn client_command(name: &str) -> Option<Command> {
+    match name {
+        "console" => Some(console::Arguments::command()),
+        "schema-registry" => Some(registry::Arguments::command()),
+        _ => TOOLS.iter().find(|it| it.name == name).map(Tool::command),
+    }
 }
 
 /// The text of `ottla help`.

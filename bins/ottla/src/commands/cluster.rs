@@ -5,6 +5,7 @@
 
 mod add;
 mod create;
+mod local;
 mod options;
 mod registry;
 mod secure;
@@ -30,6 +31,7 @@ use ottla_types::text::shell_word;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use crate::daemon::{self, Started, launch, wait_for_start};
+pub(crate) use local::local_server;
 use options::{Command, MAX_NODES};
 pub(crate) use options::{KAFKA_COMMANDS, Options};
 

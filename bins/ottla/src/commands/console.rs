@@ -30,7 +30,7 @@ const LOGGER: &str = "ottla::console";
 #[derive(Debug, Parser)]
 #[command(name = "console", bin_name = "ottla console", arg = ottla_cli::profile_option())]
 pub(crate) struct Arguments {
-    /// The brokers to connect to, separated by commas
+    /// The brokers to connect to, separated by commas [default: localhost:9092, if nothing names another cluster]
     #[arg(long, value_name = "HOST:PORT", env = "KAFKA_BOOTSTRAP_SERVERS")]
     bootstrap_server: String,
     /// A client properties file. Its protocol, trust store and SASL mechanism are used, but not its credentials
@@ -60,7 +60,7 @@ pub(crate) struct Arguments {
     /// Ask for no login, and let everybody on this machine act as the file's principal. Only on a loopback address
     #[arg(long, requires = "command_config", conflicts_with_all = ["login", "allowed_host", "present_client_certificate"])]
     use_file_credentials: bool,
-    /// The schema registry with which records are decoded; several URLs are separated by commas [default: the file's schema.registry.url]
+    /// The schema registry with which records are decoded; several URLs are separated by commas [default: the file's schema.registry.url, or the local server's]
     #[arg(long, value_name = "URL")]
     schema_registry: Option<String>,
     /// Use the file's credentials for the schema registry on behalf of all visitors

@@ -43,6 +43,8 @@ pub(crate) fn command(bootstrap: &str, line: &str) -> Command {
     let words = line.split_whitespace();
     command
         .args(words.map(|word| word.replace("{B}", bootstrap)))
+        // The empty name turns off the default profile and the local server, which belong to the user.
+        .env("OTTLA_PROFILE", "")
         .env_remove("KAFKA_BOOTSTRAP_SERVERS")
         .env_remove("SCHEMA_REGISTRY_URL");
     command

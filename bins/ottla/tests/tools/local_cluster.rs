@@ -24,6 +24,35 @@ fn four_nodes_have_three_voters_and_survive_the_loss_of_the_last_two() {
 }
 
 #[test]
+fn topics_groups_and_transactions_survive_the_loss_of_a_node() {
+    let cluster = Cluster::start(3);
+    let run = |line: &str, input| {
+        let line = format!("{line} --bootstrap-server {{B}}");
+        cluster.run_with_input(&line, input).ok()
+    };
+    run("console-producer --topic before", "one\n");
+    let topic = run("topics --describe --topic before", "");
+    assert!(topic.contains("ReplicationFactor: 3"), "{topic}");
+    let (_, leader) = topic.split_once("Leader: ").unwrap();
+    cluster.control(&format!("kill {}", &leader[..1]));
+
+    // The topic `after` and those of the coordinators are created without the node.
+    run("console-producer --topic after", "two\n");
+    for (topic, record) in [("before", "one\n"), ("after", "two\n")] {
+        let options = format!("--topic {topic} --group {topic} --from-beginning --max-messages 1");
+        assert_eq!(run(&format!("console-consumer {options}"), ""), record);
+    }
+    let options = "--num-records 1 --record-size 1 --throughput -1 --transactional-id app";
+    run(&format!("producer-perf-test --topic before {options}"), "");
+    assert!(
+        cluster
+            .run("transactions --bootstrap-server {B} list")
+            .ok()
+            .contains("Commit")
+    );
+}
+
+#[test]
 fn a_broker_joins_a_secure_cluster_and_restarts_with_it() {
     let cluster = Cluster::up("--secure --nodes 2 --voters 1");
     assert!(
@@ -39,6 +68,14 @@ fn a_broker_joins_a_secure_cluster_and_restarts_with_it() {
     };
     run("topics --create --topic new --replica-assignment 3", "").ok();
     run("console-producer --topic new", "kept\n").ok();
+    std::fs::write(cluster.directory().join("schema"), r#""string""#).unwrap();
+    let schemas = |line| {
+        cluster.run(&format!(
+            "schemas {line} --command-config client.properties"
+        ))
+    };
+    schemas("register new-value schema --type avro").ok();
+    assert!(schemas("list").ok().contains("new-value"));
     cluster.control("down");
     cluster.control("up");
     let record = run(

@@ -35,7 +35,7 @@ fn a_profile_applies_unless_the_command_names_another_cluster() {
     .ok();
     run(&format!("profile add plain --bootstrap-server {address}")).ok();
     assert_eq!(
-        run("topics --list").code,
+        run("kafka-topics.sh --list").code,
         Some(1),
         "a new profile is not the default"
     );
@@ -86,7 +86,9 @@ fn a_profile_applies_unless_the_command_names_another_cluster() {
         (&[], "--profile=", "not a valid profile name"),
         (&[], "--profile plain --profile secure", "only once"),
     ] {
-        let ran = run_with(&home, variables, &format!("topics --list {options}"));
+        // The script has no default address, so a fault here reaches no server of the user.
+        let line = format!("kafka-topics.sh --list {options}");
+        let ran = run_with(&home, variables, &line);
         assert!(
             ran.code == Some(1) && ran.err.contains(error),
             "{options}: {ran:?}"

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The address option of a tool that connects only to a schema registry.
-const REGISTRY: &str = "schema-registry";
+pub(super) const REGISTRY: &str = "schema-registry";
 
 /// The arguments of `command`, with the options of the selected profile in place of `--profile`.
 ///
@@ -153,21 +153,21 @@ fn all_options(command: &Command) -> impl Iterator<Item = &Arg> {
         .chain(command.get_subcommands().flat_map(Command::get_arguments))
 }
 
-/// The facts about a command line that decide what a profile adds to it.
-struct Line {
+/// The facts about a command line that decide what a profile or the default adds to it.
+pub(super) struct Line {
     /// The index at which connection options belong.
-    position: usize,
-    address_option: &'static str,
-    has_address: bool,
-    has_file: bool,
+    pub(super) position: usize,
+    pub(super) address_option: &'static str,
+    pub(super) has_address: bool,
+    pub(super) has_file: bool,
     /// Whether this is the old form of `e2e-latency`, which has only operands.
-    is_positional: bool,
-    asks_for_help: bool,
+    pub(super) is_positional: bool,
+    pub(super) asks_for_help: bool,
 }
 
 impl Line {
     /// `None` if the line lacks the sub-command that takes the connection options.
-    fn of(tool: &Command, words: &[String]) -> Option<Self> {
+    pub(super) fn of(tool: &Command, words: &[String]) -> Option<Self> {
         let has = |command: &Command, name: &str| {
             command
                 .get_arguments()
@@ -216,7 +216,7 @@ impl Line {
 }
 
 /// Whether one of the parsers would read `word` as the option `name`: with one dash, abbreviated, or as its letter.
-fn may_name(command: &Command, word: &str, name: &str) -> bool {
+pub(super) fn may_name(command: &Command, word: &str, name: &str) -> bool {
     let find = |name: &str| {
         command
             .get_arguments()

@@ -10,6 +10,7 @@ use ottla_operations::schemas::{
 use ottla_types::text::joined;
 
 use crate::{
+    front::local::LocalServer,
     io::Sink,
     java::exception::Exception,
     properties::{invalid, resolve},
@@ -18,7 +19,7 @@ use crate::{
 /// The environment variable with the URL for a command whose options and properties have none.
 pub(crate) const VARIABLE: &str = "SCHEMA_REGISTRY_URL";
 
-/// The client of the registry that a command names, if it names one.
+/// The client of the registry that a command names, or else of the local one if the command goes to the local server.
 ///
 /// The registry properties in `given` take precedence over those of the Kafka `client`. Those of a `client` that names another
 /// registry are left out, so that its credentials do not reach this one by accident.
@@ -31,6 +32,7 @@ pub(crate) fn connect(
     let default = std::env::var_os(VARIABLE).filter(|it| !it.is_empty());
     let default = default.map(|it| it.to_string_lossy().into_owned());
     let urls = properties.get(URL_PROPERTY).cloned().or(default);
+    let urls = urls.or_else(|| LocalServer::default_registry()?.ok());
     let transport = urls.map(|urls| HttpTransport::from_properties(&urls, &properties));
     Ok(transport.transpose()?.map(RegistryClient::new))
 }
@@ -61,8 +63,10 @@ fn merge(given: &Properties, client: &Properties, err: &Sink) -> BTreeMap<String
 
 /// The error of a command that needs a registry and names none. `how` is the command's own way to name one.
 pub(crate) fn unnamed(how: &str) -> Exception {
+    let failure = LocalServer::default_registry().and_then(Result::err);
+    let failure = failure.map(|it| format!(" {it}")).unwrap_or_default();
     Exception::config(format!(
-        "No schema registry is named. Add {how}, put {URL_PROPERTY} in the client properties, or set {VARIABLE}."
+        "No schema registry is named.{failure} Add {how}, put {URL_PROPERTY} in the client properties, or set {VARIABLE}."
     ))
 }
 

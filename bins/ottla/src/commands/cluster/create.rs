@@ -129,8 +129,14 @@ fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> i
         true => tiered::create(&directory, &path)?,
         false => String::new(),
     };
+    let registries = (1..).take(ports.len());
+    let registries = registries.map(|id| registry::choose_address(id, options.port == Some(0), io));
+    let registries: Vec<String> = registries.collect::<io::Result<_>>()?;
+    if is_secure {
+        secure::add_registries(&directory, &registries)?;
+    }
     let cluster_id = storage(&["random-uuid"])?;
-    for ((broker, controller, admin), id) in ports.iter().zip(1..) {
+    for (((broker, controller, admin), registry), id) in ports.iter().zip(&registries).zip(1..) {
         let (roles, controller_listener) = match id <= voter_count {
             true => (
                 "broker,controller",
@@ -138,7 +144,6 @@ fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> i
             ),
             false => ("broker", String::new()),
         };
-        let registry = registry::choose_address(id, options.port == Some(0), io)?;
         let text = format!(
             "\
 process.roles={roles}
@@ -150,12 +155,14 @@ ottla.admin.listener=localhost:{admin}
 ottla.schema.registry.listener={registry}
 ottla.schema.registry.required=false
 log.dirs={path}/data-{id}
+default.replication.factor={replicas}
 offsets.topic.replication.factor={replicas}
 transaction.state.log.replication.factor={replicas}
 transaction.state.log.min.isr={min_isr}
 share.coordinator.state.topic.replication.factor={replicas}
 share.coordinator.state.topic.min.isr={min_isr}
 group.initial.rebalance.delay.ms=0
+group.streams.initial.rebalance.delay.ms=0
 # A node that was killed can return once its session has ended.
 broker.session.timeout.ms=2000
 broker.heartbeat.interval.ms=500

@@ -112,7 +112,7 @@ pub(super) fn unknown_command(typed: &str) -> String {
 }
 
 /// The default directory, beside the data of a server that was started without a configuration.
-fn default_directory() -> PathBuf {
+pub(super) fn default_directory() -> PathBuf {
     let environment = Environment::read();
     let home = || Path::new(environment.get("HOME").unwrap_or_default()).join(".local/share");
     let data = environment.get("XDG_DATA_HOME").map(PathBuf::from);

@@ -27,13 +27,19 @@ pub(super) fn choose_address(id: u16, is_any: bool, io: &Io) -> io::Result<Strin
     Ok(listener.local_addr()?.to_string())
 }
 
+/// The address of the node's registry, if it has one.
+pub(super) fn address(node: &Node) -> Option<String> {
+    let properties = node.properties()?;
+    let address = properties.get(SETTING).filter(|it| !it.is_empty());
+    address.map(str::to_owned)
+}
+
 /// The URLs of the registries once all `nodes` run. Warns about each stopped node whose port is taken.
 pub(super) fn urls(nodes: &[Node], is_secure: bool, io: &Io) -> Vec<String> {
     let url = |node: &Node| {
-        let properties = node.properties()?;
-        let address = properties.get(SETTING).filter(|it| !it.is_empty())?;
+        let (properties, address) = (node.properties()?, address(node)?);
         if node.process().is_none()
-            && let Err(error) = TcpListener::bind(address)
+            && let Err(error) = TcpListener::bind(&address)
         {
             io.err.line(format_args!(
                 "Warning: node {} gets no schema registry, since {address} cannot be used: {error}",

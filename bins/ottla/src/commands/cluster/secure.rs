@@ -146,6 +146,15 @@ pub(super) fn write_private(path: &Path, text: &str) -> io::Result<()> {
     file.write_all(text.as_bytes())
 }
 
+/// Adds the schema registries at `addresses` to the admin user's properties. They take the user's Kafka login.
+pub(super) fn add_registries(directory: &Path, addresses: &[String]) -> io::Result<()> {
+    let path = directory.join(CLIENT_PROPERTIES);
+    let urls = addresses.join(",https://");
+    let lines =
+        format!("schema.registry.url=https://{urls}\nbasic.auth.credentials.source=SASL_INHERIT\n");
+    write_private(&path, &(fs::read_to_string(&path)? + &lines))
+}
+
 /// The path of the admin user's properties, if the cluster was created with `--secure`.
 pub(super) fn client_properties(directory: &Path) -> Option<PathBuf> {
     let directory = directory.canonicalize().ok()?;

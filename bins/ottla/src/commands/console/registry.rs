@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use ottla_cli::LocalServer;
 use ottla_config::Properties;
 use ottla_operations::schemas::{HttpTransport, URL_PROPERTY, is_registry_property};
 
 use super::Arguments;
 
-/// The registry that `arguments` or `file` name. The credentials in `file` are left out, unless `arguments` ask for them.
+/// The registry that `arguments` or `file` name, or else the local server's. The credentials in `file` are left out, unless `arguments` ask for them.
 pub(super) fn transport(
     arguments: &Arguments,
     file: &Properties,
@@ -15,13 +16,24 @@ pub(super) fn transport(
 ) -> Result<Option<HttpTransport>, String> {
     let lends = arguments.use_registry_credentials || arguments.use_file_credentials;
     let in_file = file.get(URL_PROPERTY).filter(|it| !it.is_empty());
+    let local;
     let urls = match (arguments.schema_registry.as_deref(), in_file) {
         (None, None) if arguments.use_registry_credentials => {
             return Err(format!(
                 "--use-registry-credentials needs --schema-registry, or {URL_PROPERTY} in the file"
             ));
         }
-        (None, None) => return Ok(None),
+        (None, None) => match LocalServer::default_registry() {
+            Some(Ok(url)) => {
+                local = url;
+                &local
+            }
+            failure => {
+                let reason = failure.and_then(Result::err);
+                warnings.extend(reason.map(|it| format!("No schema registry is used. {it}")));
+                return Ok(None);
+            }
+        },
         (None, Some(urls)) if urls.contains('@') && !lends => {
             warnings.push(format!(
                 "{URL_PROPERTY} has credentials, and is not used without --use-registry-credentials"

@@ -27,7 +27,6 @@ const MODES: [&str; 4] = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"
     bin_name = "ottla schemas",
     arg = profile_option().global(true).help_heading(CONNECTION),
     after_help = "Examples:
-  export SCHEMA_REGISTRY_URL=http://localhost:8081
   ottla schemas register orders-value order.avsc
   ottla schemas check orders-value order.avsc
   ottla schemas import --from http://old-registry:8081 --execute
@@ -46,7 +45,7 @@ pub(super) struct Arguments {
         default_value_t
     )]
     pub(super) output: output::Format,
-    /// The URLs of the registry, separated by commas [default: schema.registry.url of the properties, or SCHEMA_REGISTRY_URL]
+    /// The URLs of the registry, separated by commas [default: schema.registry.url of the properties, SCHEMA_REGISTRY_URL, or the local registry]
     #[arg(long, global = true, value_name = "URL", help_heading = CONNECTION)]
     pub(super) schema_registry: Option<String>,
     /// A properties file with basic.auth.user.info, schema.registry.ssl.* and the like

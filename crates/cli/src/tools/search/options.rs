@@ -73,7 +73,7 @@ pub(super) struct Arguments {
     /// Search keys and values as JSON if they have a schema id, or belong to an internal topic
     #[arg(long)]
     decode: bool,
-    /// The URLs of the registry; implies --decode [default: schema.registry.url of the properties, or SCHEMA_REGISTRY_URL]
+    /// The URLs of the registry; implies --decode [default: schema.registry.url of the properties, SCHEMA_REGISTRY_URL, or the local registry]
     #[arg(long, value_name = "URL")]
     schema_registry: Option<String>,
     /// The format in which keys are read [default: auto with --decode, otherwise text]
