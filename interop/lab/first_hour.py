@@ -1,0 +1,268 @@
+"""Runs the examples of README.md and docs/guide/tutorial.md in their order, and checks the tools' default of the local server.
+
+The pages use the default ports, so each shell has namespaces of its own for the network and for process ids. Only the commands that
+download packages run outside. A Python or Java block is written to the file that its first line names. Commands are compared as
+in mirroring/manual.py. A comment "exits with N" gives the exit code, and a command that reports a state is repeated until it matches.
+
+The binary under test stands in for the README's `cargo run`. Its `cargo test` and its Rust block are left out.
+"""
+
+from __future__ import annotations
+
+import os
+import platform
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from . import process
+from .mirroring import manual
+from .process import Failure, Skipped
+from .table import Table
+
+ROOT = Path(__file__).resolve().parents[2]
+UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--net", "--pid", "--mount-proc", "--kill-child"]
+DOWNLOADS = ("python3 -m venv", "venv/bin/pip install", "mvn ")
+STATES = ("ottla health", "ottla cluster status", "ottla backup list", "curl ")
+
+START_SERVER = """
+$ ottla server-start 2> server.log & server=$!
+$ until grep -q 'Listening on PLAINTEXT' server.log; do sleep 0.1; done
+"""
+STOP_SERVER = """
+$ kill $server; wait $server
+"""
+# What a reader does in place of a command, or before it, in the form of a `console` block.
+INSTEAD = {"cargo run -- server-start": START_SERVER, "cargo test --workspace": ""}
+BEFORE = {"ottla cluster up --nodes 3": STOP_SERVER}
+
+TRIED = "error: No cluster is named, so the default localhost:9092 was tried, but"
+UNUSED = "error: The default localhost:9092 is not used, since"
+# A command line of each kind of parser, and of each command that only Ottla has.
+COMMANDS = ["topics --list", "broker-api-versions", "features describe", "cluster cluster-id", "replica-verification --time -1",
+            "console-consumer --topic t", "health", "top", "why lag g", "search t", "balance", "drain 1", "console", "schema-registry",
+            "restore --bucket file:///none", "tiering audit --bucket file:///none"]
+NO_SERVER = "".join(f"$ timeout 4 ottla {it} # exits with 1\n{TRIED} nothing listens there. ...\n" for it in COMMANDS) + """
+$ ottla schemas list # exits with 1
+error: No cluster is named, so the default http://127.0.0.1:8081 was tried, but nothing listens there. ...
+$ ottla drain # exits with 2
+error: the following required arguments were not provided: <BROKER...
+$ ottla consumer-groups --validate-regex 'a.*'
+The regular expression `a.*` is valid.
+$ ottla features version-mapping
+metadata.version=...
+"""
+WITH_SERVER = START_SERVER + f"""
+$ ottla topics --create --topic kept
+Created topic kept.
+$ ottla cluster cluster-id
+Cluster ID: ...
+$ ottla health
+Healthy...
+$ echo '"string"' | ottla schemas register kept-value - --type avro
+...
+$ echo '"book"' | ottla console-producer --topic kept --reader-property value.format=schema
+$ ottla search kept --decode --quiet
+{{..."data":"book"}}}}
+$ KAFKA_BOOTSTRAP_SERVERS=localhost:9092 ottla schemas list
+... kept-value ...
+$ SCHEMA_REGISTRY_URL=http://localhost:8081 ottla topics --list --exclude-internal
+... kept
+$ ottla console 2> console.log > /dev/null & console=$!
+$ curl -s http://127.0.0.1:8080/schemas
+... kept-value ...
+$ kill $console; wait $console
+$ kill -STOP $server; timeout 20 ottla health; kill -CONT $server
+{TRIED} it did not answer within 5 s. ...
+"""
+DELETE = "topics --delete --topic kept"
+OTHER_CLUSTER = f"""
+$ kafka-topics.sh --delete --topic kept # exits with 1
+... --bootstrap-server must be specified ...
+$ ottla kafka-topics.sh --delete --topic kept # exits with 1
+... --bootstrap-server must be specified ...
+$ ottla {DELETE} localhost:1 # exits with 1
+... --bootstrap-server must be specified ...
+$ ottla {DELETE} -- localhost:1 # exits with 1
+... --bootstrap-server must be specified ...
+$ ottla {DELETE} --bootstrap-servr localhost:1 # exits with 1
+... bootstrap-servr is not a recognized option ...
+$ echo bootstrap.servers=localhost:1 > other.properties
+$ ottla {DELETE} --command-config other.properties # exits with 1
+... --bootstrap-server must be specified ...
+$ ottla restore --server-config other.properties # exits with 2
+error: the following required arguments were not provided: --bootstrap-server ...
+$ ottla schemas delete kept-value --command-config other.properties # exits with 2
+error: No schema registry is named. Add ...
+$ echo lost | ottla console-producer --topic kept --command-property security.protocol=SSL # exits with 1
+... bootstrap-server ...
+$ OTTLA_PROFILE= ottla {DELETE} # exits with 1
+... --bootstrap-server must be specified ...
+$ OTTLA_PROFILE=gone ottla {DELETE} # exits with 1
+error: There is no profile gone. ...
+$ ottla {DELETE} --profile gone # exits with 1
+error: There is no profile gone. ...
+$ KAFKA_BOOTSTRAP_SERVERS= ottla {DELETE} # exits with 1
+{UNUSED} KAFKA_BOOTSTRAP_SERVERS is set, but empty. ...
+$ SCHEMA_REGISTRY_URL=http://localhost:1 ottla {DELETE} # exits with 1
+{UNUSED} SCHEMA_REGISTRY_URL names another cluster. ...
+$ KAFKA_BOOTSTRAP_SERVERS=localhost:1 ottla schemas delete kept-value # exits with 2
+error: The default http://127.0.0.1:8081 is not used, since KAFKA_BOOTSTRAP_SERVERS names another cluster. ...
+$ ottla search kept --schema-registry http://localhost:1 # exits with 2
+{UNUSED} the command names the schema registry of another cluster. ...
+$ ottla console-consumer --topic kept --formatter-property schema.registry.url=http://localhost:1 # exits with 1
+{UNUSED} the command names the schema registry of another cluster. ...
+$ ottla search kept --value-format schema --bootstrap-server 127.0.0.1:9092 # exits with 1
+error: No schema registry is named. Add ...
+$ ottla profile add prod --bootstrap-server localhost:1
+...
+$ ottla {DELETE} # exits with 1
+{UNUSED} you have profiles, and none is selected. ...
+$ ottla profile use prod
+...
+$ ottla schemas delete kept-value # exits with 2
+error: No schema registry is named. Add ...
+$ echo broken > ~/.config/ottla/profiles/prod.properties; ottla {DELETE} # exits with 1
+error: ... bootstrap.servers must be HOST:PORT...
+$ rm ~/.config/ottla/profiles/prod.properties; ottla {DELETE} # exits with 1
+error: There is no profile prod. ...
+$ rm -r ~/.config/ottla; ottla search kept --decode --quiet | wc -l
+1
+$ ottla schemas list
+... kept-value ...
+""" + STOP_SERVER
+SECURED = f"""
+$ ottla cluster up --secure --nodes 1 --dir secured
+...
+$ timeout 4 ottla topics --list # exits with 1
+{TRIED} the server there needs TLS or a login...
+$ timeout 4 ottla schemas list # exits with 1
+error: No cluster is named, so the default http://127.0.0.1:8081 was tried, but the server there needs TLS...
+$ ottla cluster down --dir secured
+...
+$ ottla server-start --override log.dirs=sasl --override listeners=SASL_PLAINTEXT://localhost:9092 \\
+  --override sasl.enabled.mechanisms=PLAIN --override sasl.mechanism.inter.broker.protocol=PLAIN \\
+  --override 'listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
+  username="a" password="b" user_a="b";' 2> sasl.log & server=$!
+$ until grep -q 'Listening on SASL_PLAINTEXT' sasl.log; do sleep 0.1; done
+$ timeout 4 ottla topics --list # exits with 1
+{TRIED} the server there needs TLS or a login...
+""" + STOP_SERVER
+TIERED = """
+$ KAFKA_OTTLA_BACKUP_ENABLE=true ottla cluster up --tiered --nodes 1 --dir tiered
+...
+$ ottla topics --create --topic old --config remote.storage.enable=true
+Created topic old.
+$ ottla backup list --bucket file://$PWD/tiered/bucket --output json
+..."ownBackup":"...
+$ ottla cluster down --dir tiered
+...
+$ ottla backup list --bucket file://$PWD/tiered/bucket --output json
+..."ownBackup":null...
+"""
+
+
+def run(ottla: Path, work: Path, table: Table) -> None:
+    try:
+        process.run([*UNSHARE, "ip", "link", "set", "lo", "up"], 30)
+    except Failure as failure:
+        raise Skipped(f"no network namespace: {failure}") from None
+    with table.row("first-hour", "default address") as shown, user(ottla, work / "defaults") as shell:
+        require("curl")
+        for block in (NO_SERVER, WITH_SERVER, OTHER_CLUSTER, SECURED, TIERED):
+            shell.follow("console", block)
+        shown.append(f"{shell.commands} commands print what is expected")
+    # One user reads both pages, so the tutorial meets the data that the README has left.
+    with user(ottla, work / "pages") as shell:
+        with table.row("first-hour", "README.md") as shown:
+            shell.enter("ottla")
+            seen = shell.read(ROOT / "README.md")
+            if missing := {*INSTEAD, *BEFORE} - seen:
+                raise Failure(f"the page lacks these commands: {sorted(missing)}")
+            shown.append(f"{len(seen)} commands print what the page shows")
+        with table.row("first-hour", "tutorial.md") as shown:
+            require("java", "mvn")
+            build_wheel(ottla, shell.home / "ottla" / "target" / "dist")
+            shell.enter("tutorial")
+            shown.append(f"{len(shell.read(ROOT / 'docs/guide/tutorial.md'))} commands print what the page shows")
+
+
+def require(*programs: str) -> None:
+    for program in programs:
+        if shutil.which(program) is None:
+            raise Skipped(f"no {program} on the PATH")
+
+
+def build_wheel(ottla: Path, dist: Path) -> None:
+    dist.mkdir(parents=True)
+    binary, notices = dist.parent / "stripped", dist.parent / "notices"
+    process.run(["strip", "-o", binary, ottla], 120)
+    notices.write_text("This wheel is only for a test.\n")
+    version = process.run([ottla, "version"], 30).split()[1]
+    script = ROOT / "packaging/test-broker/python/build.py"
+    process.run([sys.executable, script, binary, notices, dist, version, "linux", platform.machine()], 600)
+
+
+@contextmanager
+def user(ottla: Path, home: Path) -> Iterator[Shell]:
+    shell = Shell(ottla, home)
+    try:
+        yield shell
+    finally:
+        shell.close()
+
+
+class Shell(manual.Shell):
+    """The shell of a new user, on a machine with only loopback. No process outlives it."""
+
+    def __init__(self, ottla: Path, home: Path) -> None:
+        self.home = self._directory = home
+        self._outputs, binaries = home / ".outputs", home / "ottla" / "target" / "debug"
+        self._outputs.mkdir(parents=True)
+        binaries.mkdir(parents=True)
+        (binaries / "ottla").symlink_to(ottla)
+        process.run([ottla, "links", binaries], 60)
+        env = {"HOME": str(home), "PATH": f"{binaries}{os.pathsep}{os.environ['PATH']}", "LANG": "C.UTF-8"}
+        argv = [*UNSHARE, "sh", "-ec", "ip link set lo up; exec bash -o pipefail"]
+        self._bash = process.start(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=home, env=env)
+        self.commands = 0
+
+    def enter(self, directory: str) -> None:
+        self._directory = self.home / directory
+        self.expect(f"mkdir -p ~/{directory} && cd ~/{directory}", "", 0)
+
+    def read(self, page: Path) -> set[str]:
+        """Follows a page, and returns its commands without their comments."""
+        seen: set[str] = set()
+        for kind, block in re.findall(r"^```(\w+)\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL):
+            seen |= self.follow(kind, block)
+        return seen
+
+    def follow(self, kind: str, block: str) -> set[str]:
+        if kind in ("python", "java"):
+            (self._directory / block.split()[1]).write_text(block)
+        seen = set()
+        for line, output, _ in manual.steps(kind, block):
+            command, _, comment = (part.strip() for part in line.partition(" # "))
+            seen.add(command)
+            if command in BEFORE:
+                self.follow("console", BEFORE[command])
+            if command in INSTEAD:
+                self.follow("console", INSTEAD[command])
+            elif command.startswith(DOWNLOADS):
+                process.run(["bash", "-c", command.replace("~", '"$0"'), self.home], 600, cwd=self._directory)
+            else:
+                code = re.match(r"exits with (\d+)", comment)
+                checked = f"{command}; test $? = {code[1]}" if code else command
+                self.expect(checked, generalized(output), manual.PATIENCE_S if command.startswith(STATES) else 0)
+        return seen
+
+
+def generalized(output: str) -> str:
+    """The output of a page with `...` for the home directory, process ids and the choice of the active controller."""
+    output = re.sub(r"\d+ +runs(, active controller)?$", "... runs ...", output, flags=re.MULTILINE)
+    return output.replace("/home/you", "...")
