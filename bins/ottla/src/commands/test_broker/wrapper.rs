@@ -70,6 +70,8 @@ fn run_command(words: &[OsString], description: &Value) -> Result<u8, String> {
         ("KAFKA_BOOTSTRAP_SERVERS", "bootstrap_servers"),
         ("SCHEMA_REGISTRY_URL", "schema_registry_url"),
     ] {
+        // An inherited value would lead the tests to a real cluster's registry.
+        command.env_remove(variable);
         command.envs(description[field].as_str().map(|it| (variable, it)));
     }
     let runtime = tokio::runtime::Builder::new_current_thread()
