@@ -164,6 +164,40 @@ $ ottla cluster down --dir tiered
 $ ottla backup list --bucket file://$PWD/tiered/bucket --output json
 ..."ownBackup":null...
 """
+STAND_IN = "note: Nothing listens at localhost:9092, so"
+# The registry of another cluster has the default port. Then another server takes the port of a node.
+NEIGHBOURS = f"""
+$ mkfifo input; ottla test-broker --set ottla.schema.registry.listener=127.0.0.1:8081 < input > other.json & other=$!
+$ exec 9> input; until test -s other.json; do sleep 0.1; done
+$ echo '"int"' | ottla schemas register theirs-value - --type avro --schema-registry http://127.0.0.1:8081
+...
+$ ottla schemas list # exits with 1
+... was tried, but it is not known to belong to the local broker (nothing listens there). ...
+$ ottla test-broker --port 9092 -- env -u KAFKA_BOOTSTRAP_SERVERS ottla schemas list # exits with 1
+... was tried, but it belongs to another cluster than localhost:9092. ...
+$ ottla test-broker --port 9092 --topic t -- env -u KAFKA_BOOTSTRAP_SERVERS ottla search t --value-format schema # exits with 1
+... was tried, but it belongs to another cluster than localhost:9092. ...
+$ ottla cluster up 9>&-
+...
+$ echo '"string"' | ottla schemas register mine-value - --type avro
+...
+$ ottla schemas list | grep -o '[a-z]*-value'
+mine-value
+$ ottla schemas list --schema-registry http://127.0.0.1:8081 | grep -o '[a-z]*-value'
+theirs-value
+$ SCHEMA_REGISTRY_URL=http://127.0.0.1:8081 ottla topics --list # exits with 1
+{UNUSED} SCHEMA_REGISTRY_URL names another cluster. ...
+$ ottla cluster kill 1
+Node 1 was killed.
+$ ottla schemas list
+{STAND_IN} http://127.0.0.1:8082 of the same local cluster is used... mine-value ...
+$ ottla topics --list
+{STAND_IN} localhost:9093 of the same local cluster is used...
+$ ottla test-broker --port 9092 --secure -- env -u KAFKA_BOOTSTRAP_SERVERS ottla topics --list # exits with 1
+{TRIED} the server there needs TLS or a login...
+$ exec 9>&-; wait $other; ottla cluster down
+...
+"""
 
 
 def run(ottla: Path, work: Path, table: Table) -> None:
@@ -173,7 +207,7 @@ def run(ottla: Path, work: Path, table: Table) -> None:
         raise Skipped(f"no network namespace: {failure}") from None
     with table.row("first-hour", "default address") as shown, user(ottla, work / "defaults") as shell:
         require("curl")
-        for block in (NO_SERVER, WITH_SERVER, OTHER_CLUSTER, SECURED, TIERED):
+        for block in (NO_SERVER, WITH_SERVER, OTHER_CLUSTER, SECURED, TIERED, NEIGHBOURS):
             shell.follow("console", block)
         shown.append(f"{shell.commands} commands print what is expected")
     # One user reads both pages, so the tutorial meets the data that the README has left.
@@ -230,6 +264,12 @@ class Shell(manual.Shell):
         argv = [*UNSHARE, "sh", "-ec", "ip link set lo up; exec bash -o pipefail"]
         self._bash = process.start(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=home, env=env)
         self.commands = 0
+        self._reads_page = False
+
+    def _run(self, command: str) -> tuple[int, str]:
+        code, output = super()._run(command)
+        # The pages leave out the note about a node that stands in.
+        return code, re.sub(f"^{STAND_IN}.*", "", output, flags=re.MULTILINE) if self._reads_page else output
 
     def enter(self, directory: str) -> None:
         self._directory = self.home / directory
@@ -238,6 +278,7 @@ class Shell(manual.Shell):
     def read(self, page: Path) -> set[str]:
         """Follows a page, and returns its commands without their comments."""
         seen: set[str] = set()
+        self._reads_page = True
         for kind, block in re.findall(r"^```(\w+)\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL):
             seen |= self.follow(kind, block)
         return seen

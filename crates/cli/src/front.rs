@@ -2,7 +2,6 @@
 //! `--bootstrap-server`.
 
 pub(crate) mod bootstrap;
-pub(crate) mod local;
 mod obsolete;
 mod operands;
 pub(crate) mod profile;

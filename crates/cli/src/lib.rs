@@ -18,6 +18,7 @@ mod controller;
 mod front;
 mod io;
 mod java;
+mod local;
 mod print;
 mod profiles;
 mod properties;
@@ -28,9 +29,11 @@ mod tools;
 pub use args::{suggest::closest, syntax::profile_option};
 pub use controller::{Probe, active_controller, is_serving};
 #[doc(hidden)]
-pub use front::{local::LocalServer, profile::expand_profile};
+pub use front::profile::expand_profile;
 pub use io::{Captured, Io, Sink};
 pub use java::KAFKA_VERSION;
+#[doc(hidden)]
+pub use local::LocalServer;
 pub use tools::{
     TOOLS, Tool, broker_api_versions, console_consumer, console_producer, dump_log, storage,
     tool_for, topics,

@@ -11,6 +11,7 @@ pub(crate) mod formatter;
 pub(crate) mod group_tools;
 pub(crate) mod input;
 pub(crate) mod json_input;
+pub(crate) mod local_addresses;
 pub(crate) mod perf;
 pub(crate) mod random;
 pub(crate) mod registry;

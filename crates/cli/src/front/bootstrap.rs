@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The environment variable with the default.
-pub(super) const VARIABLE: &str = "KAFKA_BOOTSTRAP_SERVERS";
+pub(crate) const VARIABLE: &str = "KAFKA_BOOTSTRAP_SERVERS";
 
 /// The options whose value is a file of client properties.
 pub(super) const PROPERTY_FILES: [&str; 6] = [

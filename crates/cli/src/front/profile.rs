@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The address option of a tool that connects only to a schema registry.
-pub(super) const REGISTRY: &str = "schema-registry";
+pub(crate) const REGISTRY: &str = "schema-registry";
 
 /// The arguments of `command`, with the options of the selected profile in place of `--profile`.
 ///
@@ -154,20 +154,20 @@ fn all_options(command: &Command) -> impl Iterator<Item = &Arg> {
 }
 
 /// The facts about a command line that decide what a profile or the default adds to it.
-pub(super) struct Line {
+pub(crate) struct Line {
     /// The index at which connection options belong.
-    pub(super) position: usize,
-    pub(super) address_option: &'static str,
-    pub(super) has_address: bool,
-    pub(super) has_file: bool,
+    pub(crate) position: usize,
+    pub(crate) address_option: &'static str,
+    pub(crate) has_address: bool,
+    pub(crate) has_file: bool,
     /// Whether this is the old form of `e2e-latency`, which has only operands.
-    pub(super) is_positional: bool,
-    pub(super) asks_for_help: bool,
+    pub(crate) is_positional: bool,
+    pub(crate) asks_for_help: bool,
 }
 
 impl Line {
     /// `None` if the line lacks the sub-command that takes the connection options.
-    pub(super) fn of(tool: &Command, words: &[String]) -> Option<Self> {
+    pub(crate) fn of(tool: &Command, words: &[String]) -> Option<Self> {
         let has = |command: &Command, name: &str| {
             command
                 .get_arguments()
@@ -216,7 +216,7 @@ impl Line {
 }
 
 /// Whether one of the parsers would read `word` as the option `name`: with one dash, abbreviated, or as its letter.
-pub(super) fn may_name(command: &Command, word: &str, name: &str) -> bool {
+pub(crate) fn may_name(command: &Command, word: &str, name: &str) -> bool {
     let find = |name: &str| {
         command
             .get_arguments()

@@ -9,8 +9,8 @@ use ottla_operations::schemas::{
 };
 use ottla_types::text::joined;
 
+use super::local_addresses::default_registry;
 use crate::{
-    front::local::LocalServer,
     io::Sink,
     java::exception::Exception,
     properties::{invalid, resolve},
@@ -32,7 +32,7 @@ pub(crate) fn connect(
     let default = std::env::var_os(VARIABLE).filter(|it| !it.is_empty());
     let default = default.map(|it| it.to_string_lossy().into_owned());
     let urls = properties.get(URL_PROPERTY).cloned().or(default);
-    let urls = urls.or_else(|| LocalServer::default_registry()?.ok());
+    let urls = urls.or_else(|| default_registry()?.ok());
     let transport = urls.map(|urls| HttpTransport::from_properties(&urls, &properties));
     Ok(transport.transpose()?.map(RegistryClient::new))
 }
@@ -63,7 +63,7 @@ fn merge(given: &Properties, client: &Properties, err: &Sink) -> BTreeMap<String
 
 /// The error of a command that needs a registry and names none. `how` is the command's own way to name one.
 pub(crate) fn unnamed(how: &str) -> Exception {
-    let failure = LocalServer::default_registry().and_then(Result::err);
+    let failure = default_registry().and_then(Result::err);
     let failure = failure.map(|it| format!(" {it}")).unwrap_or_default();
     Exception::config(format!(
         "No schema registry is named.{failure} Add {how}, put {URL_PROPERTY} in the client properties, or set {VARIABLE}."

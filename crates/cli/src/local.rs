@@ -6,35 +6,26 @@
 //! I1  the default is never used if anything may stand for another cluster, even an empty variable or a stray word
 //! I2  a command connects to the default only after the default has answered
 
-use std::{
-    env,
-    ffi::OsString,
-    io::{self, Read as _, Write as _},
-    net::{TcpStream, ToSocketAddrs as _},
-    sync::OnceLock,
-    time::Duration,
-};
+use std::{env, ffi::OsString};
 
 use clap::Command;
-use ottla_client::{ClientConfig, ClientError, Connection};
 use ottla_operations::schemas::URL_PROPERTY;
-use ottla_protocol::messages::MetadataRequest;
 
-use super::{
-    bootstrap,
-    profile::{Line, REGISTRY, implicit_name, may_name},
-};
 use crate::{
     args::syntax::{PROFILE, PROFILE_VARIABLE, Syntax},
+    front::{
+        bootstrap,
+        profile::{Line, REGISTRY, implicit_name, may_name},
+    },
     io::{Sink, lossy},
     print::report,
     profiles::Profiles,
-    shared::{registry, runtime},
+    shared::{
+        local_addresses::{self, find_broker, find_registry, url},
+        registry,
+    },
     tools::definition,
 };
-
-/// The time limit for an answer of the local server. A port that nobody listens on fails at once.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The options whose file may belong to another cluster, besides those with client properties.
 const OTHER_FILES: [&str; 3] = ["server-config", "reader-config", "formatter-config"];
@@ -46,9 +37,6 @@ const CLUSTER_PROPERTIES: [&str; 3] = [
 ];
 /// The actions of Kafka's tools that need no broker.
 const OFFLINE_ACTIONS: [&str; 3] = ["validate-regex", "version-mapping", "feature-dependencies"];
-
-/// The addresses of the local registry, if the command of this process goes to the local server.
-static REGISTRIES: OnceLock<Vec<String>> = OnceLock::new();
 
 /// The addresses of the server on this machine, each as `HOST:PORT`.
 #[derive(Clone, Debug)]
@@ -72,10 +60,16 @@ impl LocalServer {
     /// The address of its schema registry.
     pub const REGISTRY: &str = "127.0.0.1:8081";
 
-    /// Adds a node of the same cluster, which is used if the earlier ones do not answer.
-    pub fn add_node(&mut self, broker: String, registry: Option<String>) {
+    /// Adds a node of the same cluster, which is used if nothing listens at the earlier ones.
+    pub fn add_node(&mut self, broker: String) {
         self.brokers.push(broker);
-        self.registries.extend(registry);
+    }
+
+    /// Replaces [`Self::REGISTRY`] by the cluster's own registries, if it has any.
+    pub fn set_registries(&mut self, addresses: Vec<String>) {
+        if !addresses.is_empty() {
+            self.registries = addresses;
+        }
     }
 
     /// The arguments of `command`, with the local server's address if nothing names a cluster.
@@ -101,7 +95,10 @@ impl LocalServer {
         // Such a command works without a cluster, and uses one to tell its data from that of others.
         let is_optional = is_own && !is_registry && parses(command, syntax, &words);
         let (kind, default) = match is_registry {
-            true => ("URL", url(Self::REGISTRY)),
+            true => (
+                "URL",
+                url(self.registries.first().map_or(Self::REGISTRY, |it| it)),
+            ),
             false => ("HOST:PORT", Self::BROKER.to_owned()),
         };
         let option = format!("--{}", line.address_option);
@@ -116,7 +113,7 @@ impl LocalServer {
         if !parses(command, syntax, &lossy(with(default.clone()))) {
             return Ok(with(default));
         }
-        if let Some(reason) = other_cluster(&words) {
+        if let Some(reason) = other_cluster(&words, &self.registries) {
             if is_optional {
                 return Ok(arguments);
             }
@@ -124,15 +121,8 @@ impl LocalServer {
             report::on_terminal(err, &message, Some(&format!("Name the cluster {how}.")));
             return Err(if is_own { 2 } else { 1 });
         }
-        let found = match is_registry {
-            true => first_answering(&self.registries, ask_registry).map(url),
-            false => first_answering(&self.brokers, ask_broker).map(str::to_owned),
-        };
-        match found {
-            Ok(address) => {
-                REGISTRIES.get_or_init(|| self.registries);
-                Ok(with(address))
-            }
+        match self.find(is_registry, err) {
+            Ok(address) => Ok(with(address)),
             Err(_) if is_optional => Ok(arguments),
             Err(reason) => {
                 let message = format!(
@@ -148,20 +138,31 @@ impl LocalServer {
         }
     }
 
+    /// The address of the broker, or the URL of its registry. Names a node that stands in for the default.
+    fn find(self, is_registry: bool, err: &Sink) -> Result<String, String> {
+        let broker = find_broker(&self.brokers);
+        let known = broker.as_ref().map_err(String::as_str);
+        let address = match is_registry {
+            true => find_registry(&self.registries, known)?,
+            false => known?.address.clone(),
+        };
+        let broker = broker?;
+        if broker.address != Self::BROKER {
+            err.line(format_args!(
+                "note: Nothing listens at {}, so {address} of the same local cluster is used.",
+                Self::BROKER
+            ));
+        }
+        local_addresses::set_default(broker, self.registries);
+        Ok(address)
+    }
+
     /// The URL of the local schema registry, if the command of this process goes to the local server by default.
     /// The error says why that registry cannot be used.
     #[must_use]
     pub fn default_registry() -> Option<Result<String, String>> {
-        let found = first_answering(REGISTRIES.get()?, ask_registry).map(url);
-        Some(found.map_err(|reason| {
-            let default = url(Self::REGISTRY);
-            format!("The default {default} was tried, but {reason}.")
-        }))
+        local_addresses::default_registry()
     }
-}
-
-fn url(address: &str) -> String {
-    format!("http://{address}")
 }
 
 /// Whether the command line needs an address, and has nothing that may stand for one.
@@ -220,20 +221,21 @@ fn parses(command: &Command, syntax: Option<Syntax>, words: &[String]) -> bool {
 }
 
 /// The reason to think that the user means another cluster than the local one.
-fn other_cluster(words: &[String]) -> Option<String> {
+fn other_cluster(words: &[String], registries: &[String]) -> Option<String> {
+    let is_among = |given: &str, local: &[String]| local.iter().any(|it| is_same(given, it));
     for (name, local) in [
-        (bootstrap::VARIABLE, LocalServer::BROKER),
-        (registry::VARIABLE, LocalServer::REGISTRY),
+        (bootstrap::VARIABLE, &[LocalServer::BROKER.to_owned()][..]),
+        (registry::VARIABLE, registries),
     ] {
         match env::var_os(name) {
             Some(value) if value.is_empty() => return Some(format!("{name} is set, but empty")),
-            Some(value) if !is_same(&value.to_string_lossy(), local) => {
+            Some(value) if !is_among(&value.to_string_lossy(), local) => {
                 return Some(format!("{name} names another cluster"));
             }
             _ => {}
         }
     }
-    if registries_in(words).any(|it| !is_same(it, LocalServer::REGISTRY)) {
+    if registries_in(words).any(|it| !is_among(it, registries)) {
         return Some("the command names the schema registry of another cluster".to_owned());
     }
     // A user without a home directory has no profiles.
@@ -264,63 +266,4 @@ fn is_same(given: &str, local: &str) -> bool {
     let address = given.trim_start_matches("http://").trim_end_matches('/');
     let numeric = |it: &str| it.replace("localhost", "127.0.0.1");
     numeric(address) == numeric(local)
-}
-
-/// The first of `addresses` that answers, or else the reason for which the first one does not.
-fn first_answering(
-    addresses: &[String],
-    ask: fn(&str) -> Result<(), String>,
-) -> Result<&str, String> {
-    let mut first_reason = None;
-    for address in addresses {
-        match ask(address) {
-            Ok(()) => return Ok(address),
-            Err(reason) => first_reason = first_reason.or(Some(reason)),
-        }
-    }
-    Err(first_reason.unwrap_or_default())
-}
-
-fn dial(address: &str) -> Result<TcpStream, String> {
-    let resolved = address.to_socket_addrs();
-    let mut resolved = resolved.map_err(|error| format!("it cannot be resolved: {error}"))?;
-    let connected = resolved.find_map(|it| TcpStream::connect_timeout(&it, PATIENCE).ok());
-    connected.ok_or_else(|| "nothing listens there".to_owned())
-}
-
-/// Checks that a broker answers a client without TLS or a login.
-fn ask_broker(address: &str) -> Result<(), String> {
-    dial(address)?;
-    let (host, port) = address.rsplit_once(':').unwrap_or_default();
-    let port = port.parse::<u16>().map_err(|error| error.to_string())?;
-    let asked = runtime::block_on(async {
-        let mut config = ClientConfig::new(address)?;
-        config.request_timeout = PATIENCE;
-        let connection = Connection::open(host, port, &config).await?;
-        // A listener with SASL answers the first request without a login, and no other.
-        connection.call(&MetadataRequest::default()).await.map(drop)
-    });
-    match asked.map_err(|error| error.to_string())? {
-        Ok(()) => Ok(()),
-        Err(ClientError::Timeout(_)) => Err(silence()),
-        Err(_) => Err("the server there needs TLS or a login, or is no broker".to_owned()),
-    }
-}
-
-/// Checks that a server answers HTTP without TLS.
-fn ask_registry(address: &str) -> Result<(), String> {
-    let (mut socket, mut start) = (dial(address)?, [0; 5]);
-    let request = format!("GET / HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-    let asked = (socket.set_read_timeout(Some(PATIENCE)))
-        .and_then(|()| socket.write_all(request.as_bytes()))
-        .and_then(|()| socket.read_exact(&mut start));
-    match asked.map_err(|error| error.kind()) {
-        Ok(()) if start == *b"HTTP/" => Ok(()),
-        Err(io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) => Err(silence()),
-        _ => Err("the server there needs TLS, or is no schema registry".to_owned()),
-    }
-}
-
-fn silence() -> String {
-    format!("it did not answer within {} s", PATIENCE.as_secs())
 }
