@@ -183,7 +183,8 @@ impl Builder {
         self
     }
 
-    /// Sets how long a start may take, including later starts of single nodes. The default is 60 seconds.
+    /// Sets how long a start may take, including later starts of single nodes. The default is 60 seconds. A node that
+    /// has found a controller by then gets 5 more seconds, so that it can stop cleanly.
     pub const fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self

@@ -5,7 +5,7 @@
 
 mod responses;
 
-use ottla_metadata::Image;
+use ottla_node::Node;
 use ottla_protocol::{ApiKey, Frame, parse_request};
 use ottla_types::{
     ErrorCode,
@@ -82,6 +82,13 @@ impl Fault {
                 joined(&names)
             ));
         }
+        if error == Some(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND) {
+            return Err(
+                "NOT_ENOUGH_REPLICAS_AFTER_APPEND follows an append, but a request that is given an error is not \
+                 carried out; use drop_response for a write that is not acknowledged"
+                    .to_owned(),
+            );
+        }
         if LOGIN_APIS.contains(&api) {
             return Err(format!(
                 "{} is part of opening a connection, and cannot be made to fail",
@@ -114,6 +121,10 @@ fn is_named(name: &str, given: &str) -> bool {
 }
 
 fn error_named(given: &str) -> Result<ErrorCode, String> {
+    // This is librdkafka's name.
+    if is_named("NOT_LEADER_FOR_PARTITION", given) {
+        return Ok(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    }
     let mut errors = ErrorCode::ALL.iter().filter(|it| !it.is_none());
     let found = errors.find(|it| is_named(it.name(), given));
     found.copied().ok_or_else(|| {
@@ -175,6 +186,19 @@ impl Faults {
         pending.iter().map(|it| u64::from(it.left)).sum()
     }
 
+    /// Logs each fault that still waits for requests.
+    pub(crate) fn log_pending(&self) {
+        for fault in &*self.pending.lock() {
+            let effect = fault.error.map_or("a dropped response", ErrorCode::name);
+            let client = fault.client_id.as_ref();
+            let client = client.map_or("any client".to_owned(), |id| {
+                format!("client {}", Quoted(id))
+            });
+            let (left, api) = (fault.left, fault.api.name());
+            info!("Pending fault: {effect} for {left} {api} request(s) of {client}");
+        }
+    }
+
     pub(crate) fn clear(&self) {
         self.pending.lock().clear();
     }
@@ -185,7 +209,7 @@ impl Faults {
     }
 
     /// Applies the oldest fault that matches a request of a client. `frame` is without its length.
-    pub(crate) fn take(&self, frame: &[u8], image: &Image) -> Option<Effect> {
+    pub(crate) fn take(&self, frame: &[u8], node: &Node, connection: u64) -> Option<Effect> {
         // The node reports requests that cannot be read.
         let (header, body) = parse_request(frame).ok()?;
         let client_id = header.client_id.as_deref().unwrap_or_default();
@@ -201,7 +225,8 @@ impl Faults {
                 Effect::DropResponse
             }
             Some(code) => {
-                let answer = responses::refuse(&header, body, code, image, &self.listener);
+                let answer =
+                    responses::refuse(&header, body, code, node, (&self.listener, connection));
                 let effect = match answer {
                     Ok(Answer::Error(frame)) => Effect::Respond(frame),
                     Ok(Answer::Close) => Effect::Close,

@@ -10,6 +10,7 @@ mod compat;
 mod config_check;
 mod error_counts;
 mod health;
+mod injected;
 mod lasting_errors;
 mod log_tasks;
 mod maintenance_tasks;

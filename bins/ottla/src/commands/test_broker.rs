@@ -20,10 +20,16 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use clap::{Parser as _, error::ErrorKind};
+use clap::{
+    Parser as _,
+    error::{ContextKind, ErrorKind},
+};
 use ottla_cli::Io;
 use ottla_types::text::Escaped;
-use rustix::process::{self, Resource, Rlimit};
+use rustix::{
+    fs,
+    process::{self, Resource, Rlimit},
+};
 use tokio::sync::Notify;
 use tracing::warn;
 
@@ -39,23 +45,44 @@ type Shared = Arc<Mutex<Option<Session>>>;
 pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
     let line = std::iter::once("ottla".into()).chain(arguments.iter().cloned());
     let outcome = match Options::try_parse_from(line) {
-        Ok(options) if options.command.is_empty() => serve(&options).map(|()| ExitCode::SUCCESS),
+        Ok(options) if options.command.is_empty() && arguments.iter().any(|it| it == "--") => {
+            Err("there is no command after --".to_owned())
+        }
+        Ok(options) if options.command.is_empty() => serve(&options).map(|()| {
+            if is_input_null() {
+                io.err.line("ottla: the test broker has stopped, since it runs until its standard input ends, and that is /dev/null; give it a pipe, or a command after --");
+            }
+            ExitCode::SUCCESS
+        }),
         Ok(options) => {
             let own = arguments.iter().take_while(|it| *it != "--");
             wrapper::run(own, &options.command)
         }
         Err(help) if help.kind() == ErrorKind::DisplayHelp => help.exit(),
-        Err(error) => {
-            let text = error.render().to_string();
-            let cause = text.split("\n\n").next().unwrap_or_default();
-            let words = cause.trim_start_matches("error:").split_whitespace();
-            Err(Vec::from_iter(words).join(" "))
-        }
+        Err(error) => Err(usage_error(&error)),
     };
     outcome.unwrap_or_else(|reason| {
         io.err.line(format_args!("ottla: {}", Escaped(&reason)));
         ExitCode::FAILURE
     })
+}
+
+/// The cause of a mistake on the command line, in one line.
+fn usage_error(error: &clap::Error) -> String {
+    let text = error.render().to_string();
+    let cause = text.split("\n\n").next().unwrap_or_default();
+    let cause = Vec::from_iter(cause.trim_start_matches("error:").split_whitespace()).join(" ");
+    match (error.kind(), error.get(ContextKind::InvalidArg)) {
+        (ErrorKind::UnknownArgument, Some(word)) if !word.to_string().starts_with('-') => {
+            format!("{cause}; put -- before a command, as in `ottla {NAME} -- {word}`")
+        }
+        _ => cause,
+    }
+}
+
+fn is_input_null() -> bool {
+    let stats = fs::fstat(io::stdin()).ok().zip(fs::stat("/dev/null").ok());
+    stats.is_some_and(|(input, null)| (input.st_dev, input.st_ino) == (null.st_dev, null.st_ino))
 }
 
 fn serve(options: &Options) -> Result<(), String> {

@@ -61,16 +61,11 @@ impl Running {
         assert!(wait::for_exit(&mut self.process).success());
     }
 
-    /// The output of a tool that connects with the Java settings of the first line.
+    /// The output of a tool that connects with the properties file of the first line.
     fn tool(&self, arguments: &[&str]) -> String {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        for (key, value) in self.first_line["java"].as_object().unwrap() {
-            writeln!(&file, "{key}={}", value.as_str().unwrap()).unwrap();
-        }
+        let file = self.first_line["client_properties_file"].as_str().unwrap();
         let mut tool = Command::new(OTTLA);
-        tool.args(arguments)
-            .arg("--command-config")
-            .arg(file.path());
+        tool.args(arguments).args(["--command-config", file]);
         let servers = self.first_line["bootstrap_servers"].as_str().unwrap();
         let output = tool.args(["--bootstrap-server", servers]).output().unwrap();
         assert!(output.status.success(), "{output:?}");
@@ -111,7 +106,10 @@ fn a_wrong_request_gets_an_error_and_changes_nothing() {
         ("[]", "JSON object"),
         (&long, "at most 1048576 bytes"),
         ("{}", "lacks command"),
-        (r#"{"command": "halt"}"#, r#"no command "halt""#),
+        (
+            r#"{"command": "halt"}"#,
+            r#""halt"; the commands are describe"#,
+        ),
         (r#"{"command": "kill_node", "node": "1"}"#, "whole number"),
         (
             r#"{"command": "kill_node", "node": 4294967297}"#,
@@ -149,11 +147,20 @@ fn nodes_return_one_by_one_after_all_have_stopped() {
         "--set=broker.session.timeout.ms=3000",
     ];
     let mut broker = Running::start(&mut command(temporary.path(), &options));
-    for action in ["kill_node", "start_node"] {
-        for node in 1..=3 {
-            broker.must(&json!({"command": action, "node": node}));
-        }
-    }
+    let node = |action: &str, node: i32| json!({"command": action, "node": node});
+    let leader = json!({"command": "leader", "topic": "a", "partition": 0});
+    broker.must(&node("kill_node", 1));
+    broker.must(&node("kill_node", 2));
+    let error = &broker.ask(json!({"command": "create_topic", "name": "b"}))["error"];
+    assert!(error.as_str().unwrap().ends_with("1 of 3 run"), "{error}");
+    broker.must(&node("kill_node", 3));
+    broker.must(&node("start_node", 1));
+    let error = &broker.ask(&leader)["error"];
+    assert_eq!(error, "node 1 waits for a majority of the 3 nodes");
+    broker.must(&node("start_node", 2));
+    let elected = &broker.must(&leader)["leader"];
+    assert!(*elected == 1 || *elected == 2, "{elected}");
+    broker.must(&node("start_node", 3));
     let moved = json!({"command": "move_leader", "topic": "a", "partition": 0, "node": 3});
     assert_eq!(broker.must(&moved)["leader"], 3);
     broker.stop();
@@ -172,6 +179,11 @@ fn a_start_that_fails_prints_one_line_and_leaves_nothing() {
         ("--topic-config=a:b=c", "no --topic"),
         ("--nodes=0", "1 to 9"),
         ("--unknown", "--unknown"),
+        ("pytest", "put -- before a command"),
+        (
+            "--set=transaction.state.log.replication.factor=3",
+            "is 3, but there are 1",
+        ),
         (&port, "in use"),
     ] {
         for rest in [&[][..], &["--", "echo", "ran"]] {
@@ -215,6 +227,75 @@ fn a_given_directory_outlives_the_broker() {
     let broker = Running::start(&mut command(temporary.path(), &[&option, "--secure"]));
     assert!(broker.tool(&["topics", "--list"]).contains("kept"));
     broker.stop();
+}
+
+#[test]
+fn a_stored_topic_must_be_as_the_options_say() {
+    let (temporary, data) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let directory = format!("--dir={}", data.path().display());
+    for (topic, setting, difference) in [
+        ("a:2", "retention.ms=5", None),
+        ("a:3", "retention.ms=5", Some("2 partition(s), not 3")),
+        ("a", "retention.ms=6", Some("retention.ms=5, not 6")),
+        ("a", "segment.ms=6", Some("no setting segment.ms")),
+        ("a", "retention.ms=05", None),
+    ] {
+        let setting = format!("--topic-config=a:{setting}");
+        let options = [&directory, "--topic", topic, &setting, "--", "true"];
+        let output = command(temporary.path(), &options).output().unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.success(), difference.is_none(), "{error}");
+        assert!(error.contains(difference.unwrap_or_default()), "{error}");
+    }
+}
+
+#[test]
+fn a_broker_with_nothing_to_wait_for_says_so() {
+    let temporary = TempDir::new().unwrap();
+    for (arguments, code, cause) in [
+        (&["--"][..], 1, "no command after --"),
+        (&[], 0, "/dev/null"),
+    ] {
+        let mut command = command(temporary.path(), arguments);
+        let output = command.stdin(Stdio::null()).output().unwrap();
+        assert_eq!(output.status.code(), Some(code));
+        assert!(String::from_utf8(output.stderr).unwrap().contains(cause));
+    }
+}
+
+#[test]
+fn a_secure_command_gets_the_login_and_the_registries_of_all_nodes() {
+    let temporary = TempDir::new().unwrap();
+    let script = r#"printf '%s\n' "$OTTLA_TEST_BROKER" "$OTTLA_CLIENT_PROPERTIES"; exec cat"#;
+    let options = [
+        "--nodes=2",
+        "--secure",
+        "--schema-registry",
+        "--console",
+        "--",
+        "sh",
+        "-c",
+        script,
+    ];
+    let runner = Running::start(&mut command(temporary.path(), &options));
+    let nodes = &runner.first_line["nodes"];
+    for field in ["schema_registry_url", "console_url"] {
+        assert_eq!(nodes[0][field], runner.first_line[field]);
+        assert!(nodes[1][field].is_string() && nodes[1][field] != nodes[0][field]);
+    }
+    let file = runner.output.find("");
+    let url = nodes[1]["schema_registry_url"].as_str().unwrap();
+    let properties = ottla_config::Properties::decode(&fs::read(&file).unwrap()).unwrap();
+    assert!(
+        properties
+            .get("schema.registry.url")
+            .unwrap()
+            .ends_with(url)
+    );
+    let list = ["schemas", "list", "--command-config", &file];
+    let output = Command::new(OTTLA).args(list).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    runner.stop();
 }
 
 #[test]

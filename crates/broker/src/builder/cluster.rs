@@ -114,8 +114,9 @@ impl EmbeddedCluster {
 
     /// Starts all nodes, and creates the topics and users of the builder.
     fn start_first(&mut self) -> Result<(), StartError> {
-        self.start_stopped(|_| true, &self.topics.clone())?;
-        let probe = self.probe(Deadline::after(self.timeout));
+        let deadline = Deadline::after(self.timeout);
+        self.start_stopped(|_| true, &self.topics.clone(), deadline)?;
+        let probe = self.probe(deadline);
         (self.users.iter()).try_for_each(|(name, password)| probe.set_password(name, password))
     }
 
@@ -180,7 +181,8 @@ impl EmbeddedCluster {
         self.end_node(id, Ending::Abrupt)
     }
 
-    /// Starts a stopped node. Returns when it serves, and its replicas are in sync.
+    /// Starts a stopped node. Returns when it serves, its replicas are in sync, and each partition that needs no stopped
+    /// node has a leader.
     ///
     /// # Errors
     /// When the node is running or does not start in time, or when it would not form a majority with the running nodes.
@@ -208,11 +210,11 @@ impl EmbeddedCluster {
             return Err(StartError::InvalidArgument(message));
         }
         // Until the controller has fenced a killed node, it refuses its successor for a whole session.
+        let deadline = Deadline::after(self.timeout);
         if self.is_majority(self.running()) {
-            let probe = self.probe(Deadline::after(self.timeout));
-            probe.wait_until_fenced(ids)?;
+            self.probe(deadline).wait_until_fenced(ids)?;
         }
-        self.start_stopped(|it| ids.contains(&it), &[])
+        self.start_stopped(|it| ids.contains(&it), &[], deadline)
     }
 
     /// Calls [`Self::stop_node`] and [`Self::start_node`].
@@ -230,7 +232,7 @@ impl EmbeddedCluster {
     /// When a node has [failed](Broker::failed), cannot close its logs, or does not start in time.
     pub fn restart(&mut self) -> Result<(), StartError> {
         self.end_all(true)?;
-        self.start_stopped(|_| true, &[])
+        self.start_stopped(|_| true, &[], Deadline::after(self.timeout))
     }
 
     /// Stops all nodes and removes the temporary directory. Dropping the cluster does the same, but only logs errors.
@@ -286,8 +288,8 @@ impl EmbeddedCluster {
         &mut self,
         is_chosen: impl Fn(i32) -> bool,
         topics: &[Topic],
+        deadline: Deadline,
     ) -> Result<(), StartError> {
-        let deadline = Deadline::after(self.timeout);
         let error = OnceLock::new();
         let start = |member: &mut Member| {
             let options = Options {
@@ -306,7 +308,11 @@ impl EmbeddedCluster {
                 Ok(broker) => member.broker = Some(broker),
                 Err(StartError::Stopped | StartError::Cancelled) => {
                     error.get_or_init(|| {
-                        deadline.error(&format!("node {} has not started", member.id))
+                        deadline.error(&format!(
+                            "node {} has not started; a node that has ended without a majority beside it first \
+                             waits for broker.session.timeout.ms (9 s by default)",
+                            member.id
+                        ))
                     });
                 }
                 Err(cause) => {

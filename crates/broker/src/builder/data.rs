@@ -66,6 +66,13 @@ impl Data {
             let path = Path::new(&self.of_node(id)).join("meta.properties");
             let bytes = match fs.read(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                Err(error) if error.kind() == io::ErrorKind::NotADirectory => {
+                    let file = path.ancestors().find(|it| it.is_file());
+                    let file = Quoted(file.unwrap_or_else(|| self.path()).display());
+                    return Err(StartError::InvalidArgument(format!(
+                        "{file} is not a directory"
+                    )));
+                }
                 read => read.map_err(StartError::system("read meta.properties"))?,
             };
             let properties = MetaProperties::parse(&bytes).map_err(|error| {

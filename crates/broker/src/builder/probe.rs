@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_config::{ConfigMap, TopicConfig};
 use ottla_metadata::Image;
 use ottla_node::OFFSETS_TOPIC;
 use ottla_protocol::{
@@ -266,8 +267,11 @@ impl Probe<'_> {
         let is_running = |id: &BrokerId| self.address_of(*id).is_some();
         for (topic, index, partition) in image.topics().partitions() {
             // Otherwise the partition needs a node that is stopped.
-            let can_lead =
-                partition.isr.iter().any(is_running) || partition.replicas.iter().all(is_running);
+            let eligible = &partition.eligible_leader_replicas;
+            let can_lead = partition.isr.iter().any(is_running)
+                || partition.replicas.iter().all(is_running)
+                || (eligible.iter().any(is_running)
+                    && (eligible.iter().all(is_running) || self.is_synced(image, &topic.name)?));
             let lags = |id: &BrokerId| {
                 is_running(id)
                     && !partition.isr.contains(id)
@@ -288,6 +292,13 @@ impl Probe<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether a topic's acknowledged records are synced. Its elections after a crash then wait for stopped replicas only briefly.
+    fn is_synced(&self, image: &Image, topic: &str) -> Result<bool, Pending> {
+        let none = ConfigMap::new();
+        let own = image.configs().topic(topic).map_or(&none, |it| it);
+        Ok(TopicConfig::resolve(&self.first()?.0.config(), own)?.acks_all_sync)
     }
 
     /// Asks each group coordinator for the offsets of one of its groups.

@@ -1,10 +1,13 @@
 //! Responses that refuse a whole request with one error, in the places where clients look for it.
 
-use std::error::Error;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    error::Error,
+};
 
-use ottla_metadata::Image;
+use ottla_node::Node;
 use ottla_protocol::{
-    ApiKey, Frame, Reader, Response, encode_response,
+    ApiKey, Frame, Reader, Records, Response, encode_response,
     messages::{self as m, RequestHeader, v4_4},
 };
 use ottla_types::ErrorCode;
@@ -29,14 +32,20 @@ struct Refused<'a> {
     correlation_id: i32,
     body: Reader<'a>,
     code: ErrorCode,
-    image: &'a Image,
+    node: &'a Node,
     listener: &'a str,
+    connection: u64,
 }
 
 impl Refused<'_> {
     fn answer(&self, response: &impl Response) -> Outcome {
         let frame = encode_response(self.version, self.correlation_id, response)?;
         Ok(Answer::Error(frame))
+    }
+
+    fn ask_again(&self, response: &impl Response) -> Outcome {
+        let frame = encode_response(self.version, self.correlation_id, response)?;
+        Ok(Answer::AskAgain(frame))
     }
 }
 
@@ -73,8 +82,6 @@ apis! {
         CONSUMER_GROUP_HEARTBEAT: ConsumerGroupHeartbeatResponse,
         SHARE_GROUP_HEARTBEAT: ShareGroupHeartbeatResponse,
         STREAMS_GROUP_HEARTBEAT: v4_4::StreamsGroupHeartbeatResponse,
-        SHARE_FETCH: ShareFetchResponse,
-        SHARE_ACKNOWLEDGE: ShareAcknowledgeResponse,
         INIT_PRODUCER_ID: InitProducerIdResponse,
         ADD_OFFSETS_TO_TXN: AddOffsetsToTxnResponse,
         END_TXN: EndTxnResponse,
@@ -87,6 +94,8 @@ apis! {
         METADATA: metadata,
         OFFSET_COMMIT: offset_commit,
         OFFSET_FETCH: offset_fetch,
+        SHARE_FETCH: share_fetch,
+        SHARE_ACKNOWLEDGE: share_acknowledge,
         FIND_COORDINATOR: find_coordinator,
         ADD_PARTITIONS_TO_TXN: add_partitions_to_txn,
         TXN_OFFSET_COMMIT: txn_offset_commit,
@@ -98,21 +107,22 @@ apis! {
     }
 }
 
-/// Refuses a request that has arrived on `listener` with `code`.
+/// Refuses a request that has arrived on a `connection` to `listener` with `code`.
 pub(super) fn refuse(
     header: &RequestHeader<'_>,
     body: Reader<'_>,
     code: ErrorCode,
-    image: &Image,
-    listener: &str,
+    node: &Node,
+    (listener, connection): (&str, u64),
 ) -> Outcome {
     let refused = Refused {
         version: header.request_api_version,
         correlation_id: header.correlation_id,
         body,
         code,
-        image,
+        node,
         listener,
+        connection,
     };
     dispatch(ApiKey(header.request_api_key), refused)
 }
@@ -126,6 +136,9 @@ fn produce(it: &mut Refused<'_>) -> Outcome {
     let request = m::ProduceRequest::decode(&mut it.body, it.version)?;
     if request.acks == 0 {
         return Ok(Answer::Close);
+    }
+    if it.code.is_retriable() {
+        it.node.postpone_batches(&request);
     }
     let topics = each(request.topic_data, |topic| {
         with!(TopicProduceResponse {
@@ -163,8 +176,7 @@ fn fetch(it: &mut Refused<'_>) -> Outcome {
         let response = with!(m::FetchResponse {
             error_code: ErrorCode::FETCH_SESSION_ID_NOT_FOUND
         });
-        let frame = encode_response(it.version, it.correlation_id, &response)?;
-        return Ok(Answer::AskAgain(frame));
+        return it.ask_again(&response);
     }
     if request.topics.is_empty() {
         return Ok(Answer::Unaffected);
@@ -208,7 +220,8 @@ fn metadata(it: &mut Refused<'_>) -> Outcome {
     let Some(asked) = request.topics.filter(|topics| !topics.is_empty()) else {
         return Ok(Answer::Unaffected);
     };
-    let serving = it.image.cluster().brokers().filter(|broker| !broker.fenced);
+    let image = it.node.image();
+    let serving = image.cluster().brokers().filter(|broker| !broker.fenced);
     let brokers = Vec::from_iter(serving.filter_map(|broker| {
         let endpoint = broker.listener(it.listener)?;
         Some(with!(MetadataResponseBroker {
@@ -218,6 +231,7 @@ fn metadata(it: &mut Refused<'_>) -> Outcome {
         }))
     }));
     it.answer(&with!(m::MetadataResponse {
+        cluster_id: Some(it.node.cluster_id().into()),
         controller_id: brokers.first().map_or(-1, |broker| broker.node_id),
         brokers,
         topics: each(asked, |topic| {
@@ -248,18 +262,64 @@ fn offset_commit(it: &mut Refused<'_>) -> Outcome {
     it.answer(&with!(m::OffsetCommitResponse { topics }))
 }
 
+/// The errors that OffsetFetch reports for a partition, and not for the group.
+const OFFSET_ERRORS: [ErrorCode; 4] = [
+    ErrorCode::UNSTABLE_OFFSET_COMMIT,
+    ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+    ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+    ErrorCode::UNKNOWN_TOPIC_ID,
+];
+
 fn offset_fetch(it: &mut Refused<'_>) -> Outcome {
     use m::offset_fetch_response::{
-        OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponseTopic,
+        OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+        OffsetFetchResponseTopic, OffsetFetchResponseTopics,
     };
     let request = m::OffsetFetchRequest::decode(&mut it.body, it.version)?;
-    it.answer(&match it.version {
-        ..=1 => with!(m::OffsetFetchResponse {
-            topics: each(request.topics.unwrap_or_default(), |topic| {
-                with!(OffsetFetchResponseTopic {
+    if it.version >= 2 && !OFFSET_ERRORS.contains(&it.code) {
+        return it.answer(&match it.version {
+            ..=7 => with!(m::OffsetFetchResponse {
+                error_code: it.code
+            }),
+            8.. => with!(m::OffsetFetchResponse {
+                groups: each(request.groups, |group| {
+                    with!(OffsetFetchResponseGroup {
+                        group_id: group.group_id,
+                        error_code: it.code,
+                    })
+                }),
+            }),
+        });
+    }
+    // A request for all offsets of a group names no partition that could get the error.
+    let asks_for_all = match it.version {
+        ..=7 => request.topics.is_none(),
+        8.. => request.groups.iter().any(|group| group.topics.is_none()),
+    };
+    if asks_for_all {
+        return Ok(Answer::Unaffected);
+    }
+    let topics = each(request.topics.unwrap_or_default(), |topic| {
+        with!(OffsetFetchResponseTopic {
+            name: topic.name,
+            partitions: each(topic.partition_indexes, |index| {
+                with!(OffsetFetchResponsePartition {
+                    partition_index: index,
+                    committed_offset: -1,
+                    error_code: it.code,
+                })
+            }),
+        })
+    });
+    let groups = each(request.groups, |group| {
+        with!(OffsetFetchResponseGroup {
+            group_id: group.group_id,
+            topics: each(group.topics.unwrap_or_default(), |topic| {
+                with!(OffsetFetchResponseTopics {
                     name: topic.name,
+                    topic_id: topic.topic_id,
                     partitions: each(topic.partition_indexes, |index| {
-                        with!(OffsetFetchResponsePartition {
+                        with!(OffsetFetchResponsePartitions {
                             partition_index: index,
                             committed_offset: -1,
                             error_code: it.code,
@@ -267,19 +327,115 @@ fn offset_fetch(it: &mut Refused<'_>) -> Outcome {
                     }),
                 })
             }),
-        }),
-        2..=7 => with!(m::OffsetFetchResponse {
-            error_code: it.code
-        }),
-        8.. => with!(m::OffsetFetchResponse {
-            groups: each(request.groups, |group| {
-                with!(OffsetFetchResponseGroup {
-                    group_id: group.group_id,
-                    error_code: it.code,
+        })
+    });
+    it.answer(&with!(m::OffsetFetchResponse { topics, groups }))
+}
+
+/// The errors that ShareFetch and ShareAcknowledge report for a partition. The share session continues after them.
+const SHARE_PARTITION_ERRORS: [ErrorCode; 12] = [
+    ErrorCode::CORRUPT_MESSAGE,
+    ErrorCode::FENCED_LEADER_EPOCH,
+    ErrorCode::INCONSISTENT_TOPIC_ID,
+    ErrorCode::INVALID_RECORD_STATE,
+    ErrorCode::KAFKA_STORAGE_ERROR,
+    ErrorCode::NOT_LEADER_OR_FOLLOWER,
+    ErrorCode::OFFSET_NOT_AVAILABLE,
+    ErrorCode::REPLICA_NOT_AVAILABLE,
+    ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+    ErrorCode::UNKNOWN_LEADER_EPOCH,
+    ErrorCode::UNKNOWN_TOPIC_ID,
+    ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+];
+
+fn share_fetch(it: &mut Refused<'_>) -> Outcome {
+    use m::share_fetch_response::{LeaderIdAndEpoch, PartitionData, ShareFetchableTopicResponse};
+    let whole = |error_code| with!(m::ShareFetchResponse { error_code });
+    if !SHARE_PARTITION_ERRORS.contains(&it.code) {
+        return it.answer(&whole(it.code));
+    }
+    let request = m::ShareFetchRequest::decode(&mut it.body, it.version)?;
+    let mut acknowledged = BTreeSet::new();
+    for topic in &request.topics {
+        let named = topic.partitions.iter();
+        let named = named.filter(|it| !it.acknowledgement_batches.is_empty());
+        acknowledged.extend(named.map(|it| (topic.topic_id, it.partition_index)));
+    }
+    // Only an acknowledgement can have this error.
+    let fetch_error = match it.code {
+        ErrorCode::INVALID_RECORD_STATE if acknowledged.is_empty() => {
+            return Ok(Answer::Unaffected);
+        }
+        ErrorCode::INVALID_RECORD_STATE => ErrorCode::NONE,
+        code => code,
+    };
+    let fetched = match it.node.skip_share_fetch(it.connection, &request) {
+        Ok(fetched) => fetched,
+        Err(code) => return it.ask_again(&whole(code)),
+    };
+    let mut topics = BTreeMap::<_, BTreeSet<_>>::new();
+    for (topic_id, index) in fetched.iter().chain(&acknowledged) {
+        topics.entry(*topic_id).or_default().insert(*index);
+    }
+    if topics.is_empty() {
+        return it.ask_again(&whole(ErrorCode::NONE));
+    }
+    let responses = each(topics, |(topic_id, indexes)| {
+        with!(ShareFetchableTopicResponse {
+            topic_id,
+            partitions: each(indexes, |index| {
+                with!(PartitionData {
+                    partition_index: index,
+                    error_code: fetch_error,
+                    acknowledge_error_code: match acknowledged.contains(&(topic_id, index)) {
+                        true => it.code.0,
+                        false => ErrorCode::NONE.0,
+                    },
+                    current_leader: with!(LeaderIdAndEpoch {
+                        leader_id: -1,
+                        leader_epoch: -1,
+                    }),
+                    records: Some(Records::View(&[])),
                 })
             }),
-        }),
-    })
+        })
+    });
+    it.answer(&with!(m::ShareFetchResponse { responses }))
+}
+
+fn share_acknowledge(it: &mut Refused<'_>) -> Outcome {
+    use m::share_acknowledge_response::{
+        LeaderIdAndEpoch, PartitionData, ShareAcknowledgeTopicResponse,
+    };
+    let whole = |error_code| with!(m::ShareAcknowledgeResponse { error_code });
+    if !SHARE_PARTITION_ERRORS.contains(&it.code) {
+        return it.answer(&whole(it.code));
+    }
+    let request = m::ShareAcknowledgeRequest::decode(&mut it.body, it.version)?;
+    if request.topics.is_empty() {
+        return Ok(Answer::Unaffected);
+    }
+    let (group, member) = (request.group_id.as_deref(), request.member_id.as_deref());
+    let epoch = request.share_session_epoch;
+    if let Err(code) = it.node.skip_share_acknowledge(group, member, epoch) {
+        return it.ask_again(&whole(code));
+    }
+    let responses = each(request.topics, |topic| {
+        with!(ShareAcknowledgeTopicResponse {
+            topic_id: topic.topic_id,
+            partitions: each(topic.partitions, |partition| {
+                with!(PartitionData {
+                    partition_index: partition.partition_index,
+                    error_code: it.code,
+                    current_leader: with!(LeaderIdAndEpoch {
+                        leader_id: -1,
+                        leader_epoch: -1,
+                    }),
+                })
+            }),
+        })
+    });
+    it.answer(&with!(m::ShareAcknowledgeResponse { responses }))
 }
 
 fn find_coordinator(it: &mut Refused<'_>) -> Outcome {

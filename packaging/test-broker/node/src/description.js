@@ -11,12 +11,13 @@ const PROTOCOL = 1;
  * @property {string} version
  * @property {string} bootstrap_servers
  * @property {string} cluster_id
- * @property {{ id: number, address: string }[]} nodes
+ * @property {{ id: number, address: string, schema_registry_url: string | null, console_url: string | null }[]} nodes
  * @property {string | null} schema_registry_url
  * @property {string | null} console_url
  * @property {Record<string, string>} java
  * @property {Record<string, string>} librdkafka
  * @property {{ protocol: string, mechanism: string, username: string, password: string, ca_file: string } | null} security
+ * @property {string} client_properties_file
  * @property {string} directory
  * @property {string} log_file
  * @property {string | null} control_socket
@@ -64,7 +65,12 @@ function toDescription(line) {
     bootstrapServers: line.bootstrap_servers,
     brokers: line.bootstrap_servers.split(","),
     clusterId: line.cluster_id,
-    nodes: line.nodes,
+    nodes: line.nodes.map((node) => ({
+      id: node.id,
+      address: node.address,
+      schemaRegistryUrl: node.schema_registry_url,
+      consoleUrl: node.console_url,
+    })),
     schemaRegistryUrl: line.schema_registry_url,
     consoleUrl: line.console_url,
     // Each read gives a copy. kafkajs stores its credentials in `sasl`, and a client with another user would then log in as the first.
@@ -96,6 +102,7 @@ function toEnvironment(line) {
   return {
     KAFKA_BOOTSTRAP_SERVERS: line.bootstrap_servers,
     ...(line.schema_registry_url ? { SCHEMA_REGISTRY_URL: line.schema_registry_url } : {}),
+    OTTLA_CLIENT_PROPERTIES: line.client_properties_file,
     OTTLA_TEST_BROKER: JSON.stringify(line),
   };
 }

@@ -17,7 +17,9 @@ const shared = /** @type {{ [RUN]?: Run | undefined }} */ (globalThis);
  */
 async function startAndExport(options) {
   const broker = await start(options);
-  const previous = Object.keys(broker.env).map((name) => ({ name, value: process.env[name] }));
+  const previous = ["SCHEMA_REGISTRY_URL", ...Object.keys(broker.env)].map((name) => ({ name, value: process.env[name] }));
+  // An inherited value would lead the tests to a real cluster's registry.
+  delete process.env.SCHEMA_REGISTRY_URL;
   Object.assign(process.env, broker.env);
   return () => {
     for (const { name, value } of previous) {

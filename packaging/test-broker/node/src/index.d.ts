@@ -74,7 +74,13 @@ export interface Description {
   /** The addresses of all nodes. */
   readonly brokers: string[];
   readonly clusterId: string;
-  readonly nodes: readonly { readonly id: number; readonly address: string }[];
+  /** All nodes, running or not. Each serves its own registry and console. */
+  readonly nodes: readonly {
+    readonly id: number;
+    readonly address: string;
+    readonly schemaRegistryUrl: string | null;
+    readonly consoleUrl: string | null;
+  }[];
   readonly schemaRegistryUrl: string | null;
   readonly consoleUrl: string | null;
   /** All settings that kafkajs needs to connect. Each read gives a new object. */

@@ -51,6 +51,8 @@ def test_a_wrong_option(options: dict[str, Any], cause: str) -> None:
 def test_an_argument_of_the_wrong_type() -> None:
     with pytest.raises(TypeError, match=r"such as \['orders'\]"):
         Broker(topics="orders")
+    with pytest.raises(TypeError, match=r"such as \[9092\]"):
+        Broker(ports=9092)  # type: ignore[arg-type]
     with pytest.raises(TypeError, match="log.cleanup.policy must be a string"):
         Broker(settings={"log.cleanup.policy": ["compact"]})  # type: ignore[dict-item]
 

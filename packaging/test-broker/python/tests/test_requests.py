@@ -46,6 +46,8 @@ def test_the_registry_and_the_console_answer(kafka_broker: Broker) -> None:
         assert json.load(subjects) == []
     with direct.open(str(kafka_broker.console_url), timeout=30) as page:
         assert b"<html" in page.read()
+    node, = kafka_broker.nodes
+    assert (node.schema_registry_url, node.console_url) == (kafka_broker.schema_registry_url, kafka_broker.console_url)
 
 
 def test_a_later_start_continues_with_the_directory_and_the_port(tmp_path: Path) -> None:

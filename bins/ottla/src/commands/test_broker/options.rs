@@ -41,7 +41,7 @@ pub(crate) struct Options {
 
     /// Keep the data in this directory, and continue with the data that it has
     #[arg(long = "dir", value_name = "DIR", value_hint = ValueHint::DirPath)]
-    directory: Option<PathBuf>,
+    pub(super) directory: Option<PathBuf>,
 
     /// Serve the schema registry on a free port
     #[arg(long)]
@@ -85,6 +85,17 @@ impl Options {
             }
             builder = builder.set(key, value);
         }
+        for key in LATE_REPLICATION_FACTORS {
+            let replicas = self
+                .setting(key)
+                .and_then(|it| it.trim().parse::<i32>().ok());
+            if let Some(replicas) = replicas.filter(|it| *it > self.nodes) {
+                return Err(format!(
+                    "{key} is {replicas}, but there are {} node(s)",
+                    self.nodes
+                ));
+            }
+        }
         for topic in self.topics()? {
             builder = builder.topic_with(topic);
         }
@@ -115,6 +126,12 @@ impl Options {
         Ok(topics.collect())
     }
 }
+
+/// The replication factors of the internal topics that are created at their first use. Clients would retry that without end.
+const LATE_REPLICATION_FACTORS: [&str; 2] = [
+    "transaction.state.log.replication.factor",
+    "share.coordinator.state.topic.replication.factor",
+];
 
 /// The number of partitions that stands for `num.partitions`.
 pub(super) const DEFAULT_PARTITIONS: i32 = -1;

@@ -6,6 +6,9 @@ use serde_json::{Map, Value};
 
 use super::options::DEFAULT_PARTITIONS;
 
+const COMMANDS: &str = "describe, create_topic, stop_node, kill_node, start_node, leader, move_leader, run_retention, \
+    run_compaction, fail_next, drop_response, pending_faults, clear_faults, reset";
+
 #[derive(Debug)]
 pub(super) enum Request {
     Describe,
@@ -63,7 +66,12 @@ impl Fields {
             "pending_faults" => Request::PendingFaults,
             "clear_faults" => Request::ClearFaults,
             "reset" => Request::Reset,
-            _ => return Err(format!("there is no command {}", Quoted(&command))),
+            _ => {
+                let command = Quoted(&command);
+                return Err(format!(
+                    "there is no command {command}; the commands are {COMMANDS}"
+                ));
+            }
         };
         match self.0.keys().next() {
             Some(key) => Err(format!("{command} has no argument {}", Quoted(key))),

@@ -1,8 +1,10 @@
 //! The running cluster of a test broker, which carries out requests.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, fs, io, path::Path, sync::Arc};
 
 use ottla_broker::{Broker, EmbeddedCluster, Loggers, StartError};
+use ottla_config::Properties;
+use ottla_types::text::joined;
 use serde_json::{Value, json};
 
 use super::{options::Options, requests::Request, scratch::Scratch, security::Security};
@@ -34,9 +36,24 @@ impl Session {
         }
         let builder = builder.loggers(loggers).temporary_parent(scratch.path());
         let cluster = builder.start().map_err(|error| message(&error))?;
+        if options.directory.is_some() {
+            let checked = cluster.check_topics();
+            checked.map_err(|error| {
+                format!(
+                    "{}; change the option, or use another --dir",
+                    message(&error)
+                )
+            })?;
+        }
+        let properties = scratch.path().join("client.properties");
         let nodes = (1..=options.nodes).map(|id| {
             let address = cluster.address(id).map(|it| it.to_string());
-            json!({"id": id, "address": address})
+            json!({
+                "id": id,
+                "address": address,
+                "schema_registry_url": cluster.node(id).and_then(Broker::schema_registry_url),
+                "console_url": cluster.node(id).and_then(Broker::admin_url),
+            })
         });
         let servers = cluster.bootstrap_servers();
         let mut description = json!({
@@ -50,11 +67,14 @@ impl Session {
             "java": {"bootstrap.servers": servers},
             "librdkafka": {"bootstrap.servers": servers},
             "security": null,
+            "client_properties_file": properties.to_string_lossy(),
             "directory": cluster.directory().to_string_lossy(),
             "log_file": scratch.log().to_string_lossy(),
             "control_socket": has_socket.then(|| scratch.socket().to_string_lossy().into_owned()),
         });
         security.inspect(|it| it.describe(&mut description));
+        write_properties(&properties, &description)
+            .map_err(|error| format!("cannot write {}: {error}", properties.display()))?;
         Ok(Self {
             cluster,
             nodes: options.nodes,
@@ -70,6 +90,7 @@ impl Session {
 
     /// Carries out a request, and returns its results as an object.
     pub(super) fn carry_out(&mut self, request: Request) -> Result<Value, String> {
+        self.check_nodes_run(&request)?;
         let cluster = &mut self.cluster;
         let done = |()| json!({});
         let outcome = match request {
@@ -91,7 +112,10 @@ impl Session {
             Request::RunRetention(topic) => cluster.run_retention(&topic).map(done),
             Request::RunCompaction(topic) => cluster.run_compaction(&topic).map(done),
             Request::Inject(fault) => cluster.inject(fault).map(done),
-            Request::PendingFaults => Ok(json!({"pending": cluster.pending_faults()})),
+            Request::PendingFaults => {
+                cluster.log_pending_faults();
+                Ok(json!({"pending": cluster.pending_faults()}))
+            }
             Request::ClearFaults => {
                 cluster.clear_faults();
                 Ok(done(()))
@@ -99,6 +123,31 @@ impl Session {
             Request::Reset => cluster.reset().map(|()| self.waiting.clear()).map(done),
         };
         outcome.map_err(|error| message(&error))
+    }
+
+    /// Refuses a request about topics while the only started nodes wait for a majority.
+    fn check_nodes_run(&self, request: &Request) -> Result<(), String> {
+        let is_about_topics = matches!(
+            request,
+            Request::CreateTopic(_)
+                | Request::Leader(..)
+                | Request::MoveLeader(..)
+                | Request::RunRetention(_)
+                | Request::RunCompaction(_)
+        );
+        if !is_about_topics || (1..=self.nodes).any(|id| self.cluster.node(id).is_some()) {
+            return Ok(());
+        }
+        let (ids, count) = (joined(&self.waiting), self.nodes);
+        match self.waiting.len() {
+            0 => Ok(()),
+            1 => Err(format!(
+                "node {ids} waits for a majority of the {count} nodes"
+            )),
+            _ => Err(format!(
+                "the nodes {ids} wait for a majority of the {count} nodes"
+            )),
+        }
     }
 
     /// Starts a node. Without a majority, it waits for the node that completes one.
@@ -124,6 +173,22 @@ impl Session {
     pub(super) fn stop(self) -> Result<(), String> {
         self.cluster.stop().map_err(|error| message(&error))
     }
+}
+
+/// Writes the Java settings of the first line, and those of all registries, for `--command-config`.
+fn write_properties(path: &Path, description: &Value) -> io::Result<()> {
+    let java = description["java"].as_object().into_iter().flatten();
+    let java = java.filter_map(|(key, value)| Some((key, value.as_str()?)));
+    let mut properties = Properties::from_pairs(java);
+    let nodes = description["nodes"].as_array().into_iter().flatten();
+    let urls = Vec::from_iter(nodes.filter_map(|it| it["schema_registry_url"].as_str()));
+    if !urls.is_empty() {
+        properties.set("schema.registry.url", urls.join(","));
+        if !description["security"].is_null() {
+            properties.set("basic.auth.credentials.source", "SASL_INHERIT");
+        }
+    }
+    fs::write(path, properties.to_bytes())
 }
 
 /// The message of an error, with the causes that it does not repeat.

@@ -69,6 +69,7 @@ fn run_command(words: &[OsString], description: &Value) -> Result<u8, String> {
     for (variable, field) in [
         ("KAFKA_BOOTSTRAP_SERVERS", "bootstrap_servers"),
         ("SCHEMA_REGISTRY_URL", "schema_registry_url"),
+        ("OTTLA_CLIENT_PROPERTIES", "client_properties_file"),
     ] {
         // An inherited value would lead the tests to a real cluster's registry.
         command.env_remove(variable);

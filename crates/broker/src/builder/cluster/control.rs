@@ -1,5 +1,9 @@
 //! The changes and failures that a test can cause in a running cluster.
 
+use std::collections::BTreeMap;
+
+use ottla_config::{Scope, find};
+use ottla_metadata::Image;
 use ottla_types::{BrokerId, text::Quoted};
 
 use super::EmbeddedCluster;
@@ -26,7 +30,7 @@ impl EmbeddedCluster {
         probe.wait_until_serving(&[topic])
     }
 
-    /// The node that leads a partition, as far as the running nodes know.
+    /// The node that leads a partition, as far as the running nodes know. It may have stopped since.
     ///
     /// # Errors
     /// When there is no such partition, or no node runs.
@@ -95,6 +99,28 @@ impl EmbeddedCluster {
         self.guest.faults.as_deref().map_or(0, Faults::count)
     }
 
+    /// Logs each fault that still waits for requests.
+    #[doc(hidden)]
+    pub fn log_pending_faults(&self) {
+        self.guest.faults.as_deref().inspect(|it| it.log_pending());
+    }
+
+    /// Checks that the builder's topics have its partitions and settings, which a stored topic may not.
+    ///
+    /// # Errors
+    /// The first difference.
+    #[doc(hidden)]
+    pub fn check_topics(&self) -> Result<(), StartError> {
+        let probe = self.probe(Deadline::after(self.timeout));
+        for topic in &self.topics {
+            if let Some(difference) = difference(topic, &*probe.image_with(&topic.name)?) {
+                let message = format!("the stored topic {} has {difference}", Quoted(&topic.name));
+                return Err(StartError::InvalidArgument(message));
+            }
+        }
+        Ok(())
+    }
+
     /// Removes all pending faults.
     pub fn clear_faults(&self) {
         self.guest.faults.as_deref().inspect(|it| it.clear());
@@ -121,11 +147,35 @@ impl EmbeddedCluster {
 
     fn probe_of_majority(&self) -> Result<Probe<'_>, StartError> {
         if !self.is_majority(self.running()) {
-            let message = "a majority of the nodes must run for a change of the metadata";
-            return Err(StartError::InvalidArgument(message.to_owned()));
+            return Err(StartError::InvalidArgument(format!(
+                "a majority of the nodes must run for a change of the metadata, but {} of {} run",
+                self.running(),
+                self.members.len()
+            )));
         }
         Ok(self.probe(Deadline::after(self.timeout)))
     }
+}
+
+/// The first property in which the topic in `image` is not as `wanted`.
+fn difference(wanted: &Topic, image: &Image) -> Option<String> {
+    let partitions = image.topics().by_name(&wanted.name)?.partitions.len();
+    if usize::try_from(wanted.partitions).is_ok_and(|it| it != partitions) {
+        return Some(format!(
+            "{partitions} partition(s), not {}",
+            wanted.partitions
+        ));
+    }
+    let stored = image.configs().topic(&wanted.name);
+    let configs = BTreeMap::from_iter(wanted.configs.iter().cloned());
+    configs.iter().find_map(|(key, value)| {
+        let parse = |text: &str| find(Scope::Topic, key)?.parse(text).ok();
+        match stored.and_then(|it| it.get(key)) {
+            Some(it) if it == value || parse(it).is_some_and(|it| Some(it) == parse(value)) => None,
+            Some(it) => Some(format!("{key}={it}, not {value}")),
+            None => Some(format!("no setting {key}, which is given as {value}")),
+        }
+    })
 }
 
 /// More producer ids than a cluster gives out between two resets.

@@ -83,7 +83,16 @@ impl Probe<'_> {
         let target = target.ok_or_else(|| {
             let partition = format!("{topic}-{index}");
             StartError::InvalidArgument(match wanted {
-                Some(id) => format!("node {} is no running in-sync replica of {partition}", id.0),
+                Some(id) => {
+                    let state = if !all.contains(&id) {
+                        "is not one of its replicas"
+                    } else if self.address_of(id).is_none() {
+                        "is stopped"
+                    } else {
+                        "is not in sync"
+                    };
+                    format!("node {} cannot lead {partition}: it {state}", id.0)
+                }
                 None => format!("{partition} has no other running in-sync replica"),
             })
         })?;

@@ -24,6 +24,11 @@ fn a_start_with_an_invalid_argument_names_it() {
             builder().set_on(2, "broker.rack", "b"),
             "the ids are 1 to 1",
         ),
+        (builder().set("retention.ms", 1), "but a setting of a topic"),
+        (
+            builder().directory("Cargo.toml"),
+            "Cargo.toml\" is not a directory",
+        ),
         (builder().directory("a,b"), "without \",\""),
         (builder().topic("no spaces", 1), "INVALID_TOPIC"),
         (
@@ -47,7 +52,7 @@ fn a_start_with_an_invalid_argument_names_it() {
                 .nodes(2)
                 .set(never_elects, 3_600_000)
                 .timeout(Duration::ZERO),
-            "has not started",
+            "has not started; a node that has ended without a majority beside it first waits for broker.session.timeout.ms",
         ),
     ] {
         let error = builder.start().unwrap_err().to_string();

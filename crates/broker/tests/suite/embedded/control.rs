@@ -101,7 +101,9 @@ fn a_leader_moves_only_to_a_running_replica() {
     assert_eq!(kafka.leader(TOPIC, 0).unwrap(), Some(second));
     kafka.kill_node(first).unwrap();
     let error = kafka.move_leader(TOPIC, 0, Some(first)).unwrap_err();
-    assert!(error.to_string().contains("no running in-sync replica"));
+    assert!(error.to_string().ends_with("it is stopped"), "{error}");
+    let error = kafka.move_leader(TOPIC, 0, Some(4)).unwrap_err();
+    assert!(error.to_string().ends_with("not one of its replicas"));
     assert_eq!(
         kafka.move_leader(TOPIC, 0, None).unwrap(),
         6 - first - second

@@ -12,6 +12,8 @@ use ottla_protocol::{
     messages::{self as m, RequestHeader},
     parse_response,
 };
+use ottla_testkit::{Sequence, batch, produce_request};
+use ottla_types::{Uuid, WallMs};
 
 use super::{
     client::{TOPIC, block_on, connector, produce, round_trip},
@@ -102,6 +104,10 @@ fn an_invalid_fault_is_refused() {
         (Fault::error("Send", "NONE"), "not the name of an API"),
         (Fault::error("Produce", "NONE"), "not the name of a Kafka"),
         (Fault::error("Vote", "INVALID_REQUEST"), "these APIs can"),
+        (
+            Fault::error("Produce", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"),
+            "use drop_response",
+        ),
         (Fault::dropped_response("ApiVersions"), "opening"),
         (Fault::dropped_response("Fetch").times(0), "at least 1"),
     ] {
@@ -113,7 +119,14 @@ fn an_invalid_fault_is_refused() {
 }
 
 fn call(kafka: &EmbeddedCluster, version: i16, request: &impl Request) -> Vec<u8> {
-    let mut stream = TcpStream::connect(kafka.address(1).unwrap()).unwrap();
+    call_on(&connect(kafka), version, request)
+}
+
+fn connect(kafka: &EmbeddedCluster) -> TcpStream {
+    TcpStream::connect(kafka.address(1).unwrap()).unwrap()
+}
+
+fn call_on(mut stream: &TcpStream, version: i16, request: &impl Request) -> Vec<u8> {
     let frame = encode_request(version, &RequestHeader::default(), request).unwrap();
     stream.write_all(&frame.to_vec().unwrap()).unwrap();
     let mut length = [0; 4];
@@ -228,4 +241,125 @@ fn an_incremental_fetch_is_asked_for_its_partitions() {
     let response = m::FetchResponse::decode(&mut body, 12).unwrap();
     assert_eq!(response.error_code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
     assert_eq!(kafka.pending_faults(), 1);
+}
+
+/// Binds `$name` to the response to a request on a connection.
+macro_rules! ask {
+    ($name:ident: $response:ident = $stream:expr, $api:ident, $version:expr, $request:expr) => {
+        let frame = call_on($stream, $version, $request);
+        let (_, mut body) = parse_response(ApiKey::$api, $version, &frame).unwrap();
+        let $name = m::$response::decode(&mut body, $version).unwrap();
+    };
+}
+
+/// The id of the topic.
+fn topic_id(stream: &TcpStream) -> Uuid {
+    let request = m::MetadataRequest {
+        topics: Some(one(
+            |it: &mut m::metadata_request::MetadataRequestTopic<'_>| it.name = Some(TOPIC.into()),
+        )),
+        ..m::MetadataRequest::default()
+    };
+    ask!(response: MetadataResponse = stream, METADATA, 12, &request);
+    assert!(response.cluster_id.is_some());
+    response.topics[0].topic_id
+}
+
+#[test]
+fn an_error_of_metadata_keeps_the_cluster_id() {
+    let kafka = start(1);
+    (kafka.inject(Fault::error("Metadata", "LEADER_NOT_AVAILABLE"))).unwrap();
+    topic_id(&connect(&kafka));
+    assert_eq!(kafka.pending_faults(), 0);
+}
+
+#[test]
+fn no_batch_overtakes_a_first_one_that_has_a_retriable_error() {
+    let kafka = start(1);
+    let stream = connect(&kafka);
+    // Version 13 names the topic by its id.
+    for (id, version) in [(1, 12), (2, 13)] {
+        let topic = topic_id(&stream);
+        let produce = |next| {
+            let sequence = Sequence { id, epoch: 0, next };
+            let batches = [(0, batch(WallMs(1), &["a"], Some(sequence)))];
+            let mut request = produce_request(-1, TOPIC, &batches);
+            request.topic_data[0].topic_id = topic;
+            ask!(response: ProduceResponse = &stream, PRODUCE, version, &request);
+            response.responses[0].partition_responses[0].error_code
+        };
+        (kafka.inject(Fault::error("Produce", "NOT_LEADER_FOR_PARTITION"))).unwrap();
+        let expected = [
+            ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+            ErrorCode::NONE,
+            ErrorCode::NONE,
+        ];
+        assert_eq!([0, 1, 0, 1].map(produce), expected);
+    }
+}
+
+#[test]
+fn an_error_of_offsets_is_on_each_partition() {
+    use m::offset_fetch_request::{
+        OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+    };
+    let (kafka, code) = (start(1), ErrorCode::UNSTABLE_OFFSET_COMMIT);
+    for version in m::OffsetFetchRequest::MIN_VERSION..=m::OffsetFetchRequest::MAX_VERSION {
+        let mut request = m::OffsetFetchRequest::default();
+        if version < 8 {
+            request.topics = Some(one(|it: &mut OffsetFetchRequestTopic<'_>| {
+                it.partition_indexes = any()
+            }));
+        } else {
+            let topics = one(|it: &mut OffsetFetchRequestTopics<'_>| it.partition_indexes = any());
+            request.groups = one(|it: &mut OffsetFetchRequestGroup<'_>| it.topics = Some(topics));
+        }
+        (kafka.inject(Fault::error("OffsetFetch", code.name()))).unwrap();
+        ask!(response: OffsetFetchResponse = &connect(&kafka), OFFSET_FETCH, version, &request);
+        let codes = match response.groups.first() {
+            None => (
+                response.error_code,
+                response.topics[0].partitions[0].error_code,
+            ),
+            Some(group) => (group.error_code, group.topics[0].partitions[0].error_code),
+        };
+        assert_eq!(codes, (ErrorCode::NONE, code), "version {version}");
+    }
+}
+
+#[test]
+fn a_share_session_continues_after_an_error_of_its_partitions() {
+    use m::{share_acknowledge_request::AcknowledgeTopic, share_fetch_request::FetchTopic};
+    let (kafka, code) = (start(1), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    let stream = connect(&kafka);
+    let id = topic_id(&stream);
+    let fetch = |epoch| {
+        let mut request = m::ShareFetchRequest {
+            group_id: Some("g".into()),
+            member_id: Some("m".into()),
+            share_session_epoch: epoch,
+            ..m::ShareFetchRequest::default()
+        };
+        if epoch == 0 {
+            request.topics =
+                one(|it: &mut FetchTopic<'_>| (it.topic_id, it.partitions) = (id, any()));
+        }
+        ask!(response: ShareFetchResponse = &stream, SHARE_FETCH, 1, &request);
+        assert_eq!(response.error_code, ErrorCode::NONE, "epoch {epoch}");
+        (response.responses.first()).map(|it| it.partitions[0].error_code)
+    };
+    (kafka.inject(Fault::error("ShareFetch", code.name()).times(2))).unwrap();
+    assert_eq!([0, 1].map(fetch), [Some(code); 2]);
+    (kafka.inject(Fault::error("ShareAcknowledge", code.name()))).unwrap();
+    let request = m::ShareAcknowledgeRequest {
+        group_id: Some("g".into()),
+        member_id: Some("m".into()),
+        share_session_epoch: 2,
+        topics: one(|it: &mut AcknowledgeTopic<'_>| (it.topic_id, it.partitions) = (id, any())),
+        ..m::ShareAcknowledgeRequest::default()
+    };
+    ask!(response: ShareAcknowledgeResponse = &stream, SHARE_ACKNOWLEDGE, 1, &request);
+    assert_eq!(response.responses[0].partitions[0].error_code, code);
+    assert_ne!(fetch(3), Some(code));
 }

@@ -115,6 +115,8 @@ class RequestsTest {
             assertEquals(200, status(description.schemaRegistryUrl().orElseThrow().resolve("/subjects")));
             assertEquals(200, status(description.consoleUrl().orElseThrow()));
             assertEquals(broker.bootstrapServers(), description.librdkafkaProperties().get("bootstrap.servers"));
+            assertEquals(description.schemaRegistryUrl(), description.nodes().get(0).schemaRegistryUrl());
+            assertEquals(description.consoleUrl(), description.nodes().get(0).consoleUrl());
             assertEquals(22, description.clusterId().length());
             assertEquals(TestBroker.class.getPackage().getImplementationVersion(), description.version());
             assertTrue(description.controlSocket().map(Files::exists).orElse(true));

@@ -67,8 +67,9 @@ test("a later start continues with a directory, on the given port", async (t) =>
 });
 
 test("nodes stop, die and start, and leaders move", async (t) => {
-  const broker = await start({ nodes: 3 });
+  const broker = await start({ nodes: 3, schemaRegistry: true, console: true });
   t.after(broker.stop);
+  assert.equal(new Set(broker.nodes.flatMap((node) => [node.schemaRegistryUrl, node.consoleUrl])).size, 6);
   assert.deepEqual(broker.brokers, broker.nodes.map((node) => node.address));
   assert.equal(broker.brokers.join(","), broker.bootstrapServers);
   await broker.createTopic("orders", { partitions: 2, replicationFactor: 3, configs: { "min.insync.replicas": 2 } });
@@ -165,12 +166,16 @@ test("a stop frees the port, and is repeatable", async () => {
 
 test("the projects of a run share a global set-up, whose teardown restores the environment", async () => {
   process.env.KAFKA_BOOTSTRAP_SERVERS = "the application's value";
+  process.env.SCHEMA_REGISTRY_URL = "the application's registry";
   const teardown = await globalSetup({ topics: ["orders"] })();
   const broker = connect();
   await globalSetup({ topics: ["orders"] })();
   assert.equal(process.env.KAFKA_BOOTSTRAP_SERVERS, broker.bootstrapServers);
+  assert.equal(process.env.SCHEMA_REGISTRY_URL, undefined);
+  assert.ok(fs.existsSync(String(process.env.OTTLA_CLIENT_PROPERTIES)));
   await assert.rejects(globalSetup()(), /other options/);
   await teardown();
+  assert.equal(process.env.SCHEMA_REGISTRY_URL, "the application's registry");
   assert.equal(process.env.KAFKA_BOOTSTRAP_SERVERS, "the application's value");
   assert.throws(connect, /OTTLA_TEST_BROKER is not set/);
   await assert.rejects(broker.describe(), /Cannot reach the test broker/);

@@ -36,6 +36,8 @@ class Broker:
                  console: bool = False, secure: bool = False, timeout: int = 60) -> None:
         self._options = [f"--nodes={nodes}", f"--timeout={timeout}", *_topic_options(topics)]
         self._options += [f"--set={key}={value}" for key, value in _texts(settings or {}).items()]
+        if isinstance(ports, (int, str)):
+            raise TypeError(f"ports must be a list with one port for each node, such as [{ports}].")
         if ports:
             self._options.append(f"--port={','.join(map(str, ports))}")
         if directory is not None:
@@ -259,7 +261,7 @@ def _description(line: Mapping[str, Any]) -> Description:
     security = Security(login["protocol"], login["mechanism"], login["username"], login["password"], Path(login["ca_file"])) if login else None
     return Description(
         version=line["version"], bootstrap_servers=line["bootstrap_servers"], cluster_id=line["cluster_id"],
-        nodes=tuple(Node(node["id"], node["address"]) for node in line["nodes"]),
+        nodes=tuple(Node(node["id"], node["address"], node["schema_registry_url"], node["console_url"]) for node in line["nodes"]),
         schema_registry_url=line["schema_registry_url"], console_url=line["console_url"],
         java=line["java"], librdkafka=line["librdkafka"], security=security,
         directory=Path(line["directory"]), log_file=Path(line["log_file"]), control_socket=Path(socket) if socket else None)

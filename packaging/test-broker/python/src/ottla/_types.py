@@ -25,10 +25,12 @@ class Topic:
 
 @dataclass(frozen=True)
 class Node:
-    """A node, and the `HOST:PORT` at which it serves clients."""
+    """A node, the `HOST:PORT` at which it serves clients, and the URLs of its own registry and console."""
 
     id: int
     address: str
+    schema_registry_url: str | None = None
+    console_url: str | None = None
 
 
 @dataclass(frozen=True)

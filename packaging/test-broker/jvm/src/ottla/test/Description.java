@@ -9,8 +9,8 @@ import ottla.test.Json.Fields;
 
 /** The addresses, client settings and files of a {@link TestBroker}. */
 public final class Description {
-    /** A node, and its address for clients as {@code host:port}. */
-    public record Node(int id, String address) {}
+    /** A node, its address for clients as {@code host:port}, and the URLs of its own registry and console. */
+    public record Node(int id, String address, Optional<URI> schemaRegistryUrl, Optional<URI> consoleUrl) {}
 
     /** The login of the super user, and the PEM file of the authority that has signed the nodes' certificate. */
     public record Security(String protocol, String mechanism, String username, String password, Path caFile) {}
@@ -38,17 +38,18 @@ public final class Description {
 
     /** The nodes, whose ids count from 1. */
     public List<Node> nodes() {
-        return fields.objects("nodes").stream().map(node -> new Node(node.integer("id"), node.string("address"))).toList();
+        return fields.objects("nodes").stream().map(node -> new Node(node.integer("id"), node.string("address"),
+                optional(node, "schema_registry_url").map(URI::create), optional(node, "console_url").map(URI::create))).toList();
     }
 
     /** The URL of the schema registry, with {@link TestBroker.Builder#schemaRegistry}. */
     public Optional<URI> schemaRegistryUrl() {
-        return optional("schema_registry_url").map(URI::create);
+        return optional(fields, "schema_registry_url").map(URI::create);
     }
 
     /** The URL of the console, with {@link TestBroker.Builder#console}. */
     public Optional<URI> consoleUrl() {
-        return optional("console_url").map(URI::create);
+        return optional(fields, "console_url").map(URI::create);
     }
 
     /** A new map with the settings that a Java client needs to connect. */
@@ -83,10 +84,10 @@ public final class Description {
 
     /** A Unix socket on which other processes can send requests. Empty if the temporary directory's path is too long for one. */
     public Optional<Path> controlSocket() {
-        return optional("control_socket").map(Path::of);
+        return optional(fields, "control_socket").map(Path::of);
     }
 
-    private Optional<String> optional(String name) {
-        return fields.has(name) ? Optional.of(fields.string(name)) : Optional.empty();
+    private static Optional<String> optional(Fields object, String name) {
+        return object.has(name) ? Optional.of(object.string(name)) : Optional.empty();
     }
 }
