@@ -3,7 +3,7 @@
 //! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
 //! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
 //!
-//! The threads of automatic balancing and of the backup live here too, since they are other clients of the node. They need no
+//! The threads of automatic balancing, of the backup and of the links live here too, since they are other clients of the node. They need no
 //! HTTP port.
 //!
 //! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
@@ -25,6 +25,8 @@ mod exposure;
 mod health;
 mod identity;
 mod in_sync;
+#[cfg(feature = "linking")]
+mod linking;
 #[cfg_attr(not(feature = "schemas"), path = "admin/no_registry.rs")]
 mod registry;
 mod routes;
@@ -141,6 +143,8 @@ pub(crate) struct AdminListener {
     balancer: Option<balancer::Thread>,
     #[cfg(feature = "backup")]
     backup: Option<backup::Thread>,
+    #[cfg(feature = "linking")]
+    linking: Option<linking::Thread>,
 }
 
 impl AdminListener {
@@ -167,6 +171,8 @@ impl AdminListener {
             balancer: None,
             #[cfg(feature = "backup")]
             backup: backup::Thread::start(&shared)?,
+            #[cfg(feature = "linking")]
+            linking: None,
         };
         if config.identity.roles.broker {
             let thread = balancer::Thread::start(&shared);
@@ -261,12 +267,29 @@ impl AdminListener {
         node.add_health_source(Arc::new(registry::Health(Arc::downgrade(&self.shared))));
     }
 
+    /// Starts the thread of the links, if the node is a broker.
+    #[cfg(feature = "linking")]
+    pub(crate) fn with_links(
+        mut self,
+        dispatch: &crate::threads::dispatch::Dispatch,
+    ) -> Result<Self, StartError> {
+        if self.shared.config.identity.roles.broker {
+            let thread = linking::Thread::start(&self.shared, dispatch);
+            self.linking =
+                Some(thread.map_err(StartError::system("start the thread of the links"))?);
+        }
+        Ok(self)
+    }
+
     pub(crate) fn set_serving(&self) {
         *self.shared.phase.lock() = Phase::Serving;
         self.shared.schemas.start();
     }
 
-    pub(crate) fn set_stopping(&self) {
+    pub(crate) fn set_stopping(&mut self) {
+        // No append may follow the close of the logs.
+        #[cfg(feature = "linking")]
+        drop(self.linking.take());
         *self.shared.phase.lock() = Phase::Stopping;
     }
 }

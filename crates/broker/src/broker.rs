@@ -210,6 +210,8 @@ impl Broker {
         #[cfg(feature = "schemas")]
         crate::validation::attach(&dispatch, admin.catalog());
         crate::health::attach(&dispatch, providers);
+        #[cfg(feature = "linking")]
+        let admin = admin.with_links(&dispatch)?;
         let inboxes = Inboxes {
             timers: TimerInbox {
                 deadlines: deadline_receiver,

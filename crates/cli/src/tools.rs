@@ -6,6 +6,7 @@ mod balance;
 pub mod broker_api_versions;
 mod client_metrics;
 mod cluster;
+mod cluster_mirrors;
 mod configs;
 pub mod console_consumer;
 pub mod console_producer;
@@ -140,6 +141,7 @@ tools! {
     Cluster "tiering" tiering "compare the bucket of tiered storage with the cluster's catalogue",
     Cluster "backup" backup "list, verify and erase the restore points in a bucket",
     Cluster "restore" restore "rebuild topics, or a lost cluster, from the bucket of tiered storage",
+    Cluster "cluster-mirrors" cluster_mirrors "copy another cluster's topics with equal offsets, and switch to the copies",
     Cluster "metadata-quorum" metadata_quorum "describe the metadata quorum, and add or remove controllers",
     Cluster "features" features "show, upgrade and downgrade feature levels",
     Cluster "client-metrics" client_metrics "manage subscriptions to client metrics",

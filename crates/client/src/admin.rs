@@ -11,6 +11,7 @@ pub mod cut;
 mod deleted;
 pub mod groups;
 pub mod health;
+mod mirrors;
 mod offsets;
 pub mod overview;
 pub mod partitions;

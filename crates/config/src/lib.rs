@@ -37,6 +37,8 @@ mod node;
 #[doc(hidden)]
 pub mod patterns;
 mod properties;
+#[doc(hidden)]
+pub mod references;
 mod schema;
 mod terms;
 mod topic;

@@ -5,7 +5,10 @@ mod tiering;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{BrokerId, PartitionIndex};
+use ottla_types::{
+    BrokerId, PartitionIndex,
+    cluster_mirror::{self, CopyOf, MirrorState},
+};
 
 pub use self::{
     schemas::{SchemaRule, SchemaValidation, SubjectStrategy},
@@ -104,6 +107,10 @@ pub struct TopicConfig {
     /// `ottla.restore.in.progress`
     restore_in_progress: bool,
     undelete_in_progress: bool,
+    /// `ottla.mirror.state`
+    mirror_state: MirrorState,
+    /// Whether the log start follows that of a link's source.
+    follows_source: bool,
 }
 
 impl TopicConfig {
@@ -130,7 +137,39 @@ impl TopicConfig {
         self.undelete_in_progress
     }
 
+    /// `ottla.mirror.state`: the writers that the topic accepts.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn mirror_state(&self) -> MirrorState {
+        self.mirror_state
+    }
+
+    /// Suspends the retention of a copy whose source decides what is deleted. Its local retention stays.
+    #[doc(hidden)]
+    pub const fn leave_retention_to_source(&mut self) {
+        if !self.follows_source {
+            return;
+        }
+        if self.local_retention_ms == -2 {
+            self.local_retention_ms = if self.retention_ms < 0 {
+                -1
+            } else {
+                self.retention_ms
+            };
+        }
+        if self.local_retention_bytes == -2 {
+            self.local_retention_bytes = if self.retention_bytes < 0 {
+                -1
+            } else {
+                self.retention_bytes
+            };
+        }
+        (self.retention_ms, self.retention_bytes) = (-1, -1);
+    }
+
     pub(crate) fn of(values: &Resolved) -> Self {
+        let mirror_state = MirrorState::named(&values.get::<String>(cluster_mirror::STATE));
+        let copy_of = || CopyOf::parse(&values.get::<String>(cluster_mirror::LINK));
         let internal: Option<i32> = values.get("internal.segment.bytes");
         Self {
             segment_bytes: internal.unwrap_or_else(|| values.get("segment.bytes")),
@@ -177,6 +216,8 @@ impl TopicConfig {
             remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
             restore_in_progress: values.get("ottla.restore.in.progress"),
             undelete_in_progress: false,
+            mirror_state,
+            follows_source: mirror_state.is_copy() && copy_of().is_none_or(|it| it.follows_start),
         }
     }
 }

@@ -61,6 +61,18 @@ impl Problem {
         self
     }
 
+    /// Shows the text only to clients that may describe `topic`.
+    #[must_use]
+    pub fn of_topic(self, topic: &str) -> Self {
+        self.naming([Subject::Topic(topic.into())])
+    }
+
+    /// Shows the text only to clients that may describe `group`.
+    #[must_use]
+    pub fn of_group(self, group: &str) -> Self {
+        self.naming([Subject::Group(group.into())])
+    }
+
     pub(crate) fn naming(mut self, subjects: impl IntoIterator<Item = Subject>) -> Self {
         self.subjects.extend(subjects);
         self

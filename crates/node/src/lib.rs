@@ -47,6 +47,8 @@ pub use context::{
 };
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
+#[doc(hidden)]
+pub use node::MirrorReporter;
 pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
 #[expect(deprecated, reason = "a name from an earlier release")]
@@ -56,6 +58,8 @@ pub use ottla_quorum::{
     OpaqueCommand, Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, VoterChange,
     is_sole_voter, metadata_directory, quorum_state,
 };
+#[doc(hidden)]
+pub use partitions::MirrorPosition;
 pub use partitions::{
     ApplyFault, CleaningFault, CleaningJob, CoordinatorTask, Directories, Directory,
     DirectoryError, FailedDirectory, FormatError, Move, MoveFault, MoveStep, OpenedStorage, Output,

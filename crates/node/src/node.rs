@@ -14,6 +14,7 @@ mod injected;
 mod lasting_errors;
 mod log_tasks;
 mod maintenance_tasks;
+mod mirrors;
 mod missing_topics;
 mod replies;
 mod state_machines;
@@ -34,6 +35,7 @@ use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
+pub use self::mirrors::MirrorReporter;
 use self::{
     auto_creations::AutoCreations, error_counts::ErrorCounts, lasting_errors::LastingErrors,
     missing_topics::RefusedCreations, replies::Replies, state_machines::StateMachines,
@@ -89,6 +91,7 @@ pub struct Node {
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
     schema_validator: OnceLock<Arc<dyn SchemaValidator>>,
     backup: parking_lot::Mutex<Option<BackupReport>>,
+    mirror_reporter: OnceLock<Arc<dyn MirrorReporter>>,
 }
 
 impl Node {
@@ -131,6 +134,7 @@ impl Node {
             config_check: OnceLock::new(),
             schema_validator: OnceLock::new(),
             backup: parking_lot::Mutex::new(None),
+            mirror_reporter: OnceLock::new(),
         }
     }
 

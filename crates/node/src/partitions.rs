@@ -71,7 +71,7 @@ pub(crate) use partition::{
     ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas, SharedRead,
     Truncation, first_batch,
 };
-pub use partition::{LeaderMetrics, Partition, ReplicaMetrics};
+pub use partition::{LeaderMetrics, MirrorPosition, Partition, ReplicaMetrics};
 pub(crate) use scrub::{Fetchings, RepairId};
 pub use storage::{FormatError, OpenedStorage, open_storage};
 pub(crate) use tiered::{is_tiered, is_tiering_abandoned};

@@ -18,6 +18,8 @@
 //! ```
 
 mod cast;
+#[doc(hidden)]
+pub mod cluster_mirror;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
 pub mod effort;

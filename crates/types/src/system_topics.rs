@@ -4,7 +4,7 @@
 //! [`OWNER`]. So a controller needs no broker's configuration to recognize it, and the `_schemas` of another registry is an
 //! ordinary topic.
 
-use crate::text::shell_word;
+use crate::{cluster_mirror, text::shell_word};
 
 /// The state of groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -178,6 +178,15 @@ pub const SYSTEM_TOPICS: &[SystemTopic] = {
             &[],
         ),
         row(Name(RESTORE_PROBE_TOPIC), "no records", Disposable, &[]),
+        SystemTopic {
+            has_one_partition: true,
+            ..row(
+                Name(cluster_mirror::STATE_TOPIC),
+                "the state of the links to other clusters",
+                Full,
+                COMPACTED,
+            )
+        },
         SystemTopic {
             has_one_partition: true,
             ..row(
@@ -356,7 +365,9 @@ impl OwnSetting {
     #[must_use]
     pub fn of(key: &str) -> Option<Self> {
         match key {
-            OWNER | HIGHEST_SCHEMA_ID => Some(Self::Ownership),
+            OWNER | HIGHEST_SCHEMA_ID | cluster_mirror::STATE | cluster_mirror::LINK => {
+                Some(Self::Ownership)
+            }
             RESTORE_IN_PROGRESS | RESTORE_SOURCE | SCHEMA_ID_FLOOR => Some(Self::Restore),
             "confluent.key.schema.validation"
             | "confluent.value.schema.validation"

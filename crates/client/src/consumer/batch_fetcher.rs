@@ -59,6 +59,8 @@ pub struct FetchOutcome {
     pub end: Option<i64>,
     /// The high watermark. With `read_committed`, it is above `end` while a transaction is open.
     pub high_watermark: Option<i64>,
+    /// The log start offset.
+    pub log_start: Option<i64>,
     /// Set if the log was truncated below the position: the last epoch that the log shares with
     /// the position, and the end offset of that epoch.
     pub divergence: Option<(LeaderEpoch, i64)>,
@@ -82,6 +84,14 @@ impl BatchFetcher {
             cluster: Arc::new(Cluster::new(client)),
             config,
         }
+    }
+
+    /// A fetcher with the same connections, whose requests wait up to `wait` for records.
+    #[must_use]
+    pub fn with_max_wait(&self, wait: Duration) -> Self {
+        let mut fetcher = self.clone();
+        fetcher.config.fetch_max_wait = wait;
+        fetcher
     }
 
     /// Requests the metadata of `topics`, without creating them.
@@ -149,6 +159,7 @@ impl BatchFetcher {
             batches: PartitionBatches::of(reply, data, partition, position.offset, &self.config),
             end: Some(end).filter(|end| *end >= 0),
             high_watermark: Some(data.high_watermark).filter(|end| *end >= 0),
+            log_start: Some(data.log_start_offset).filter(|start| *start >= 0),
             divergence: (diverging.end_offset >= 0)
                 .then_some((LeaderEpoch(diverging.epoch), diverging.end_offset)),
             preferred_replica: Some(data.preferred_read_replica).filter(|replica| *replica >= 0),

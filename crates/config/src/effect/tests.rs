@@ -141,6 +141,7 @@ const DERIVED: &[(&str, &str)] = &[
     ("ottla.backup.retention.ms", ".backup_retention"),
     // `ottla.restore.source` is a note that `ottla restore` keeps for itself.
     ("ottla.restore.*", ".is_being_restored"),
+    ("ottla.mirror.*", ".mirror_state()"),
     ("ottla.topic.owner", "OWNER"),
     ("ottla.schema.registry.highest.id", "HIGHEST_SCHEMA_ID"),
     ("remote.copy.lag.ms", ".copy_lag_ms"),

@@ -79,6 +79,11 @@ impl<'a> Providers<'a> {
         })
     }
 
+    /// Whether a provider has this name.
+    pub(crate) fn has(&self, name: &str) -> bool {
+        self.by_name.contains_key(name)
+    }
+
     /// The keys that name a class which is not built in.
     pub(crate) fn unavailable_keys(&self) -> impl Iterator<Item = String> {
         let all = self.by_name.iter();

@@ -9,6 +9,7 @@ use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_val
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
 use ottla_types::{
     BrokerId, ErrorCode,
+    cluster_mirror::{LINK, STATE},
     system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED, RESTORE_DONE, RESTORE_SOURCE},
 };
 
@@ -250,6 +251,7 @@ impl Controller {
         let unseen = current.iter().filter(|(key, value)| {
             let is_note = key.starts_with(HIGHEST_SCHEMA_ID)
                 || key.starts_with(RESTORE_DONE)
+                || [STATE, LINK].contains(&key.as_str())
                 || *key == OWNER && *value != RELEASED;
             is_note && !given.contains_key(*key)
         });

@@ -82,7 +82,7 @@ impl Controller {
         };
         let current: i32 = topic.partitions.len().saturate();
         let additional = self.check_count(request, current)?;
-        self.check_may_grow(&request.name)?;
+        self.check_may_grow(&request.name, request.count)?;
         let policy = self.effective.topic_policy();
         policy.check_partitions(&request.name, request.count)?;
         let replication_factor = topic

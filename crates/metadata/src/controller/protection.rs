@@ -7,6 +7,7 @@
 use ottla_config::Scope;
 use ottla_types::{
     ErrorCode,
+    cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
     system_topics::{
         HIGHEST_SCHEMA_ID, OWNER, OwnSetting, REGISTRY, RESTORE_IN_PROGRESS, Rule, SystemTopic,
     },
@@ -58,7 +59,10 @@ impl Controller {
     pub(super) fn is_registry_topic(&self, name: &str, configs: &ConfigMap) -> bool {
         name == self.effective.admin.registry_topic
             && (configs.get(OWNER).is_some_and(|it| it == REGISTRY)
-                || configs.contains_key(RESTORE_IN_PROGRESS))
+                || configs.contains_key(RESTORE_IN_PROGRESS)
+                || configs
+                    .get(STATE)
+                    .is_some_and(|it| MirrorState::named(it).is_copy()))
     }
 
     /// Checks the shape of a new topic, and adds the required settings that `configs` lacks.
@@ -143,7 +147,19 @@ impl Controller {
         )))
     }
 
-    pub(super) fn check_may_grow(&self, name: &str) -> Result<(), Refusal> {
+    pub(super) fn check_may_grow(&self, name: &str, count: i32) -> Result<(), Refusal> {
+        let value = |key| self.image.configs().value(ConfigKind::TOPIC, name, key);
+        let of_source = value(LINK).and_then(CopyOf::parse).map(|it| it.partitions);
+        match value(STATE).map_or(MirrorState::Open, MirrorState::named) {
+            MirrorState::Open => {}
+            MirrorState::Copy if Some(count) <= of_source => return Ok(()),
+            _ => {
+                let message = format!(
+                    "The topic {name} is a copy of another cluster's topic, or sealed. Add the partitions in the cluster that accepts its records."
+                );
+                return Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message));
+            }
+        }
         match find(&self.image, name).filter(|it| it.has_fixed_partitions()) {
             Some(row) => Err(refusal(row, name, "its number of partitions cannot change")),
             None => Ok(()),

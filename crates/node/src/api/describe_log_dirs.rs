@@ -3,7 +3,7 @@
 //! KIPs: 113, 827 (total and usable bytes), 1066 (cordoned).
 //!
 //! Unlike in Kafka, a directory whose disk hangs has the error `REQUEST_TIMED_OUT`, in addition to its replicas.
-//! Ottla's tools also get the reports on tiered storage, damaged records and health here.
+//! Ottla's tools also get the reports on tiered storage, damaged records, health and links here.
 
 mod deleted;
 mod health;
@@ -24,10 +24,10 @@ use ottla_protocol::messages::{
         DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
     },
 };
-use ottla_types::{ErrorCode, Saturate};
+use ottla_types::{ErrorCode, Saturate, cluster_mirror::REPORT_TAG};
 
 use crate::{
-    admission::Admitted,
+    admission::{Admitted, Operation, Resource},
     partitions::Partition,
     request::{Call, Reply},
 };
@@ -42,6 +42,18 @@ pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsRequest<'_>>) -> Reply {
     if let Some(reply) = uploads::answer(call, &request.unknown_tags) {
         return reply;
+    }
+    if let Some(reporter) = call.node.mirror_reporter()
+        && request.unknown_tags.iter().any(|it| it.0 == REPORT_TAG)
+    {
+        let may_describe = |resource: Resource<'_>| {
+            call.access()
+                .probing()
+                .allows(Operation::Describe, resource)
+        };
+        let mut response = DescribeLogDirsResponse::default();
+        (response.unknown_tags).push(REPORT_TAG, &reporter.report(&may_describe));
+        return call.respond(response);
     }
     let asked = request.topics.as_ref().map(|topics| {
         let asked = topics.iter().flat_map(|topic| {

@@ -6,13 +6,16 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_groups::{GroupReply, GroupRequest};
-use ottla_metadata::Image;
+use ottla_metadata::{ConfigKind, Image, Topic};
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse,
     offset_commit_request::OffsetCommitRequestTopic,
     offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic},
 };
-use ottla_types::{ErrorCode, PartitionIndex};
+use ottla_types::{
+    ErrorCode, PartitionIndex,
+    cluster_mirror::{CLIENT_ID, MirrorState, STATE},
+};
 
 use crate::{
     admission::TopicKey,
@@ -73,8 +76,16 @@ fn split(
         let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         (TopicKey::Name(&topic.name), found, unknown)
     };
+    let is_copy = |topic: &Topic| {
+        let state = image.configs().value(ConfigKind::TOPIC, &topic.name, STATE);
+        state.map(MirrorState::named) == Some(MirrorState::Copy)
+    };
     // If the client may not read the topic, it is handled as if it did not exist.
     let (found, unknown) = match call.access().topic(key) {
+        // A link's late commit must not move a group after the switch.
+        Ok(_) if call.client_id == CLIENT_ID && found.is_some_and(|it| !is_copy(it)) => {
+            (None, ErrorCode::POLICY_VIOLATION)
+        }
         Ok(_) => (found, unknown),
         Err(refusal) => (None, refusal),
     };

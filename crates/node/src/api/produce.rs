@@ -32,7 +32,9 @@ use ottla_protocol::{
 };
 use ottla_records::Decompressor;
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort};
+use ottla_types::{
+    ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, cluster_mirror::STATE_TOPIC, effort,
+};
 pub(crate) use state::ProduceState;
 
 use self::{
@@ -41,7 +43,7 @@ use self::{
     waiting::{Answers, Held},
 };
 use crate::{
-    admission::{Access, Admitted, Caller, TopicKey},
+    admission::{Access, Admitted, Caller, Operation, Resource, TopicKey},
     node::Node,
     partitions::{Acks, Append, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas},
     request::{Call, Early, Reply, RequestContext},
@@ -337,6 +339,10 @@ impl<'a> ProduceRequests<'a> {
         let acks = acks.ok_or_else(|| bare(ErrorCode::INVALID_REQUIRED_ACKS))?;
         if is_internal_topic(partition.topic()) && origin.client_id != ADMIN_CLIENT_ID {
             return Err(bare(ErrorCode::INVALID_TOPIC_EXCEPTION));
+        }
+        // Its records make brokers connect to other hosts with their secrets.
+        if partition.topic() == STATE_TOPIC && !access.allows(Operation::Alter, Resource::Cluster) {
+            return Err(bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
         }
         let postpone = |reason| {
             partition.postpone(bytes_of(data));

@@ -71,6 +71,7 @@ impl Node {
             // The program that sets these adds their sources.
             admission: _,
             config_check: _,
+            mirror_reporter: _,
             schema_validator: _,
             is_response_memory_low: _,
             // These cannot fail.

@@ -538,7 +538,7 @@ impl HostedPartitions {
             syncs: config.acks_all_sync,
             leader_epoch: record.leader_epoch,
             // Compaction leaves no gap in the active segment.
-            has_gaps: config.is_being_restored(),
+            has_gaps: config.is_being_restored() || config.mirror_state().is_copy(),
         };
         let kind = (log_config, replica);
         let opened = directories.open_log(now, topic, index, kind, creation.plan)?;

@@ -70,6 +70,11 @@ impl HostedPartitions {
         }
     }
 
+    /// The local replica of a partition, whoever asks.
+    pub(crate) fn hosted(&self, id: TopicId, index: i32) -> Option<Arc<Partition>> {
+        self.map.load().by_id(id, index).cloned()
+    }
+
     fn partition_by_id(&self, id: TopicId, index: i32) -> Result<Arc<Partition>, PartitionError> {
         if let Some(partition) = self.map.load().by_id(id, index) {
             return Ok(Arc::clone(partition));

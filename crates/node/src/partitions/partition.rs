@@ -26,6 +26,7 @@ mod directory_space;
 mod following;
 mod in_sync;
 mod metrics;
+mod mirror;
 mod postponed;
 mod produce;
 mod produce_refusal;
@@ -57,6 +58,7 @@ pub(crate) use directory_requests::DirectoryRequests;
 pub(crate) use directory_space::DirectorySpace;
 pub(crate) use following::{CopyError, Fetched, Truncation};
 pub use metrics::{LeaderMetrics, ReplicaMetrics};
+pub use mirror::MirrorPosition;
 use ottla_config::TopicConfig;
 use ottla_replication::Settings;
 use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
@@ -597,21 +599,26 @@ impl Partition {
     /// Deletes the records before `before`, or all before the high watermark. Returns the new start of the
     /// log.
     pub(crate) fn delete_records(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
-        if self.config.load().cleanup.delete {
-            let watermark = self.high_watermark();
-            // A move to another log directory must not copy the old start of the log.
-            let _appending = self.append_lock.lock();
-            let before = before.unwrap_or(watermark);
-            if before.0 < 0 || before > watermark {
-                return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
-            }
-            self.log()
-                .delete_records_before(before)
-                .inspect_err(|error| self.note_storage_error(error))
-                .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
-            return Ok(self.log().log_start_offset());
+        let config = self.config.load_full();
+        match config.cleanup.delete && !config.mirror_state().is_copy() {
+            true => self.raise_start(before),
+            false => Err(ErrorCode::POLICY_VIOLATION),
         }
-        Err(ErrorCode::POLICY_VIOLATION)
+    }
+
+    fn raise_start(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
+        let watermark = self.high_watermark();
+        // A move to another log directory must not copy the old start of the log.
+        let _appending = self.append_lock.lock();
+        let before = before.unwrap_or(watermark);
+        if before.0 < 0 || before > watermark {
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+        }
+        self.log()
+            .delete_records_before(before)
+            .inspect_err(|error| self.note_storage_error(error))
+            .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
+        Ok(self.log().log_start_offset())
     }
 
     /// Rolls the active segment if it is due, and deletes segments by the retention settings.

@@ -170,6 +170,7 @@ impl HostedPartitions {
         {
             config.close_for_undelete();
         }
+        config.leave_retention_to_source();
         let log_config = self.directories.log_config(&config);
         (Arc::new(config), log_config)
     }

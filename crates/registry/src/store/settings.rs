@@ -6,6 +6,7 @@ use ottla_client::{AlterConfig, ConfigEntry, ConfigResource};
 use ottla_schemas::subjects::Record;
 use ottla_types::{
     Saturate,
+    cluster_mirror::{self, MirrorState},
     system_topics::{
         HIGHEST_SCHEMA_ID, OWNER, REGISTRY, REGISTRY_COPY, RESTORE_IN_PROGRESS, RESTORE_SOURCE,
         SCHEMA_ID_FLOOR, set_command,
@@ -35,6 +36,8 @@ impl TopicSettings {
             RESTORE_IN_PROGRESS,
             RESTORE_SOURCE,
             SCHEMA_ID_FLOOR,
+            cluster_mirror::STATE,
+            cluster_mirror::LINK,
         ];
         let mut entries = BTreeMap::new();
         for described in connections
@@ -62,13 +65,29 @@ impl TopicSettings {
             .is_some_and(|it| it.is_set_on(&self.topic))
     }
 
-    /// The reason why the registry must leave the topic to a restore or a mirror.
+    /// The reason why the registry must leave the topic to a restore, a mirror or a link.
     pub(super) fn other_writer(&self) -> Option<String> {
         let name = &self.topic.name;
         if self.value(RESTORE_IN_PROGRESS) == Some("true") {
             return Some(format!(
                 "The topic {name} is being restored. The registry is read-only until `ottla restore` has finished."
             ));
+        }
+        match self
+            .value(cluster_mirror::STATE)
+            .map_or(MirrorState::Open, MirrorState::named)
+        {
+            MirrorState::Open => {}
+            MirrorState::Sealed => {
+                return Some(format!(
+                    "The topic {name} is sealed, so the registry is read-only. Use that of the promoted cluster."
+                ));
+            }
+            _ => {
+                return Some(format!(
+                    "The topic {name} is a copy of another cluster's, so the registry is read-only until `ottla cluster-mirrors --promote` or `--stop`."
+                ));
+            }
         }
         (self.value(OWNER) == Some(REGISTRY_COPY)).then(|| {
             format!(
@@ -96,9 +115,16 @@ impl TopicSettings {
             && self.highest_id().is_none()
             && !view.is_ours
             && view.subjects.version_count() > 0;
-        (was_mirrored || view.is_restored || self.value(RESTORE_SOURCE).is_some())
+        let is_copied = was_mirrored || view.is_restored || self.value(RESTORE_SOURCE).is_some();
+        (is_copied && !has_floor(view) || self.failover(view).is_some())
             && self.other_writer().is_none()
-            && !has_floor(view)
+    }
+
+    /// The name of the floor for a copy that was opened without its source, until that floor is written.
+    fn failover(&self, view: &View) -> Option<&str> {
+        let name = self.value(cluster_mirror::LINK)?;
+        (name.starts_with(cluster_mirror::FAILOVER) && !view.subjects.has_floor(name))
+            .then_some(name)
     }
 
     fn has_lost_records(&self, view: &View) -> bool {
@@ -128,9 +154,12 @@ impl TopicSettings {
             .subjects
             .highest_applied_id()
             .max(self.highest_id().unwrap_or(0));
+        let name = self
+            .failover(view)
+            .map_or_else(|| floor_name(view), str::to_owned);
         Some(
             view.subjects
-                .floor_record(&floor_name(view), known.saturating_add(unknown)),
+                .floor_record(&name, known.saturating_add(unknown)),
         )
     }
 

@@ -65,6 +65,32 @@ impl Admin {
         .await
     }
 
+    /// Like [`Self::group_offsets`], for the topics that `is_wanted` selects. A group fails if one of those offsets has an
+    /// error, or a transaction has yet to end that commits one.
+    #[doc(hidden)]
+    pub async fn complete_group_offsets(
+        &self,
+        groups: &[String],
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> GroupResults<Vec<(TopicPartition, CommittedOffset)>> {
+        let is_wanted = &is_wanted;
+        self.ask_coordinators("offsetFetch", groups, |batch| async move {
+            let all = fetch_all(&batch.connection, &batch.groups, true).await?;
+            let complete = |offsets: Vec<Fetched>| {
+                let wanted = offsets.into_iter().filter(|it| is_wanted(&it.0.topic));
+                let wanted = wanted.filter_map(|(partition, offset)| {
+                    Some(offset.transpose()?.map(|it| (partition, it)))
+                });
+                wanted.collect::<Result<_, _>>().map_err(ClientError::api)
+            };
+            Ok(all
+                .into_iter()
+                .map(|(group, offsets)| (group, offsets.and_then(complete)))
+                .collect())
+        })
+        .await
+    }
+
     /// Commits offsets for a classic, consumer or streams group without members. Creates the
     /// group if it does not exist. While it has members, each partition has the error
     /// `UNKNOWN_MEMBER_ID`.
@@ -108,17 +134,50 @@ pub(crate) async fn fetch_offsets(
     groups: &[String],
     config: &ClientConfig,
 ) -> Result<GroupResults<Offsets>, ClientError> {
+    let known = |(partition, offset): Fetched| {
+        let warn = |error: &ErrorCode| {
+            let error = error.name();
+            config.warn(
+                LOGGER,
+                format_args!("Skipping return offset for {partition} due to error {error}."),
+            );
+        };
+        let offset = offset.inspect_err(warn).ok()??;
+        Some((partition, offset))
+    };
+    let all = fetch_all(connection, groups, false).await?.into_iter();
+    Ok(all
+        .map(|(group, offsets)| {
+            (
+                group,
+                offsets.map(|it| it.into_iter().filter_map(known).collect()),
+            )
+        })
+        .collect())
+}
+
+/// A partition of an OffsetFetch response, with its offset if it has one.
+type Fetched = (TopicPartition, Result<Option<CommittedOffset>, ErrorCode>);
+
+async fn fetch_all(
+    connection: &Connection,
+    groups: &[String],
+    require_stable: bool,
+) -> Result<GroupResults<Vec<Fetched>>, ClientError> {
     let version = connection.version_of(ApiKey::OFFSET_FETCH)?;
     let version = version.min(LAST_BY_NAME);
     if version < FIRST_BATCHED {
         let mut requests = Vec::new();
         for group in groups {
-            requests.push(fetch_one(connection, version, group, config));
+            requests.push(fetch_one(connection, version, group, require_stable));
         }
         let results = try_join_all(requests).await?;
         return Ok(groups.iter().cloned().zip(results).collect());
     }
-    let mut request = OffsetFetchRequest::default();
+    let mut request = OffsetFetchRequest {
+        require_stable,
+        ..OffsetFetchRequest::default()
+    };
     for group in groups {
         request.groups.push(OffsetFetchRequestGroup {
             group_id: group.into(),
@@ -129,19 +188,13 @@ pub(crate) async fn fetch_offsets(
     let reply = connection.call_at(version, &request).await?;
     let response = reply.decode(OffsetFetchResponse::decode)?;
     let results = response.groups.iter().map(|group| {
-        let mut offsets = Offsets::new();
+        let mut offsets = Vec::new();
         for topic in &group.topics {
             let name: Arc<str> = Arc::from(&*topic.name);
-            offsets.extend(topic.partitions.iter().filter_map(|it| {
+            offsets.extend(topic.partitions.iter().map(|it| {
                 let partition = TopicPartition::new(Arc::clone(&name), it.partition_index);
                 let position = (it.committed_offset, it.committed_leader_epoch);
-                fetched(
-                    partition,
-                    it.error_code,
-                    position,
-                    it.metadata.as_deref(),
-                    config,
-                )
+                fetched(partition, it.error_code, position, it.metadata.as_deref())
             }));
         }
         let result = ClientError::check(group.error_code, None).map(|()| offsets);
@@ -155,52 +208,42 @@ async fn fetch_one(
     connection: &Connection,
     version: i16,
     group: &str,
-    config: &ClientConfig,
-) -> Result<Result<Offsets, ClientError>, ClientError> {
+    require_stable: bool,
+) -> Result<Result<Vec<Fetched>, ClientError>, ClientError> {
     let request = OffsetFetchRequest {
         group_id: group.into(),
         topics: None,
+        require_stable,
         ..OffsetFetchRequest::default()
     };
     let reply = connection.call_at(version, &request).await?;
     let response = reply.decode(OffsetFetchResponse::decode)?;
-    let mut offsets = Offsets::new();
+    let mut offsets = Vec::new();
     for topic in &response.topics {
-        offsets.extend(topic.partitions.iter().filter_map(|it| {
+        offsets.extend(topic.partitions.iter().map(|it| {
             let partition = TopicPartition::new(&*topic.name, it.partition_index);
             let position = (it.committed_offset, it.committed_leader_epoch);
-            fetched(
-                partition,
-                it.error_code,
-                position,
-                it.metadata.as_deref(),
-                config,
-            )
+            fetched(partition, it.error_code, position, it.metadata.as_deref())
         }));
     }
     Ok(ClientError::check(response.error_code, None).map(|()| offsets))
 }
 
-/// A partition of an OffsetFetch response, if it has an offset.
 fn fetched(
     partition: TopicPartition,
     error: ErrorCode,
     (offset, leader_epoch): (i64, i32),
     metadata: Option<&str>,
-    config: &ClientConfig,
-) -> Option<(TopicPartition, CommittedOffset)> {
+) -> Fetched {
     if !error.is_none() {
-        let error = error.name();
-        let text = format_args!("Skipping return offset for {partition} due to error {error}.");
-        config.warn(LOGGER, text);
-        return None;
+        return (partition, Err(error));
     }
     let committed = CommittedOffset {
         offset,
         leader_epoch: (leader_epoch >= 0).then_some(leader_epoch),
         metadata: metadata.unwrap_or_default().to_owned(),
     };
-    (offset >= 0).then_some((partition, committed))
+    (partition, Ok((offset >= 0).then_some(committed)))
 }
 
 async fn commit(

@@ -96,7 +96,7 @@ pub(crate) struct BuiltBatch {
     count: i64,
     verification: Verification,
     /// The producer whose transaction the batch ends, if it is a marker.
-    ends: Option<ProducerId>,
+    pub(super) ends: Option<ProducerId>,
 }
 
 /// The marker that ends the transaction of a producer in one partition.
@@ -169,6 +169,7 @@ impl Partition {
             if config.is_being_restored() {
                 return Err(self.refusal_during_restore());
             }
+            self.check_open_to_producers(config.mirror_state())?;
             if config.is_being_undeleted() {
                 // Producers retry this error, so they continue when the topic opens.
                 return Err(ProduceRefusal {
@@ -297,16 +298,7 @@ impl Partition {
         token: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<CommitWait, ErrorCode> {
-        let is_open = |id| {
-            self.log()
-                .producer(id)
-                .is_some_and(|it| it.current_txn_first_offset.is_some())
-        };
-        if expected.is_none()
-            && self.config.load().is_being_restored()
-            && !batch.ends.is_some_and(is_open)
-        {
-            // The transaction has no record here, and its marker would take the offset of a restored one.
+        if expected.is_none() && !self.admits_marker(batch)? {
             return Ok(CommitWait {
                 offset: self.high_watermark(),
                 leader_epoch: self.leader_epoch(),
@@ -322,7 +314,15 @@ impl Partition {
         let mut epoch = LeaderEpoch::NONE;
         let write = |terms: AppendTerms| {
             epoch = terms.leader_epoch;
-            let check = self.check_in_service().and(terms.for_acks_all);
+            // The state may have changed since the check above. The coordinator repeats its marker.
+            let is_admitted = expected.is_some() || self.admits_marker(batch) == Ok(true);
+            let admitted = is_admitted
+                .then_some(())
+                .ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            let check = self
+                .check_in_service()
+                .and(terms.for_acks_all)
+                .and(admitted);
             let written = check.map_err(ProduceRefusal::bare).and_then(|()| {
                 self.log()
                     .append_control_verified(now, &batch.bytes, epoch, batch.verification)
@@ -407,8 +407,13 @@ impl Partition {
         terms: AppendTerms,
         appends: impl Iterator<Item = &'a Append<'a>> + Clone,
     ) -> Vec<Result<Appended, ProduceRefusal>> {
-        if let Err(code) = self.check_in_service() {
-            return appends.map(|_| Err(ProduceRefusal::bare(code))).collect();
+        let is_open = self.check_open_to_producers(self.config.load().mirror_state());
+        if let Err(refusal) = self
+            .check_in_service()
+            .map_err(ProduceRefusal::bare)
+            .and(is_open)
+        {
+            return appends.map(|_| Err(refusal.clone())).collect();
         }
         let check = |append: &Append<'_>| match append.acks {
             Acks::All => terms.for_acks_all,

@@ -1,4 +1,4 @@
-//! Appends of `ottla restore`, which keep the offsets, timestamps and markers of their batches.
+//! Appends of `ottla restore` and of links, which keep the offsets, timestamps and markers of their batches.
 //!
 //! Responsible for the checks of such batches. Not responsible for the right to send them.
 //!
@@ -10,10 +10,12 @@
 
 use std::sync::Arc;
 
+use ottla_config::TopicConfig;
 use ottla_records::{BatchView, stamp};
 use ottla_storage::Appended;
 use ottla_types::{
-    ErrorCode, Now, Offset, RequestToken, Saturate, system_topics::FIRST_RESTORED_PRODUCER,
+    ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate,
+    system_topics::FIRST_RESTORED_PRODUCER,
 };
 
 use super::{
@@ -38,12 +40,28 @@ pub(crate) struct RestoredBatches {
 impl RestoredBatches {
     /// Checks the records of a request whose sender expects the log to end at `expected_end`.
     pub(crate) fn check(records: &[u8], expected_end: Offset) -> Result<Self, ProduceRefusal> {
+        Self::scan(records.to_vec(), expected_end, true)
+    }
+
+    /// Like [`Self::check`], for the batches of a link. Only the log compares their checksums.
+    pub(super) fn of_link(bytes: Vec<u8>, expected_end: Offset) -> Result<Self, ProduceRefusal> {
+        Self::scan(bytes, expected_end, false)
+    }
+
+    fn scan(
+        bytes: Vec<u8>,
+        expected_end: Offset,
+        checks_crc: bool,
+    ) -> Result<Self, ProduceRefusal> {
+        let records = &bytes[..];
         let corrupt = |error| refusal(ErrorCode::CORRUPT_MESSAGE, format!("{error}"));
         let invalid = |message| Err(refusal(ErrorCode::INVALID_RECORD, message));
         let (mut places, mut next, mut rest) = (Vec::new(), expected_end, records);
         while !rest.is_empty() {
             let (batch, behind) = BatchView::parse(rest).map_err(corrupt)?;
-            batch.check_crc().map_err(corrupt)?;
+            if checks_crc {
+                batch.check_crc().map_err(corrupt)?;
+            }
             let base = batch.base_offset();
             if base < next || !(0..MAX_OFFSET).contains(&base.0) || batch.last_offset_delta() < 0 {
                 return invalid(format!("The batch at offset {base} is out of order."));
@@ -65,7 +83,7 @@ impl RestoredBatches {
             return invalid("The batches span more offsets than a segment can.".to_owned());
         }
         Ok(Self {
-            bytes: records.to_vec(),
+            bytes,
             places,
             first,
             last,
@@ -74,7 +92,7 @@ impl RestoredBatches {
     }
 }
 
-fn refusal(code: ErrorCode, message: String) -> ProduceRefusal {
+pub(super) fn refusal(code: ErrorCode, message: String) -> ProduceRefusal {
     ProduceRefusal {
         message: Some(message),
         ..ProduceRefusal::bare(code)
@@ -95,8 +113,27 @@ impl Partition {
     pub(crate) fn append_restored(
         self: &Arc<Self>,
         now: Now,
-        mut batches: RestoredBatches,
+        batches: RestoredBatches,
         token: RequestToken,
+        out: &mut Vec<Output>,
+    ) -> Result<Produced, ProduceRefusal> {
+        let is_allowed = |config: &TopicConfig| {
+            let message = || format!("The topic {} is not being restored.", self.topic());
+            match config.is_being_restored() {
+                true => self.check_open_to_producers(config.mirror_state()),
+                false => Err(refusal(ErrorCode::POLICY_VIOLATION, message())),
+            }
+        };
+        self.append_at_offsets(now, batches, (None, token), is_allowed, out)
+    }
+
+    /// Appends batches at their own offsets, if `is_allowed` agrees under the append lock, and only in `epoch` if that is given.
+    pub(super) fn append_at_offsets(
+        self: &Arc<Self>,
+        now: Now,
+        mut batches: RestoredBatches,
+        (epoch, token): (Option<LeaderEpoch>, RequestToken),
+        is_allowed: impl FnOnce(&TopicConfig) -> Result<(), ProduceRefusal>,
         out: &mut Vec<Output>,
     ) -> Result<Produced, ProduceRefusal> {
         let facts = AppendFacts {
@@ -106,8 +143,11 @@ impl Partition {
             sent_bytes: batches.bytes.len().saturate(),
             is_converted: false,
         };
-        let write = |terms| vec![self.write_restored(now, terms, &mut batches)];
-        self.append_in(now, None, std::iter::once(facts), write, out)
+        let write = |terms| {
+            let allowed = is_allowed(&self.config.load());
+            vec![allowed.and_then(|()| self.write_restored(now, terms, &mut batches))]
+        };
+        self.append_in(now, epoch, std::iter::once(facts), write, out)
             .pop()
             .unwrap_or_else(|| Err(ProduceRefusal::bare(ErrorCode::UNKNOWN_SERVER_ERROR)))
     }
@@ -119,10 +159,6 @@ impl Partition {
         terms: AppendTerms,
         batches: &mut RestoredBatches,
     ) -> Result<Appended, ProduceRefusal> {
-        if !self.config.load().is_being_restored() {
-            let message = format!("The topic {} is not being restored.", self.topic());
-            return Err(refusal(ErrorCode::POLICY_VIOLATION, message));
-        }
         let check = self.check_in_service().and(terms.for_acks_all);
         check.map_err(ProduceRefusal::bare)?;
         let log = self.log();

@@ -1,0 +1,123 @@
+//! The offsets of groups.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use ottla_client::{
+    Admin, Consumer, ConsumerConfig, ErrorCode, Subscription, TopicPartition,
+    admin::groups::CommittedOffset,
+};
+use ottla_test_wait as wait;
+
+use crate::side::{Side, TOPIC, pair};
+
+fn at(offset: i64) -> BTreeMap<TopicPartition, CommittedOffset> {
+    let mut committed = CommittedOffset::new(offset);
+    (committed.leader_epoch, committed.metadata) = (Some(0), "note".to_owned());
+    BTreeMap::from([(TopicPartition::new(TOPIC, 0), committed)])
+}
+
+fn commit(side: &Side, group: &str, offset: i64) {
+    let results = side.admin(async |admin| admin.alter_group_offsets(group, &at(offset)).await);
+    results.unwrap().into_values().for_each(Result::unwrap);
+}
+
+fn committed(side: &Side, group: &str) -> Option<CommittedOffset> {
+    let mut all = side.admin(async |admin| admin.group_offsets(&[group.to_owned()]).await);
+    all.remove(group)?.ok()?.pop().map(|it| it.1)
+}
+
+#[track_caller]
+fn wait_for_offset(side: &Side, group: &str, offset: i64) {
+    wait::until("the group has the offset", || {
+        committed(side, group).is_some_and(|it| it.offset == offset)
+    });
+}
+
+/// Waits for a round that began after this call, by a group of its own.
+fn pass_a_round(source: &Side, target: &Side) {
+    for offset in [1, 0] {
+        commit(source, "probe", offset);
+        wait_for_offset(target, "probe", offset);
+    }
+}
+
+/// A member of `group`, which never commits.
+fn member(side: &Side, group: &str) -> Consumer {
+    side.runtime.block_on(async {
+        let config = ConsumerConfig {
+            group_id: Some(group.into()),
+            auto_commit: None,
+            ..ConsumerConfig::default()
+        };
+        let mut consumer = Consumer::new(side.connector(), config);
+        consumer.subscribe(Subscription::Topics(vec![TOPIC.into()]));
+        while consumer.assignment().next().is_none() {
+            consumer.poll(Duration::from_millis(50)).await.unwrap();
+        }
+        consumer
+    })
+}
+
+#[test]
+fn offsets_are_clamped_to_the_copy_rewound_and_without_an_epoch() {
+    let (source, target) = pair();
+    source.write("a=1 b=1");
+    commit(&source, "g", 5);
+    commit(&source, "excluded", 1);
+    target.link(&source, "groups.exclude=excl.*");
+    wait_for_offset(&target, "g", 2);
+    source.write("c=1 d=1 e=1 f=1");
+    wait_for_offset(&target, "g", 5);
+    commit(&source, "g", 1);
+    wait_for_offset(&target, "g", 1);
+    let offset = committed(&target, "g").unwrap();
+    assert_eq!((offset.leader_epoch, &*offset.metadata), (None, "note"));
+    assert_eq!(committed(&target, "excluded"), None);
+}
+
+#[test]
+fn a_group_that_has_moved_keeps_its_own_progress() {
+    let (source, mut target) = pair();
+    source.write("a=1 b=1 c=1 d=1");
+    commit(&source, "g", 1);
+    target.link(&source, "");
+    wait_for_offset(&target, "g", 1);
+    let consumer = member(&target, "g");
+    commit(&source, "g", 2);
+    pass_a_round(&source, &target);
+    target.runtime.block_on(consumer.close());
+    commit(&target, "g", 4);
+    target.kafka.restart().unwrap();
+    pass_a_round(&source, &target);
+    target.mirrors("--promote --execute");
+    assert_eq!(committed(&target, "g").unwrap().offset, 4);
+}
+
+#[test]
+fn a_promote_waits_for_the_sources_consumers_and_takes_their_last_offsets() {
+    let (source, target) = pair();
+    source.write("a=1 b=1");
+    target.link(&source, "sync.interval.ms=3600000");
+    target.catch_up(&source, TOPIC);
+    let consumer = member(&source, "g");
+    target.refuses("--promote --execute", "The group g still reads");
+    source.runtime.block_on(consumer.close());
+    commit(&source, "g", 2);
+    target.mirrors("--promote --execute");
+    assert_eq!(committed(&target, "g").unwrap().offset, 2);
+}
+
+#[test]
+fn a_late_commit_of_the_link_is_refused_after_the_switch() {
+    let (source, target) = pair();
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --execute");
+    let mut connector = target.connector();
+    "__ottla_mirror".clone_into(&mut connector.config.client_id);
+    let results = target
+        .runtime
+        .block_on(async { Admin::new(connector).alter_group_offsets("g", &at(0)).await });
+    let error = results.unwrap().into_values().next().unwrap().unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::POLICY_VIOLATION));
+}

@@ -1,0 +1,9 @@
+//! Links between two embedded clusters, through `ottla cluster-mirrors`.
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod access;
+mod failures;
+mod groups;
+mod records;
+mod side;
+mod switching;

@@ -1,0 +1,120 @@
+//! The links' part of the health report. Each broker reports the partitions that it leads, and one broker the rest.
+
+use ottla_linking::{LinkStatus, State, Status, Subject, TopicStatus};
+use ottla_node::health::{HealthSource, LASTING, Problem, Severity};
+use ottla_types::Mono;
+
+use super::Reporter;
+
+impl HealthSource for Reporter {
+    fn report(&self, _: Mono, problems: &mut Vec<Problem>) {
+        let Some(service) = self.0.upgrade() else {
+            return;
+        };
+        let (report, is_first) = (service.report(), service.is_first());
+        let lasting = service.lasting_problem(LASTING);
+        problems.extend(lasting.map(|it| {
+            Problem::new(
+                Severity::Degraded,
+                "a broker cannot run its links to other clusters",
+                it,
+            )
+        }));
+        let status = Status::of(&[report]);
+        for link in &status.links {
+            of_link(link, is_first, problems);
+            link.topics
+                .iter()
+                .for_each(|topic| of_topic(&link.name, topic, is_first, problems));
+        }
+        for topic in status.sealed.iter().filter(|_| is_first) {
+            let text = format!(
+                "The topic {topic} refuses producers, since a promote has moved it to another cluster. Reverse it, or delete it."
+            );
+            problems
+                .push(Problem::new(Severity::Notice, "topics are sealed", text).of_topic(topic));
+        }
+    }
+}
+
+fn of_link(link: &LinkStatus, is_first: bool, problems: &mut Vec<Problem>) {
+    let name = &link.name;
+    if link.is_paused && is_first {
+        let text = format!("The link {name} is paused, so its copies fall behind.");
+        problems.push(Problem::new(
+            Severity::Notice,
+            "a link to another cluster is paused",
+            text,
+        ));
+    }
+    for remark in link.remarks.iter().filter(|it| it.is_problem) {
+        let text = format!("The link {name}: {}", remark.text);
+        let problem = Problem::new(
+            Severity::Degraded,
+            "a link does not copy all that it should",
+            text,
+        );
+        problems.push(match &remark.subject {
+            Subject::Topic(topic) => problem.of_topic(topic),
+            Subject::Group(group) => problem.of_group(group),
+            _ => problem,
+        });
+    }
+}
+
+fn of_topic(link: &str, topic: &TopicStatus, is_first: bool, problems: &mut Vec<Problem>) {
+    let name = &topic.name;
+    let mut add = |severity, brief: &str, text: &str| {
+        let text = format!("The copy {name} of the link {link}: {text}");
+        problems.push(Problem::new(severity, brief, text).of_topic(name));
+    };
+    let of_partitions = || {
+        topic
+            .partitions
+            .iter()
+            .filter_map(|it| Some((it.problem.as_ref()?, it.problem_age_ms?)))
+    };
+    let is_own = of_partitions().any(|it| Some(it.0) == topic.problem.as_ref());
+    match (topic.state, &topic.problem) {
+        (State::Failed, Some(problem)) if is_own || is_first => add(
+            Severity::Degraded,
+            "copies of another cluster's topics have failed",
+            &problem.text,
+        ),
+        (State::Stopping, _) if is_first => add(
+            Severity::Degraded,
+            "a switch of copies is not finished",
+            "It is not open yet. Repeat its --promote or --stop.",
+        ),
+        (State::Paused, _) if is_first => add(
+            Severity::Notice,
+            "copies of another cluster's topics are paused",
+            "It falls behind until --resume.",
+        ),
+        (State::Mirroring, _) => {
+            if let Some((problem, _)) =
+                of_partitions().find(|it| u128::from(it.1) >= LASTING.as_millis())
+            {
+                add(
+                    Severity::Degraded,
+                    "copies of another cluster's topics do not advance",
+                    &problem.text,
+                );
+            }
+        }
+        _ => {}
+    }
+    let lost: i64 = topic
+        .partitions
+        .iter()
+        .flat_map(|it| &it.lost)
+        .map(|it| it.1 - it.0)
+        .sum();
+    if lost > 0 {
+        add(
+            Severity::Notice,
+            "copies of another cluster's topics have gaps",
+            &format!("The source deleted {lost} offset(s) before they were copied."),
+        );
+    }
+}

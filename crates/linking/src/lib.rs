@@ -1,0 +1,49 @@
+//! Links between clusters: read-only copies of another cluster's topics, with every record at its offset.
+//!
+//! Each broker runs a `Service`, which copies the partitions that the broker leads. The active broker with the lowest id
+//! also follows the source's topics, settings, ACLs and groups. `Tool` has the commands of `ottla cluster-mirrors`.
+//!
+//! The crate serves Ottla's own programs, and has no stable API.
+//!
+//! L1  a copy's position is its own log end, and an append takes effect only there, in the leader epoch that has asked for it
+//! L2  records are copied only from the cluster and the topic that the copy is bound to, and only while the source still has
+//!     the copy's last batch or leader epoch
+//! L3  only the tool changes `ottla.mirror.state` of an existing topic, and brokers append and commit only in the state `copy`
+//! L4  the stored fork is the point of no return: before it a switch can be undone, and after it only be finished
+//! L5  a link deletes no records on its own, apart from following the source's log start
+//!
+//! Spec: KIP-1279, for the names of commands and states.
+
+mod copy;
+mod host;
+mod report;
+mod service;
+mod settings;
+mod status;
+mod store;
+mod sync;
+mod tool;
+
+#[doc(hidden)]
+pub use self::{
+    host::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View},
+    report::{Cause, Problem, Remark, Report, Subject},
+    service::Service,
+    settings::Settings,
+    status::{LinkStatus, PartitionStatus, State, Status, TopicStatus, describe},
+    tool::{Switch, Tool},
+};
+
+use ottla_client::relay::exact::{Context, Failure};
+
+/// Runs the parsers of this crate on `bytes`, for the fuzz target `linking`.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    if let Ok(properties) = ottla_config::Properties::decode(bytes) {
+        drop(Settings::of(&properties));
+    }
+    store::fuzz(bytes);
+    if let Ok(report) = serde_json::from_slice(bytes) {
+        drop(Status::of(&[report]));
+    }
+}

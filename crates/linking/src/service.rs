@@ -1,0 +1,310 @@
+//! The links of one broker: their tasks, and the report on them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::{
+    StreamExt as _,
+    future::{AbortHandle, abortable},
+    stream::FuturesUnordered,
+};
+use ottla_client::{Admin, Connector};
+use ottla_types::{
+    Saturate,
+    cluster_mirror::{CLIENT_ID, MirrorState, STATE, STATE_TOPIC},
+    text::Escaped,
+};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+use crate::{
+    Cause, Host, LocalTopic, Problem, Report, Settings, View, copy,
+    report::{LinkReport, PartitionReport, Round, TopicReport},
+    store::{self, Binding, Link, Records, Store},
+    sync,
+};
+
+/// The time between two looks at the broker's metadata.
+pub(crate) const TICK: Duration = Duration::from_millis(50);
+/// The time between two reads of the links' state.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
+/// The time limit of a call to the own cluster.
+const LOCAL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The links of a broker. Its state outlasts a call of [`Self::run`].
+#[derive(Debug)]
+pub struct Service {
+    pub(crate) host: Arc<dyn Host>,
+    records: store::Shared,
+    /// The reason why the state cannot be read, and since when.
+    problem: Mutex<Option<(String, Instant)>>,
+    /// By run and partition.
+    pub(crate) progress: Mutex<BTreeMap<(Arc<str>, i32), copy::Progress>>,
+    /// The last round of each link, if this broker has run it.
+    pub(crate) rounds: Mutex<BTreeMap<String, Round>>,
+}
+
+/// All that the tasks of one link share.
+#[derive(Debug)]
+pub(crate) struct Context<'a> {
+    pub(crate) service: &'a Service,
+    pub(crate) store: &'a Store,
+    /// A client of this cluster, whose commits are accepted only for copies (L3).
+    pub(crate) target: &'a Admin,
+    pub(crate) name: String,
+    pub(crate) link: Link,
+    pub(crate) settings: Settings,
+}
+
+impl Context<'_> {
+    /// A new client of the source, with the present secrets and certificates.
+    pub(crate) async fn connect(&self) -> Result<Connector, String> {
+        let (host, name) = (Arc::clone(&self.service.host), self.name.clone());
+        let settings = self.settings.clone();
+        let create = move || settings.connector(&name, &host.resolve(&settings.security)?);
+        let created = tokio::task::spawn_blocking(create).await;
+        let created = created.map_err(|error| error.to_string())?;
+        created.map_err(|reason| format!("Cannot set up a client of the source: {reason}"))
+    }
+
+    pub(crate) fn now_ms(&self) -> i64 {
+        self.service.host.now_ms()
+    }
+}
+
+impl Service {
+    /// A service that has read nothing yet.
+    #[must_use]
+    pub fn new(host: Arc<dyn Host>) -> Self {
+        Self {
+            host,
+            records: store::Shared::default(),
+            problem: Mutex::default(),
+            progress: Mutex::default(),
+            rounds: Mutex::default(),
+        }
+    }
+
+    /// Runs the links until the future is dropped. `connector` reaches the own cluster as this broker.
+    pub async fn run(&self, mut connector: Connector) {
+        CLIENT_ID.clone_into(&mut connector.config.client_id);
+        connector.config.api_timeout = LOCAL_TIMEOUT;
+        connector.config.request_timeout = LOCAL_TIMEOUT;
+        let store = Store::new(connector.clone(), self.records.clone());
+        let target = Admin::new(connector);
+        let follow_state = async {
+            loop {
+                self.refresh(&store).await;
+                sleep(REFRESH_INTERVAL).await;
+            }
+        };
+        tokio::join!(
+            follow_state,
+            self.run_links(&store, &target),
+            copy::abort_when_stopping(&*self.host)
+        );
+    }
+
+    async fn refresh(&self, store: &Store) {
+        if (self.host.view()).is_none_or(|it| !it.ids.contains_key(STATE_TOPIC)) {
+            *self.records.read() = Records::default();
+            return;
+        }
+        self.set_problem(store.refresh().await.err().map(|it| it.0));
+    }
+
+    /// Sets or clears the reason why this broker cannot run its links.
+    pub fn set_problem(&self, problem: Option<String>) {
+        let mut known = self.problem.lock();
+        let since = known.take().map(|it| it.1);
+        if let Some(problem) = problem.as_ref().filter(|_| since.is_none()) {
+            warn!(
+                "The links between clusters are held up: {}",
+                Escaped(problem)
+            );
+        }
+        *known = problem.map(|it| (it, since.unwrap_or_else(Instant::now)));
+    }
+
+    /// The reason why this broker cannot run its links, if that has lasted for `time`.
+    #[must_use]
+    pub fn lasting_problem(&self, time: Duration) -> Option<String> {
+        let problem = self.problem.lock().clone();
+        problem.filter(|it| it.1.elapsed() >= time).map(|it| it.0)
+    }
+
+    /// Whether this is the broker that speaks for the links as a whole.
+    #[must_use]
+    pub fn is_first(&self) -> bool {
+        self.host.view().is_some_and(|it| it.is_first)
+    }
+
+    /// Keeps one task for each link, and replaces it when the link changes.
+    async fn run_links(&self, store: &Store, target: &Admin) {
+        let mut running = BTreeMap::<String, (Link, AbortHandle)>::new();
+        let (mut tasks, mut revision) = (FuturesUnordered::new(), 0);
+        loop {
+            if std::mem::replace(&mut revision, store.read().revision) != revision {
+                let links = store
+                    .read()
+                    .links()
+                    .map(|it| (it.0.into(), it.1.clone()))
+                    .collect();
+                let links: BTreeMap<String, Link> = links;
+                let outdated = running.extract_if(.., |name, it| links.get(name) != Some(&it.0));
+                for (name, (_, task)) in outdated {
+                    task.abort();
+                    self.rounds.lock().remove(&name);
+                }
+                for (name, link) in links {
+                    running.entry(name.clone()).or_insert_with(|| {
+                        let (task, handle) =
+                            abortable(self.run_link(store, target, name, link.clone()));
+                        tasks.push(Box::pin(task));
+                        (link, handle)
+                    });
+                }
+                let runs = BTreeSet::from_iter(store.read().bindings().map(|it| it.1.run.clone()));
+                self.progress.lock().retain(|key, _| runs.contains(&*key.0));
+            }
+            tokio::select! {
+                () = sleep(TICK) => {}
+                Some(_) = tasks.next() => {}
+            }
+        }
+    }
+
+    async fn run_link(&self, store: &Store, target: &Admin, name: String, link: Link) {
+        let settings = match Settings::parse(link.settings.clone()) {
+            Ok(settings) => settings,
+            Err(failure) => return sync::report_failure(self, store, &name, failure),
+        };
+        let context = Context {
+            service: self,
+            store,
+            target,
+            name,
+            link,
+            settings,
+        };
+        if !context.link.is_paused {
+            tokio::join!(Box::pin(sync::run(&context)), Box::pin(copy::run(&context)));
+        }
+    }
+
+    /// The present state. It waits for neither a disk nor the network.
+    #[must_use]
+    pub fn report(&self) -> Report {
+        let Some(view) = self.host.view() else {
+            return Report {
+                offset: -1,
+                problem: Some("It does not serve.".to_owned()),
+                ..Report::default()
+            };
+        };
+        let records = self.records.read();
+        let links = records.links().map(|(name, link)| LinkReport {
+            name: name.to_owned(),
+            source: (link.settings.get("bootstrap.servers").cloned()).unwrap_or_default(),
+            cluster: link.cluster.clone(),
+            is_paused: link.is_paused,
+            round: self.rounds.lock().get(name).cloned(),
+        });
+        let bound = records.bindings().map(|it| it.0);
+        let names = BTreeSet::from_iter(bound.chain(view.closed.keys().map(|it| &**it)));
+        let topics = names
+            .into_iter()
+            .filter_map(|it| self.topic(&view, &records, it));
+        Report {
+            broker: view.broker,
+            offset: records.offset,
+            problem: self.lasting_problem(Duration::ZERO),
+            links: links.collect(),
+            topics: topics.collect(),
+        }
+    }
+
+    fn topic(&self, view: &View, records: &Records, name: &str) -> Option<TopicReport> {
+        let local = view.closed.get(name);
+        let state = local.map_or(MirrorState::Open, |it| it.state);
+        let mut report = TopicReport::new(name, state);
+        let id = view.ids.get(name).map(ToString::to_string);
+        let stored = records.binding(name);
+        let binding = stored.filter(|it| Some(&it.id) == id.as_ref());
+        let named = local
+            .filter(|it| it.state.is_copy())
+            .and_then(|it| it.copy_of.as_ref());
+        let unfinished = stored.filter(|it| records.fork(&it.run).is_none());
+        report.has_fork = binding.is_some() && unfinished.is_none();
+        report.link = (binding.or(unfinished).map(|it| it.link.clone()))
+            .or_else(|| Some(named?.link.clone()));
+        let is_unread = records.offset == 0 && view.ids.contains_key(STATE_TOPIC);
+        let has_link =
+            is_unread || (report.link.as_ref()).is_some_and(|it| records.link(it).is_some());
+        report.problem = match (binding, unfinished) {
+            (None, Some(_)) => Some(Problem::new(
+                Cause::Deleted,
+                "The copy was deleted. --recover copies the topic again.",
+            )),
+            (Some(_), Some(_)) if !state.is_copy() => Some(Problem::new(
+                Cause::Detached,
+                format!(
+                    "The topic has lost its setting {STATE}, so producers may have written to it. --stop ends the copy."
+                ),
+            )),
+            (None, None) if local.is_none() => return None,
+            _ if state.is_copy() && !has_link => Some(Problem::new(
+                Cause::Detached,
+                "The link of this copy does not exist. --stop opens the topic.",
+            )),
+            _ => None,
+        };
+        if let Some(local) = local {
+            report.count = local.partitions;
+            report.partitions = self.partitions(local, binding, records);
+        }
+        Some(report)
+    }
+
+    fn partitions(
+        &self,
+        topic: &LocalTopic,
+        binding: Option<&Binding>,
+        records: &Records,
+    ) -> Vec<PartitionReport> {
+        let run: Arc<str> = binding.map_or("", |it| &it.run).into();
+        let (all, age) = (self.progress.lock(), |at: Instant| {
+            at.elapsed().as_millis().saturate()
+        });
+        let report = |(&index, replica): (&i32, &Arc<dyn crate::Replica>)| {
+            let at = replica.position()?;
+            let progress = all.get(&(Arc::clone(&run), index));
+            let current =
+                progress.filter(|it| it.epoch == at.epoch && at.state == MirrorState::Copy);
+            let failure = records
+                .failure(&run, index)
+                .map(|it| (it.clone(), u64::MAX));
+            let passing = current.and_then(|it| it.problem.as_ref());
+            let open = (at.stable < at.committed).then(|| replica.open_transactions());
+            Some(PartitionReport {
+                index,
+                epoch: at.epoch,
+                stable: at.stable,
+                end: at.committed,
+                is_settled: at.state == topic.state && !at.is_appending && at.committed == at.end,
+                is_checked: current.is_some_and(|it| it.is_checked),
+                source: progress
+                    .and_then(|it| it.source)
+                    .map(|it| (it.0, age(it.1))),
+                open: open.iter().flatten().map(|it| it.first_offset).collect(),
+                lost: records.lost(&run, index),
+                problem: failure.or_else(|| passing.map(|it| (it.0.clone(), age(it.1)))),
+            })
+        };
+        topic.led.iter().filter_map(report).collect()
+    }
+}

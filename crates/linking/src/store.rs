@@ -1,0 +1,196 @@
+//! The state of all links, in the compacted topic `__ottla_mirrors`.
+
+mod records;
+
+use std::{ops::ControlFlow, sync::Arc, time::Duration};
+
+use ottla_client::{
+    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
+    TopicPartition,
+    relay::{BatchFetcher, FetchPosition, produce_once},
+};
+use ottla_records::{BatchBuilder, Compression, RecordDraft, WallMs};
+use ottla_types::{TopicId, cluster_mirror::STATE_TOPIC};
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio::time::{Instant, sleep};
+
+pub(crate) use self::records::{Binding, Change, Fact, Fork, Key, Link, Records, Value};
+use crate::{Context as _, Failure};
+
+/// The size above which changes are split into several batches.
+const BATCH_BYTES: usize = 256 << 10;
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The records that were read. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shared(Arc<Mutex<(TopicId, Records)>>);
+
+impl Shared {
+    /// The guard must not be held across an `await`.
+    pub(crate) fn read(&self) -> MappedMutexGuard<'_, Records> {
+        MutexGuard::map(self.0.lock(), |it| &mut it.1)
+    }
+}
+
+/// A reader and writer of the topic.
+#[derive(Debug)]
+pub(crate) struct Store {
+    fetcher: BatchFetcher,
+    admin: Admin,
+    records: Shared,
+    reading: tokio::sync::Mutex<()>,
+}
+
+impl Store {
+    pub(crate) fn new(connector: Connector, records: Shared) -> Self {
+        let config = ConsumerConfig {
+            fetch_max_wait: Duration::ZERO,
+            ..ConsumerConfig::default()
+        };
+        Self {
+            fetcher: BatchFetcher::new(connector.clone(), config),
+            admin: Admin::new(connector),
+            records,
+            reading: tokio::sync::Mutex::default(),
+        }
+    }
+
+    pub(crate) fn read(&self) -> MappedMutexGuard<'_, Records> {
+        self.records.read()
+    }
+
+    /// Reads all records that were written before the call.
+    pub(crate) async fn refresh(&self) -> Result<(), Failure> {
+        let _turn = self.reading.lock().await;
+        let outcome = self.retry(async || self.read_to_end().await).await;
+        outcome.context(format_args!("read {STATE_TOPIC}"))
+    }
+
+    /// Writes the changes in order, and reads them back.
+    pub(crate) async fn write(&self, changes: &[Change], now_ms: i64) -> Result<(), Failure> {
+        let action = format!("write to {STATE_TOPIC}");
+        let new_batch = || BatchBuilder::new().compression(Compression::Lz4);
+        let (mut batch, mut size) = (new_batch(), 0);
+        for (index, change) in changes.iter().enumerate() {
+            let (key, value) = records::encode(change).context(&action)?;
+            let record = RecordDraft::new(WallMs(now_ms), Some(&key), value.as_deref());
+            batch.append(&record);
+            size += key.len() + value.map_or(0, |it| it.len());
+            if size >= BATCH_BYTES || index + 1 == changes.len() {
+                let bytes = std::mem::replace(&mut batch, new_batch()).build();
+                let bytes = bytes.context(&action)?;
+                (self.retry(async || self.produce(&bytes).await).await).context(&action)?;
+                size = 0;
+            }
+        }
+        match changes {
+            [] => Ok(()),
+            _ => self.refresh().await,
+        }
+    }
+
+    async fn retry(
+        &self,
+        attempt: impl AsyncFn() -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        let deadline = Instant::now() + self.admin.cluster().config().api_timeout;
+        loop {
+            match attempt().await {
+                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                    sleep(RETRY_PAUSE).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn locate(
+        &self,
+    ) -> Result<(Arc<ottla_client::ClusterMetadata>, TopicId, i32), ClientError> {
+        let metadata = self.fetcher.metadata(&[STATE_TOPIC.into()]).await?;
+        let unknown = || ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        let topic = metadata.topics.get(STATE_TOPIC).ok_or_else(unknown)?;
+        ClientError::check(topic.error, None)?;
+        let leader = topic.partitions.first().map(|it| it.leader);
+        let leader = leader.filter(|it| *it >= 0);
+        let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
+        let id = topic.id;
+        Ok((metadata, id, leader))
+    }
+
+    async fn produce(&self, batch: &[u8]) -> Result<(), ClientError> {
+        let (_, id, leader) = self.locate().await?;
+        let cluster = self.admin.cluster();
+        if !cluster.metadata().brokers.contains_key(&leader) {
+            self.admin.describe_partitions(&[]).await?;
+        }
+        let (connection, timeout) = (cluster.node(leader).await?, cluster.config().api_timeout);
+        produce_once(&connection, STATE_TOPIC, id, 0, batch, timeout).await?;
+        Ok(())
+    }
+
+    async fn read_to_end(&self) -> Result<(), ClientError> {
+        let (metadata, id, leader) = self.locate().await?;
+        let partition = TopicPartition::new(STATE_TOPIC, 0);
+        let (wanted, isolation) = ([&partition], Isolation::ReadUncommitted);
+        // Unlike a Fetch, this request is refused by a new leader whose high watermark lags.
+        let ends = (self.fetcher).offsets(leader, &wanted, OffsetSpec::Latest, isolation);
+        let end = ends
+            .await?
+            .remove(&partition)
+            .ok_or(ClientError::Disconnected)?;
+        {
+            let mut known = self.records.0.lock();
+            if known.0 != id {
+                *known = (id, Records::default());
+            }
+        }
+        loop {
+            let offset = self.read().offset;
+            if offset >= end {
+                return Ok(());
+            }
+            let position = [FetchPosition::new(partition.clone(), offset, None)];
+            let mut outcomes = (self.fetcher.fetch(&metadata, leader, &position, i32::MAX)).await?;
+            let batches = outcomes.pop().ok_or(ClientError::Disconnected)??.batches;
+            let batches = batches.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
+            self.apply(&batches)?;
+            if self.read().offset <= offset {
+                return Err(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE));
+            }
+        }
+    }
+
+    fn apply(&self, batches: &ottla_client::PartitionBatches) -> Result<(), ClientError> {
+        let (mut changes, mut unknown) = (Vec::new(), None);
+        batches.for_each(&mut Decompressor::new(), |consumed| {
+            let record = consumed.record;
+            match records::decode(record.key.unwrap_or_default(), record.value) {
+                Some(change) => changes.push((record.offset.0, change)),
+                None => unknown = unknown.or(Some(record.offset.0)),
+            }
+            ControlFlow::Continue(())
+        })?;
+        if let Some(offset) = unknown {
+            let text = format!("The record at offset {offset} is not one that this release knows.");
+            return Err(ClientError::Records(text.into()));
+        }
+        let mut records = self.read();
+        for (offset, change) in changes {
+            records.apply(offset, change);
+        }
+        if let Some((last, _)) = batches.batches().flatten().last() {
+            records.offset = last.header().last_offset().next().0;
+        }
+        Ok(())
+    }
+}
+
+pub(crate) fn fuzz(bytes: &[u8]) {
+    let mut lines = bytes.splitn(2, |it| *it == b'\n');
+    if let Some(change) = records::decode(lines.next().unwrap_or_default(), lines.next()) {
+        let encoded = records::encode(&change).ok();
+        let again = encoded.and_then(|(key, value)| records::decode(&key, value.as_deref()));
+        assert_eq!(again, Some(change));
+    }
+}

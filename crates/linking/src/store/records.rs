@@ -1,0 +1,336 @@
+//! The records of `__ottla_mirrors`, and the state that they add up to.
+//!
+//! A key is the JSON of `[1, KEY]`, where 1 is the version of the format. Facts about one copy are filed under its run, so
+//! they cannot apply to a later copy of the same name.
+
+use std::collections::BTreeMap;
+
+use ottla_client::admin::acls::{Acl, AclOperation, PatternType, Permission, ResourceType};
+use serde::{Deserialize, Serialize};
+
+use crate::Problem;
+
+const VERSION: u32 = 1;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Key {
+    /// By the link's name.
+    Link(String),
+    /// By the topic's name.
+    Binding(String),
+    /// An ACL that the named link has created.
+    Acl(String, StoredAcl),
+    /// By the run.
+    Run(String, Fact),
+}
+
+/// The key of a fact about one copy. The first number is the partition.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Fact {
+    Fork,
+    /// A failure that stays, although its evidence may vanish from the source.
+    Failure(i32),
+    /// The latest time whose records were all copied.
+    CaughtUp(i32),
+    /// The source's leader epoch from the batch on that ends at this offset.
+    Epoch(i32, i64),
+    /// The offsets from this one on, which the source had deleted before they were copied.
+    Lost(i32, i64),
+    /// The source's offsets of a group that need no further commit.
+    Group(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Value {
+    Link(Link),
+    Binding(Binding),
+    Acl,
+    Fork(Fork),
+    Failure(Problem),
+    CaughtUp(i64),
+    /// The epoch, or -1 for none, and the first offset of the batch.
+    Epoch(i32, i64),
+    /// The offset after them.
+    Lost(i64),
+    Group(BTreeMap<i32, i64>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Link {
+    pub(crate) settings: BTreeMap<String, String>,
+    /// The source's cluster id. Without one, the brokers only look it up.
+    pub(crate) cluster: Option<String>,
+    pub(crate) is_paused: bool,
+}
+
+/// The source of one copy (L2).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Binding {
+    pub(crate) link: String,
+    pub(crate) cluster: String,
+    pub(crate) source_id: String,
+    pub(crate) id: String,
+    /// The name under which its facts are filed.
+    pub(crate) run: String,
+}
+
+/// The place at which a copy has stopped following its source (L4).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fork {
+    /// The end of each partition, without the markers that abort open transactions.
+    pub(crate) ends: Vec<i64>,
+    /// The offset up to which each partition has the source's records with the same outcome.
+    pub(crate) shared: Vec<i64>,
+    pub(crate) is_promoted: bool,
+    pub(crate) time_ms: i64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct StoredAcl(i8, String, i8, String, String, i8, i8);
+
+impl From<&Acl> for StoredAcl {
+    fn from(acl: &Acl) -> Self {
+        Self(
+            acl.resource_type.0,
+            acl.resource_name.clone(),
+            acl.pattern_type.0,
+            acl.principal.clone(),
+            acl.host.clone(),
+            acl.operation.0,
+            acl.permission.0,
+        )
+    }
+}
+
+impl From<&StoredAcl> for Acl {
+    fn from(it: &StoredAcl) -> Self {
+        let resource = (ResourceType(it.0), &*it.1, PatternType(it.2));
+        let client = (&*it.3, &*it.4);
+        Self::new(resource, client, AclOperation(it.5), Permission(it.6))
+    }
+}
+
+/// A record to write. `None` deletes the key.
+pub(crate) type Change = (Key, Option<Value>);
+
+pub(super) fn encode((key, value): &Change) -> serde_json::Result<(Vec<u8>, Option<Vec<u8>>)> {
+    let value = value.as_ref().map(serde_json::to_vec).transpose()?;
+    Ok((serde_json::to_vec(&(VERSION, key))?, value))
+}
+
+pub(super) fn decode(key: &[u8], value: Option<&[u8]>) -> Option<Change> {
+    let (VERSION, key) = serde_json::from_slice(key).ok()? else {
+        return None;
+    };
+    Some((key, value.map(serde_json::from_slice).transpose().ok()?))
+}
+
+/// The newest value of each key.
+#[derive(Debug, Default)]
+pub(crate) struct Records {
+    all: BTreeMap<Key, Value>,
+    /// The offset after the last record that was read.
+    pub(crate) offset: i64,
+    /// The offset after the last record of a link or a binding.
+    pub(crate) revision: i64,
+}
+
+impl Records {
+    pub(crate) fn apply(&mut self, offset: i64, (key, value): Change) {
+        if matches!(key, Key::Link(_) | Key::Binding(_)) {
+            self.revision = offset + 1;
+        }
+        match value {
+            Some(value) => self.all.insert(key, value),
+            None => self.all.remove(&key),
+        };
+    }
+
+    pub(crate) fn link(&self, name: &str) -> Option<&Link> {
+        match self.all.get(&Key::Link(name.to_owned()))? {
+            Value::Link(link) => Some(link),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn links(&self) -> impl Iterator<Item = (&str, &Link)> {
+        self.all.iter().map_while(|record| match record {
+            (Key::Link(name), Value::Link(link)) => Some((&**name, link)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn binding(&self, topic: &str) -> Option<&Binding> {
+        match self.all.get(&Key::Binding(topic.to_owned()))? {
+            Value::Binding(binding) => Some(binding),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn bindings(&self) -> impl Iterator<Item = (&str, &Binding)> {
+        let from = self.all.range(Key::Binding(String::new())..);
+        from.map_while(|record| match record {
+            (Key::Binding(topic), Value::Binding(binding)) => Some((&**topic, binding)),
+            _ => None,
+        })
+    }
+
+    /// The ACLs that each link has created.
+    pub(crate) fn acls(&self) -> impl Iterator<Item = (&str, Acl)> {
+        let first = StoredAcl(
+            i8::MIN,
+            String::new(),
+            0,
+            String::new(),
+            String::new(),
+            0,
+            0,
+        );
+        let from = self.all.range(Key::Acl(String::new(), first)..);
+        from.map_while(|(key, _)| match key {
+            Key::Acl(link, acl) => Some((&**link, acl.into())),
+            _ => None,
+        })
+    }
+
+    /// The keys of the facts whose copy is no longer bound.
+    pub(crate) fn orphans(&self) -> Vec<Key> {
+        let runs = std::collections::BTreeSet::from_iter(self.bindings().map(|it| &*it.1.run));
+        let is_orphan = |key: &&Key| matches!(key, Key::Run(run, _) if !runs.contains(&**run));
+        self.all.keys().filter(is_orphan).cloned().collect()
+    }
+
+    fn fact(&self, run: &str, fact: Fact) -> Option<&Value> {
+        self.all.get(&Key::Run(run.to_owned(), fact))
+    }
+
+    fn facts(
+        &self,
+        run: &str,
+        (first, last): (Fact, Fact),
+    ) -> impl DoubleEndedIterator<Item = (&Key, &Value)> + use<'_> {
+        (self.all).range(Key::Run(run.to_owned(), first)..=Key::Run(run.to_owned(), last))
+    }
+
+    pub(crate) fn fork(&self, run: &str) -> Option<&Fork> {
+        match self.fact(run, Fact::Fork)? {
+            Value::Fork(fork) => Some(fork),
+            _ => None,
+        }
+    }
+
+    /// The failed partitions of a copy.
+    pub(crate) fn failures(&self, run: &str) -> impl Iterator<Item = (i32, &Problem)> + use<'_> {
+        let facts = self.facts(run, (Fact::Failure(0), Fact::Failure(i32::MAX)));
+        facts.filter_map(|record| match record {
+            (Key::Run(_, Fact::Failure(index)), Value::Failure(it)) => Some((*index, it)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn failure(&self, run: &str, index: i32) -> Option<&Problem> {
+        match self.fact(run, Fact::Failure(index))? {
+            Value::Failure(problem) => Some(problem),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn caught_up(&self, run: &str, index: i32) -> Option<i64> {
+        match self.fact(run, Fact::CaughtUp(index))? {
+            Value::CaughtUp(time) => Some(*time),
+            _ => None,
+        }
+    }
+
+    /// The known epochs of the source up to `offset`, oldest first.
+    pub(crate) fn epochs(
+        &self,
+        run: &str,
+        index: i32,
+        offset: i64,
+    ) -> impl DoubleEndedIterator<Item = KnownEpoch> + use<'_> {
+        let range = (Fact::Epoch(index, i64::MIN), Fact::Epoch(index, offset));
+        self.facts(run, range).filter_map(|record| match record {
+            (Key::Run(_, Fact::Epoch(_, key)), Value::Epoch(epoch, first_offset)) => {
+                Some(KnownEpoch {
+                    key: *key,
+                    epoch: *epoch,
+                    first_offset: *first_offset,
+                })
+            }
+            _ => None,
+        })
+    }
+
+    /// The ranges of offsets that a partition lacks.
+    pub(crate) fn lost(&self, run: &str, index: i32) -> Vec<(i64, i64)> {
+        let facts = self.facts(run, (Fact::Lost(index, 0), Fact::Lost(index, i64::MAX)));
+        let ranges = facts.filter_map(|record| match record {
+            (Key::Run(_, Fact::Lost(_, start)), Value::Lost(end)) => Some((*start, *end)),
+            _ => None,
+        });
+        ranges.collect()
+    }
+
+    pub(crate) fn group(&self, run: &str, group: &str) -> Option<&BTreeMap<i32, i64>> {
+        match self.fact(run, Fact::Group(group.to_owned()))? {
+            Value::Group(offsets) => Some(offsets),
+            _ => None,
+        }
+    }
+}
+
+/// A [`Fact::Epoch`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct KnownEpoch {
+    pub(crate) key: i64,
+    pub(crate) epoch: i32,
+    pub(crate) first_offset: i64,
+}
+
+impl Binding {
+    /// The record of a fact about this copy.
+    pub(crate) fn fact(&self, fact: Fact, value: Option<Value>) -> Change {
+        (Key::Run(self.run.clone(), fact), value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// These texts are a stored format.
+    #[test]
+    fn records_of_version_1_are_read_and_others_are_refused() {
+        for (key, value) in [
+            (
+                r#"[1,{"Link":"dr"}]"#,
+                r#"{"Link":{"settings":{"a":"b"},"cluster":"c","is_paused":false}}"#,
+            ),
+            (
+                r#"[1,{"Binding":"t"}]"#,
+                r#"{"Binding":{"link":"dr","cluster":"c","source_id":"s","id":"i","run":"r"}}"#,
+            ),
+            (
+                r#"[1,{"Acl":["dr",[2,"t",3,"User:a","*",3,3]]}]"#,
+                r#""Acl""#,
+            ),
+            (
+                r#"[1,{"Run":["r","Fork"]}]"#,
+                r#"{"Fork":{"ends":[5],"shared":[3],"is_promoted":false,"time_ms":17}}"#,
+            ),
+            (
+                r#"[1,{"Run":["r",{"Failure":0}]}]"#,
+                r#"{"Failure":{"cause":{"Diverged":4},"text":"t"}}"#,
+            ),
+            (r#"[1,{"Run":["r",{"CaughtUp":0}]}]"#, r#"{"CaughtUp":17}"#),
+            (r#"[1,{"Run":["r",{"Epoch":[0,9]}]}]"#, r#"{"Epoch":[2,7]}"#),
+            (r#"[1,{"Run":["r",{"Lost":[0,9]}]}]"#, r#"{"Lost":12}"#),
+            (r#"[1,{"Run":["r",{"Group":"g"}]}]"#, r#"{"Group":{"0":4}}"#),
+        ] {
+            let change = decode(key.as_bytes(), Some(value.as_bytes())).unwrap();
+            assert_eq!(encode(&change).unwrap(), (key.into(), Some(value.into())));
+            assert_eq!(decode(key.replace("[1,", "[2,").as_bytes(), None), None);
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! The commands of `ottla cluster-mirrors`. Each can be repeated after an interruption.
+
+mod compare;
+mod link;
+mod promote;
+mod replace;
+mod stop;
+mod wait;
+
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+
+use ottla_client::{Admin, AlterConfig, ClusterMetadata, ConfigResource, Connector};
+use ottla_config::{patterns::Patterns, references};
+use ottla_types::{
+    cluster_mirror::{MirrorState, STATE, STATE_TOPIC},
+    text::joined,
+};
+
+use crate::{
+    Context as _, Failure, LinkStatus, Settings, TopicStatus,
+    copy::other_cluster,
+    store::{self, Binding, Change, Link, Store},
+    sync,
+};
+
+/// The most names in one sentence.
+const SHOWN_NAMES: usize = 10;
+
+/// The options of the commands that switch or compare topics.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Switch {
+    /// The topics; `None` for all of the link.
+    pub topics: Option<Patterns>,
+    /// Whether to act. Otherwise only the plan is shown.
+    pub executes: bool,
+    /// A client of the source. Without one, the link's own settings are used.
+    pub source: Option<Connector>,
+    /// Whether a promote goes on although groups still read the topics at the source.
+    pub allows_active_groups: bool,
+}
+
+impl Switch {
+    fn selects(&self, topic: &str) -> bool {
+        self.topics.as_ref().is_none_or(|it| it.matches(topic))
+    }
+}
+
+/// The commands for one link.
+pub struct Tool<'a> {
+    target: Admin,
+    store: Store,
+    name: String,
+    /// The time limit of each wait.
+    timeout: Duration,
+    clock: &'a dyn Fn() -> i64,
+    output: &'a dyn Fn(&str),
+}
+
+impl fmt::Debug for Tool<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tool")
+            .field("name", &self.name)
+            .finish_non_exhaustive()
+    }
+}
+
+impl<'a> Tool<'a> {
+    /// The commands for the link `name` of the cluster `target`. `clock` gives milliseconds since 1970, and `output` gets
+    /// the lines for the user.
+    #[must_use]
+    pub fn new(
+        target: &Admin,
+        name: &str,
+        timeout: Duration,
+        (clock, output): (&'a dyn Fn() -> i64, &'a dyn Fn(&str)),
+    ) -> Self {
+        Self {
+            store: Store::new(
+                target.cluster().connector().clone(),
+                store::Shared::default(),
+            ),
+            target: target.clone(),
+            name: name.to_owned(),
+            timeout,
+            clock,
+            output,
+        }
+    }
+
+    fn say(&self, line: impl fmt::Display) {
+        (self.output)(&line.to_string());
+    }
+
+    /// Ends a plan. Returns whether it is to be carried out.
+    fn proceeds(&self, options: &Switch) -> bool {
+        if !options.executes {
+            self.say("Nothing was changed. Add --execute to do this.");
+        }
+        options.executes
+    }
+
+    async fn write(&self, changes: &[Change]) -> Result<(), Failure> {
+        self.store.write(changes, (self.clock)()).await
+    }
+
+    /// Reads the state of the links, if the cluster has any.
+    async fn load(&self) -> Result<(), Failure> {
+        load(&self.target, &self.store).await
+    }
+
+    async fn link(&self) -> Result<(Link, Settings), Failure> {
+        self.load().await?;
+        let link = self.store.read().link(&self.name).cloned();
+        let link = link.ok_or_else(|| self.unknown())?;
+        let settings = Settings::parse(link.settings.clone())?;
+        Ok((link, settings))
+    }
+
+    fn unknown(&self) -> Failure {
+        Failure(format!(
+            "This cluster has no link {}. --list shows its links.",
+            self.name
+        ))
+    }
+
+    /// The status of the link, once the brokers have read all that this tool has.
+    async fn status(&self) -> Result<LinkStatus, Failure> {
+        self.load().await?;
+        let reports = self.reports().await?;
+        let mut links = crate::Status::of(&reports).links.into_iter();
+        links
+            .find(|it| it.name == self.name)
+            .ok_or_else(|| self.unknown())
+    }
+
+    /// The link's topics that `options` select. It is an error if there is none.
+    async fn select(&self, options: &Switch) -> Result<Vec<TopicStatus>, Failure> {
+        let mut topics = self.status().await?.topics;
+        topics.retain(|it| options.selects(&it.name));
+        if topics.is_empty() {
+            let which = if options.topics.is_some() {
+                " that matches --topics"
+            } else {
+                ""
+            };
+            return Err(Failure(format!(
+                "The link {} has no topic{which}.",
+                self.name
+            )));
+        }
+        Ok(topics)
+    }
+
+    fn bindings<'t>(
+        &self,
+        topics: impl IntoIterator<Item = &'t TopicStatus>,
+    ) -> BTreeMap<Arc<str>, Binding> {
+        let records = self.store.read();
+        let bound = topics
+            .into_iter()
+            .filter_map(|it| Some((it.name.as_str().into(), records.binding(&it.name)?.clone())));
+        bound.collect()
+    }
+
+    /// A client of the source, and its metadata. The cluster must be the link's.
+    async fn source(&self, options: &Switch) -> Result<(Admin, ClusterMetadata), Failure> {
+        let (link, settings) = self.link().await?;
+        let connector = match &options.source {
+            Some(connector) => connector.clone(),
+            None if settings
+                .security
+                .values()
+                .any(|it| references::has_reference(it)) =>
+            {
+                let text = "Only the brokers have the link's secrets. Give --source-config, a client's properties file for the source.";
+                return Err(Failure(text.to_owned()));
+            }
+            None => (settings.connector(&self.name, &settings.security)).map_err(|reason| {
+                Failure(format!(
+                    "Cannot use the link's settings here; give --source-config: {reason}"
+                ))
+            })?,
+        };
+        let source = Admin::new(connector);
+        let metadata = source
+            .describe_all_partitions()
+            .await
+            .context("reach the source")?;
+        let expected = link.cluster.ok_or_else(|| {
+            Failure(format!(
+                "The link {} is not set up. Repeat its --create.",
+                self.name
+            ))
+        })?;
+        match metadata.cluster_id.as_deref().unwrap_or("without an id") {
+            found if found == expected => Ok((source, metadata)),
+            found => Err(Failure(other_cluster(found, &expected))),
+        }
+    }
+}
+
+/// Reads the state of the links of `cluster` into `store`.
+async fn load(cluster: &Admin, store: &Store) -> Result<(), Failure> {
+    let metadata = cluster.describe_partitions(&[STATE_TOPIC.into()]).await;
+    let metadata = metadata.context("reach the cluster")?;
+    match metadata.topics.get(STATE_TOPIC).map(|it| it.error) {
+        Some(ottla_client::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Ok(()),
+        _ => store.refresh().await,
+    }
+}
+
+/// Changes the settings of topics.
+async fn alter<'t>(
+    admin: &Admin,
+    changes: impl IntoIterator<Item = (&'t str, Vec<AlterConfig>)>,
+) -> Result<(), Failure> {
+    let changes = changes
+        .into_iter()
+        .map(|(topic, changes)| (ConfigResource::topic(topic), changes));
+    for (topic, result) in sync::settings::alter(admin, changes.collect()).await {
+        result.context(format_args!("change the settings of {}", topic.name))?;
+    }
+    Ok(())
+}
+
+/// Sets `ottla.mirror.state` (L3).
+async fn set_state(admin: &Admin, topics: &[&str], state: MirrorState) -> Result<(), Failure> {
+    let change = match state {
+        MirrorState::Open => AlterConfig::delete(STATE),
+        _ => AlterConfig::set(STATE, state.name()),
+    };
+    alter(admin, topics.iter().map(|it| (*it, vec![change.clone()]))).await
+}
+
+fn names_of<'t>(topics: impl IntoIterator<Item = &'t TopicStatus>) -> Vec<&'t str> {
+    topics.into_iter().map(|it| it.name.as_str()).collect()
+}
+
+/// The first of the names, and the number of the others.
+fn listed<T: fmt::Display>(names: &[T]) -> String {
+    let shown = joined(names.iter().take(SHOWN_NAMES));
+    match names.len().saturating_sub(SHOWN_NAMES) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
+
+/// An error with one line for each obstacle, if there is any.
+fn refuse(action: &str, obstacles: &[String]) -> Result<(), Failure> {
+    match obstacles {
+        [] => Ok(()),
+        _ => Err(Failure(format!(
+            "Nothing was {action}.\n{}",
+            obstacles.join("\n")
+        ))),
+    }
+}

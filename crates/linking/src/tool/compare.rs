@@ -1,0 +1,519 @@
+//! `--verify`: reads both sides, and compares their records.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Range,
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::{StreamExt as _, stream};
+use ottla_client::{
+    Admin, ClientError, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
+    PartitionBatches, TopicPartition,
+    relay::{BatchFetcher, FetchPosition, writer::retry},
+};
+use ottla_records::{AnyBatch, RecordView};
+use ottla_types::Saturate;
+use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+
+use super::{Switch, Tool};
+use crate::{Context as _, Failure, State};
+
+const CONCURRENT_PARTITIONS: usize = 4;
+/// The most keys of a partition whose last value may be waited for.
+const MAX_PENDING_KEYS: usize = 2_000_000;
+
+/// Fetches the batches of one partition in order.
+pub(super) struct Reader<'a> {
+    fetcher: &'a BatchFetcher,
+    partition: TopicPartition,
+    metadata: Option<Arc<ottla_client::ClusterMetadata>>,
+    offsets: Range<i64>,
+}
+
+/// A fetcher for [`Reader`].
+pub(super) fn fetcher(cluster: &Admin, isolation: Isolation) -> BatchFetcher {
+    let config = ConsumerConfig {
+        isolation,
+        fetch_max_wait: Duration::ZERO,
+        ..ConsumerConfig::default()
+    };
+    BatchFetcher::new(cluster.cluster().connector().clone(), config)
+}
+
+impl<'a> Reader<'a> {
+    pub(super) const fn new(
+        fetcher: &'a BatchFetcher,
+        partition: TopicPartition,
+        offsets: Range<i64>,
+    ) -> Self {
+        Self {
+            fetcher,
+            partition,
+            metadata: None,
+            offsets,
+        }
+    }
+
+    /// The next batches; `None` at the end.
+    pub(super) async fn next(&mut self) -> Result<Option<PartitionBatches>, Failure> {
+        if self.offsets.is_empty() {
+            return Ok(None);
+        }
+        let action = format!("read {} at offset {}", self.partition, self.offsets.start);
+        // Waiting does not bring back deleted records, so that error is not retried.
+        let attempt = async || match self.fetch().await {
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => Ok(Err(error)),
+            result => result.map(Ok),
+        };
+        Ok(Some(
+            retry(attempt).await.context(&action)?.context(&action)?,
+        ))
+    }
+
+    async fn fetch(&mut self) -> Result<PartitionBatches, ClientError> {
+        let TopicPartition { topic, partition } = &self.partition;
+        let metadata = match self.metadata.take() {
+            Some(metadata) => metadata,
+            None => self.fetcher.metadata(&[Arc::clone(topic)]).await?,
+        };
+        let leader = metadata
+            .partition(topic, partition.0)
+            .map(|it| it.leader)
+            .filter(|it| *it >= 0);
+        let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
+        let position = [FetchPosition::new(
+            self.partition.clone(),
+            self.offsets.start,
+            None,
+        )];
+        let outcome = self
+            .fetcher
+            .fetch(&metadata, leader, &position, i32::MAX)
+            .await?
+            .pop();
+        let unavailable = || ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
+        let batches = outcome
+            .ok_or_else(unavailable)??
+            .batches
+            .ok_or_else(unavailable)?;
+        let last = batches
+            .batches()
+            .flatten()
+            .last()
+            .map(|it| it.0.header().last_offset().0);
+        self.offsets.start = last
+            .filter(|it| *it >= self.offsets.start)
+            .ok_or_else(unavailable)?
+            + 1;
+        self.metadata = Some(metadata);
+        Ok(batches)
+    }
+}
+
+/// The facts by which a record is compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Digest {
+    offset: i64,
+    /// The hash of its timestamp, key, value and headers.
+    content: u128,
+    key: u128,
+    /// Whether `read_committed` shows it.
+    is_visible: bool,
+    is_tombstone: bool,
+}
+
+impl Digest {
+    fn of(record: &RecordView<'_>, is_visible: bool) -> Self {
+        let mut hash = Xxh3::new();
+        hash.update(&record.timestamp.to_be_bytes());
+        let headers = record.headers.flat_map(|it| [Some(it.key), it.value]);
+        for field in [record.key, record.value].into_iter().chain(headers) {
+            hash.update(
+                &field
+                    .map_or(u64::MAX, |it| it.len().saturate())
+                    .to_be_bytes(),
+            );
+            hash.update(field.unwrap_or_default());
+        }
+        Self {
+            offset: record.offset.0,
+            content: hash.digest128(),
+            key: xxh3_128(record.key.unwrap_or_default()),
+            is_visible,
+            is_tombstone: record.value.is_none(),
+        }
+    }
+}
+
+/// The records of one side, without transaction markers. Their effect shows in [`Digest::is_visible`].
+struct Digests<'a> {
+    reader: Reader<'a>,
+    offsets: Range<i64>,
+    ready: VecDeque<Digest>,
+}
+
+impl Digests<'_> {
+    async fn peek(&mut self) -> Result<Option<Digest>, Failure> {
+        while self.ready.is_empty()
+            && let Some(batches) = self.reader.next().await?
+        {
+            let (action, mut decompressor) = (
+                format!("decode {}", batches.partition()),
+                Decompressor::new(),
+            );
+            for batch in batches.batches() {
+                let (batch, is_visible) = batch.context(&action)?;
+                batch.check_crc().context(&action)?;
+                if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
+                    continue;
+                }
+                for record in batch.records(&mut decompressor).context(&action)? {
+                    let record = record.context(&action)?;
+                    if (batches.from().max(self.offsets.start)..self.offsets.end)
+                        .contains(&record.offset.0)
+                    {
+                        self.ready.push_back(Digest::of(&record, is_visible));
+                    }
+                }
+            }
+        }
+        Ok(self.ready.front().copied())
+    }
+}
+
+/// A difference between two sides. They are equal before `offset`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Difference {
+    offset: i64,
+    pub(super) text: String,
+}
+
+/// The decision about two sequences of records. No I/O.
+#[derive(Debug, Default)]
+struct Judge {
+    is_compacted: bool,
+    equal: u64,
+    /// Of each key whose last value only one side has: its offset, and whether that side is the source.
+    pending: BTreeMap<u128, (i64, bool)>,
+}
+
+impl Judge {
+    /// Takes the records of both sides at one offset. Returns the difference, if there is one.
+    fn take(&mut self, source: Option<Digest>, copy: Option<Digest>) -> Option<Difference> {
+        let record = source.or(copy)?;
+        let offset = record.offset;
+        if record.is_visible {
+            self.pending.remove(&record.key);
+        }
+        match (source, copy) {
+            (Some(a), Some(b)) if a == b => self.equal += 1,
+            (Some(a), Some(b)) if a.content == b.content => {
+                let text = format!("the record at offset {offset} is aborted on one side only");
+                return Some(Difference { offset, text });
+            }
+            (Some(_), Some(_)) => {
+                let text = format!("the records at offset {offset} differ");
+                return Some(Difference { offset, text });
+            }
+            _ if !self.is_compacted => return Some(one_sided(record.offset, source.is_some())),
+            _ if record.is_visible && !record.is_tombstone => {
+                self.pending
+                    .insert(record.key, (record.offset, source.is_some()));
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn finish(&self) -> Option<Difference> {
+        self.pending
+            .values()
+            .min()
+            .map(|(offset, is_source)| one_sided(*offset, *is_source))
+    }
+}
+
+fn one_sided(offset: i64, is_source: bool) -> Difference {
+    let side = if is_source { "source" } else { "copy" };
+    let text = format!("only the {side} has the record at offset {offset}");
+    Difference { offset, text }
+}
+
+/// Compares `offsets` of two partitions. For a compacted one, `later` has the ends up to which each side may replace a value.
+/// Returns the number of equal records, or the first difference.
+pub(super) async fn compare(
+    sides: [(&BatchFetcher, TopicPartition); 2],
+    offsets: Range<i64>,
+    later: Option<[i64; 2]>,
+) -> Result<Result<u64, Difference>, Failure> {
+    let mut ends = later.unwrap_or([offsets.end; 2]).into_iter();
+    let [mut source, mut copy] = sides.map(|(fetcher, partition)| {
+        let offsets = offsets.start..ends.next().unwrap_or(offsets.end);
+        let reader = Reader::new(fetcher, partition, offsets.clone());
+        Digests {
+            reader,
+            offsets,
+            ready: VecDeque::new(),
+        }
+    });
+    let mut judge = Judge {
+        is_compacted: later.is_some(),
+        ..Judge::default()
+    };
+    loop {
+        let (a, b) = (source.peek().await?, copy.peek().await?);
+        let Some(offset) = a.iter().chain(&b).map(|it| it.offset).min() else {
+            break;
+        };
+        let (a, b) = (
+            source.ready.pop_front_if(|it| it.offset == offset),
+            copy.ready.pop_front_if(|it| it.offset == offset),
+        );
+        if offset < offsets.end {
+            if let Some(mut difference) = judge.take(a, b) {
+                let earlier = judge.finish().map(|it| it.offset);
+                difference.offset = earlier.unwrap_or(difference.offset);
+                return Ok(Err(difference));
+            }
+        } else if judge.pending.is_empty() {
+            break;
+        } else {
+            for record in a.iter().chain(&b).filter(|it| it.is_visible) {
+                judge.pending.remove(&record.key);
+            }
+        }
+        if judge.pending.len() > MAX_PENDING_KEYS {
+            return Err(Failure(format!(
+                "More than {MAX_PENDING_KEYS} keys are compacted on one side only."
+            )));
+        }
+    }
+    Ok(judge.finish().map_or(Ok(judge.equal), Err))
+}
+
+/// The log start and the last stable offset of each partition.
+pub(super) async fn ranges(
+    cluster: &Admin,
+    partitions: &[TopicPartition],
+) -> Result<BTreeMap<TopicPartition, Range<i64>>, Failure> {
+    let ask = async |spec| {
+        cluster
+            .list_offsets(partitions, spec, Isolation::ReadCommitted)
+            .await
+            .context("read the offsets")
+    };
+    let (starts, ends) = (
+        ask(OffsetSpec::Earliest).await?,
+        ask(OffsetSpec::Latest).await?,
+    );
+    Ok(starts
+        .into_iter()
+        .zip(ends)
+        .map(|((partition, start), (_, end))| (partition, start..end))
+        .collect())
+}
+
+async fn is_compacted(cluster: &Admin, topic: &str) -> Result<bool, Failure> {
+    let resource = [ottla_client::ConfigResource::topic(topic)];
+    let mut results = (cluster.describe_config_keys(&resource, &["cleanup.policy"])).await;
+    let entries = results.pop().transpose().context("read its settings")?;
+    let mut values = entries.into_iter().flatten().filter_map(|it| it.value);
+    Ok(values.any(|it| it.contains("compact")))
+}
+
+impl Tool<'_> {
+    /// Lowers the offset of each partition of `topic` in `shared` to the first record that `source` is not seen to have.
+    ///
+    /// Leader epochs cannot tell this, since a cluster that was restored from older files uses its epochs again.
+    pub(super) async fn confirm_shared(
+        &self,
+        source: &Admin,
+        topic: &str,
+        mut shared: Vec<i64>,
+    ) -> Result<Vec<i64>, Failure> {
+        let claimed = (0..).zip(&shared).filter(|it| *it.1 > 0);
+        let partitions = Vec::from_iter(claimed.map(|it| TopicPartition::new(topic, it.0)));
+        let fetchers = [source, &self.target].map(|it| fetcher(it, Isolation::ReadCommitted));
+        let (is_compacted, theirs, ours) = tokio::try_join!(
+            is_compacted(&self.target, topic),
+            ranges(source, &partitions),
+            ranges(&self.target, &partitions)
+        )?;
+        let pairs = theirs.into_values().zip(ours);
+        for (end, (theirs, (partition, ours))) in shared.iter_mut().filter(|it| **it > 0).zip(pairs)
+        {
+            *end = (*end).min(theirs.end).min(ours.end);
+            let sides = [0, 1].map(|side| (&fetchers[side], partition.clone()));
+            let later = is_compacted.then_some([theirs.end, ours.end]);
+            if let Err(first) = compare(sides, theirs.start.max(ours.start)..*end, later).await? {
+                *end = first.offset;
+            }
+        }
+        Ok(shared)
+    }
+
+    /// Compares the records that both sides have of the selected topics, up to their forks.
+    ///
+    /// # Errors
+    /// When a partition differs, or could not be compared.
+    pub async fn verify(&self, options: &Switch) -> Result<(), Failure> {
+        let (topics, (source, _)) = (self.select(options).await?, self.source(options).await?);
+        let fetchers = [&source, &self.target].map(|it| fetcher(it, Isolation::ReadCommitted));
+        let mut failed = 0;
+        for topic in &topics {
+            let name = &topic.name;
+            match self
+                .verify_topic(&source, &fetchers, (name, topic.state == State::Stopped))
+                .await
+            {
+                Ok(0) => {}
+                Ok(_) => failed += 1,
+                Err(failure) => {
+                    self.say(format_args!("{name}: not compared. {failure}"));
+                    failed += 1;
+                }
+            }
+        }
+        match failed {
+            0 => Ok(()),
+            _ => Err(Failure(format!(
+                "{failed} of {} topic(s) differ, or were not compared.",
+                topics.len()
+            ))),
+        }
+    }
+
+    /// Returns the number of partitions that differ.
+    async fn verify_topic(
+        &self,
+        source: &Admin,
+        fetchers: &[BatchFetcher; 2],
+        (name, is_stopped): (&str, bool),
+    ) -> Result<usize, Failure> {
+        let binding = self.store.read().binding(name).cloned();
+        let binding =
+            binding.ok_or_else(|| Failure("The link has not begun to copy it.".to_owned()))?;
+        let names = [Arc::from(name)];
+        let (theirs, ours) = tokio::try_join!(
+            source.describe_partitions(&names),
+            self.target.describe_partitions(&names)
+        )
+        .context("describe it")?;
+        let theirs = theirs
+            .topics
+            .get(name)
+            .filter(|it| it.id.to_string() == binding.source_id);
+        let theirs = theirs.ok_or_else(|| {
+            Failure("The source does not have the topic that it is a copy of.".to_owned())
+        })?;
+        let fork = self.store.read().fork(&binding.run).cloned();
+        let count = fork.as_ref().map_or_else(
+            || ours.topics.get(name).map_or(0, |it| it.partitions.len()),
+            |it| it.ends.len(),
+        );
+        if count == 0
+            || theirs.partitions.len() < count
+            || theirs.partitions.len() > count && !is_stopped
+        {
+            return Err(Failure(format!(
+                "It has {count} partition(s) here, and {} at the source.",
+                theirs.partitions.len()
+            )));
+        }
+        let is_compacted = is_compacted(source, name).await?;
+        let partitions = Vec::from_iter(
+            (0..)
+                .take(count)
+                .map(|index| TopicPartition::new(name, index)),
+        );
+        let (ours, theirs) = (
+            ranges(&self.target, &partitions).await?,
+            ranges(source, &partitions).await?,
+        );
+        let fork = &fork;
+        let all = ours.into_iter().zip(theirs).enumerate().map(
+            |(index, ((partition, ours), (_, theirs)))| async move {
+                let limit = fork
+                    .as_ref()
+                    .and_then(|it| it.ends.get(index))
+                    .copied()
+                    .unwrap_or(i64::MAX);
+                let offsets = ours.start.max(theirs.start)..ours.end.min(theirs.end).min(limit);
+                let sides = [0, 1].map(|side| (&fetchers[side], partition.clone()));
+                let mut outcome = compare(
+                    sides,
+                    offsets.clone(),
+                    is_compacted.then_some([theirs.end, ours.end]),
+                )
+                .await?;
+                if ours.end.min(limit) > theirs.end {
+                    outcome = {
+                        let offset = theirs.end;
+                        let text = format!(
+                            "the copy has offsets from {offset} on, which the source lacks"
+                        );
+                        outcome.and(Err(Difference { offset, text }))
+                    };
+                }
+                let unread = (theirs.end - offsets.end).max(0)
+                    + (ours.start.min(theirs.end) - theirs.start).max(0);
+                Ok::<_, Failure>((partition, outcome, unread))
+            },
+        );
+        let (mut results, mut totals) =
+            (stream::iter(all).buffered(CONCURRENT_PARTITIONS), (0, 0, 0));
+        while let Some((partition, outcome, unread)) = results.next().await.transpose()? {
+            totals.2 += unread;
+            match outcome {
+                Ok(equal) => totals.1 += equal,
+                Err(difference) => {
+                    totals.0 += 1;
+                    self.say(format_args!("{partition}: {}.", difference.text));
+                }
+            }
+        }
+        match totals {
+            (0, equal, 0) => self.say(format_args!("{name}: {equal} record(s) are equal.")),
+            (0, equal, unread) => self.say(format_args!("{name}: {equal} record(s) are equal. {unread} offset(s) of the source are outside the copy, and were not compared.")),
+            _ => {}
+        }
+        Ok(totals.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The verdict on two logs. A word is a key and a value, a key alone is a tombstone, and `-` is a removed record.
+    fn judge(is_compacted: bool, source: &str, copy: &str) -> Option<Difference> {
+        let digest = |offset, word: &str| {
+            (word != "-").then(|| Digest {
+                offset,
+                content: xxh3_128(word.as_bytes()),
+                key: word.as_bytes()[0].into(),
+                is_visible: true,
+                is_tombstone: word.len() == 1,
+            })
+        };
+        let mut judge = Judge {
+            is_compacted,
+            ..Judge::default()
+        };
+        let mut pairs = (0..).zip(source.split(' ').zip(copy.split(' ')));
+        let first =
+            pairs.find_map(|(offset, (a, b))| judge.take(digest(offset, a), digest(offset, b)));
+        first.or_else(|| judge.finish())
+    }
+
+    #[test]
+    fn compaction_explains_only_records_that_were_replaced() {
+        assert_eq!(judge(true, "- b1 a2 - -", "a1 b1 a2 c1 c"), None);
+        assert_eq!(judge(true, "- - b1", "a1 - b1"), Some(one_sided(0, false)));
+        assert_eq!(judge(true, "a1 b1", "a1 -"), Some(one_sided(1, true)));
+        assert_eq!(judge(false, "- a2", "a1 a2"), Some(one_sided(0, false)));
+        assert!(judge(true, "a1", "a2").unwrap().text.contains("differ"));
+    }
+}

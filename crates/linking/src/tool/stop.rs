@@ -1,0 +1,214 @@
+//! `--stop`: opens copies without their source.
+
+use std::collections::BTreeMap;
+
+use ottla_client::AlterConfig;
+use ottla_types::cluster_mirror::{FAILOVER, LINK, MirrorState, STATE};
+
+use super::{
+    Switch, Tool, alter, listed, names_of, set_state,
+    wait::{Pending, Settled, all_reports, settled},
+};
+use crate::{
+    Cause, Failure, PartitionStatus, State, TopicStatus,
+    status::merge,
+    store::{Fact, Fork, Value},
+};
+
+impl Tool<'_> {
+    /// Opens the selected copies as they are, and says what they may lack.
+    ///
+    /// # Errors
+    /// When a topic cannot be opened in time. The others are opened all the same.
+    pub async fn stop(&self, options: &Switch) -> Result<(), Failure> {
+        let mut topics = self.select(options).await?;
+        topics.retain(|it| {
+            it.state != State::Stopped
+                && it
+                    .problem
+                    .as_ref()
+                    .is_none_or(|it| it.cause != Cause::Deleted)
+        });
+        if topics.is_empty() {
+            self.say("All selected topics are stopped.");
+            return Ok(());
+        }
+        if !options.executes {
+            self.say(format_args!(
+                "--stop would open {} topic(s) for producers, without asking the source.",
+                topics.len()
+            ));
+            topics.iter().for_each(|it| self.show_risks(it));
+            self.proceeds(options);
+            return Ok(());
+        }
+        let (begun, new): (Vec<_>, Vec<_>) =
+            topics.iter().partition(|it| it.state == State::Stopping);
+        set_state(
+            &self.target,
+            &names_of(new.iter().copied()),
+            MirrorState::Paused,
+        )
+        .await?;
+        let (paused, failure) = self.settle_each(&names_of(new), MirrorState::Paused).await;
+        let mut ready = names_of(begun);
+        ready.extend(paused.keys().map(String::as_str));
+        // The ends stand still now, so these figures are final.
+        let last = self.select(options).await?;
+        self.store_forks(&paused, false).await?;
+        last.iter()
+            .filter(|it| ready.contains(&&*it.name))
+            .for_each(|it| self.show_risks(it));
+        self.finish(&ready).await?;
+        self.say(format_args!(
+            "Stopped {} topic(s). Restart their clients on this cluster.",
+            ready.len()
+        ));
+        let left = Vec::from_iter(
+            names_of(&topics)
+                .into_iter()
+                .filter(|it| !ready.contains(it)),
+        );
+        failure.map_or(Ok(()), |it| {
+            Err(Failure(format!(
+                "These topics are paused, and not open: {}. {it}",
+                listed(&left)
+            )))
+        })
+    }
+
+    /// The topics that have settled in time, and the reason if some have not.
+    async fn settle_each(&self, topics: &[&str], state: MirrorState) -> (Settled, Option<Failure>) {
+        let mut ready = Settled::new();
+        let waited = self.until(async || {
+            let reports = all_reports(&self.target).await?;
+            let (merged, mut outcome) = (merge(&reports), Ok(()));
+            for name in topics {
+                match settled(name, merged.get(name), (state, reports.len())) {
+                    Ok(partitions) => drop(ready.insert((*name).to_owned(), partitions)),
+                    Err(_) if ready.contains_key(*name) => {}
+                    Err(reason) => outcome = Err(Pending::Retry(reason)),
+                }
+            }
+            outcome
+        });
+        let failure = waited.await.err();
+        (ready, failure)
+    }
+
+    /// Says what a copy lacks, or may lack.
+    fn show_risks(&self, topic: &TopicStatus) {
+        let name = &topic.name;
+        let behind = |it: &PartitionStatus| {
+            Some((
+                it.source_end?.saturating_sub(it.end?).max(0),
+                it.source_end_age_ms?,
+            ))
+        };
+        let known = topic
+            .partitions
+            .iter()
+            .map(behind)
+            .try_fold((0, 0), |(sum, age), it| Some((sum + it?.0, it?.1.max(age))));
+        match known.filter(|_| !topic.partitions.is_empty()) {
+            Some((lag, age)) => self.say(format_args!(
+                "{name}: lacks {lag} offset(s) of those that the source had {:.1} s ago, and all that was written since.",
+                std::time::Duration::from_millis(age).as_secs_f64()
+            )),
+            None => self.say(format_args!("{name}: it is unknown how many records it lacks.")),
+        }
+        topic
+            .problem
+            .iter()
+            .filter(|it| it.is_failure())
+            .for_each(|it| self.say(format_args!("{name}: {}", it.text)));
+        for partition in &topic.partitions {
+            let index = partition.index;
+            if !partition.open_transactions.is_empty() {
+                self.say(format_args!(
+                    "{name}-{index}: aborts the open transaction(s) from offset(s) {}. The source, and other partitions, may have \
+                     them as committed.",
+                    listed(&partition.open_transactions)
+                ));
+            }
+            self.show_lost(name, partition);
+        }
+    }
+
+    pub(super) fn show_lost(&self, topic: &str, partition: &PartitionStatus) {
+        for (start, end) in &partition.lost {
+            self.say(format_args!(
+                "{topic}-{}: the source deleted offsets {start} to {} before they were copied.",
+                partition.index,
+                end - 1
+            ));
+        }
+    }
+
+    /// Passes the point of no return (L4).
+    pub(super) async fn store_forks(
+        &self,
+        topics: &Settled,
+        is_promoted: bool,
+    ) -> Result<(), Failure> {
+        let shared =
+            |it: &crate::report::PartitionReport| match it.problem.as_ref().map(|it| it.0.cause) {
+                Some(Cause::Diverged(offset)) => offset.min(it.stable),
+                // The source has records or deletions that the copy has missed, anywhere.
+                Some(Cause::MissedDeletions) => 0,
+                _ => it.stable,
+            };
+        let changes = Vec::from_iter(topics.iter().filter_map(|(name, partitions)| {
+            let fork = Fork {
+                ends: partitions.iter().map(|it| it.end).collect(),
+                shared: partitions.iter().map(shared).collect(),
+                is_promoted,
+                time_ms: (self.clock)(),
+            };
+            Some(
+                self.store
+                    .read()
+                    .binding(name)?
+                    .fact(Fact::Fork, Some(Value::Fork(fork))),
+            )
+        }));
+        self.write(&changes).await
+    }
+
+    /// Aborts the open transactions of topics that have their fork, and opens them.
+    pub(super) async fn finish(&self, topics: &[&str]) -> Result<(), Failure> {
+        let is_promoted = |name: &&str| {
+            let records = self.store.read();
+            records
+                .binding(name)
+                .and_then(|it| records.fork(&it.run))
+                .is_some_and(|it| it.is_promoted)
+        };
+        let stopped = Vec::from_iter(topics.iter().copied().filter(|it| !is_promoted(it)));
+        if !stopped.is_empty() {
+            set_state(&self.target, &stopped, MirrorState::Stopping).await?;
+            let is_aborted =
+                |name: &str, it: &crate::report::PartitionReport| match it.open.is_empty() {
+                    true => Ok(()),
+                    false => Err(Pending::Retry(format!(
+                        "{name}-{} still has open transactions.",
+                        it.index
+                    ))),
+                };
+            self.settle(&self.target, (&stopped, MirrorState::Stopping), is_aborted)
+                .await?;
+        }
+        // A registry on a topic with this note skips the ids that the source may have given out since.
+        let note = AlterConfig::set(LINK, format!("{FAILOVER}{}", (self.clock)()));
+        let changes = BTreeMap::from_iter(topics.iter().map(|name| {
+            let link = if is_promoted(name) {
+                AlterConfig::delete(LINK)
+            } else {
+                note.clone()
+            };
+            (*name, vec![AlterConfig::delete(STATE), link])
+        }));
+        alter(&self.target, changes).await?;
+        self.applied(&self.target, topics, MirrorState::Open).await
+    }
+}

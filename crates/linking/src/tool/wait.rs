@@ -1,0 +1,172 @@
+//! Waits for the brokers of a cluster to reach a state.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use ottla_client::Admin;
+use ottla_types::cluster_mirror::MirrorState;
+use tokio::time::{Instant, sleep};
+
+use super::Tool;
+use crate::{
+    Failure, Problem, Report,
+    report::{self, PartitionReport, Round},
+    status::{Merged, merge},
+    store::{Key, Link, Value},
+};
+
+/// The pause between two looks is a tenth of the time waited so far, within these bounds.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(250));
+
+/// The reason why a wait goes on, or ends without success.
+pub(super) enum Pending {
+    Retry(String),
+    Refused(String),
+}
+
+impl From<Failure> for Pending {
+    fn from(failure: Failure) -> Self {
+        Self::Retry(failure.0)
+    }
+}
+
+/// The partitions of topics, in the order of their indexes.
+pub(super) type Settled = BTreeMap<String, Vec<PartitionReport>>;
+
+/// The reports of all unfenced brokers.
+pub(super) async fn all_reports(cluster: &Admin) -> Result<Vec<Report>, Pending> {
+    let answers = report::collect(cluster).await?.into_iter();
+    let pending = |it: Problem| match it.is_failure() {
+        true => Pending::Refused(it.text),
+        false => Pending::Retry(it.text),
+    };
+    answers.map(|it| it.map_err(pending)).collect()
+}
+
+/// The partitions of a topic, if all brokers have applied `state` and all its records are committed.
+pub(super) fn settled(
+    name: &str,
+    topic: Option<&Merged<'_>>,
+    (state, brokers): (MirrorState, usize),
+) -> Result<Vec<PartitionReport>, String> {
+    let topic = topic.filter(|it| it.topic.state() == state && it.agreeing == brokers);
+    let topic = topic
+        .ok_or_else(|| format!("Not all brokers have {name} in the state {}.", state.name()))?;
+    let partition = |index| match topic.partitions.get(&index) {
+        Some(&it) if it.is_settled => Ok(it.clone()),
+        Some(_) => Err(format!(
+            "{name}-{index} has records that are not committed."
+        )),
+        None => Err(format!("{name}-{index} has no leader.")),
+    };
+    (0..).take(topic.topic.count).map(partition).collect()
+}
+
+impl Tool<'_> {
+    /// Repeats `attempt` until it succeeds, or the time limit has passed.
+    pub(super) async fn until<T>(
+        &self,
+        mut attempt: impl AsyncFnMut() -> Result<T, Pending>,
+    ) -> Result<T, Failure> {
+        let began = Instant::now();
+        loop {
+            match attempt().await {
+                Ok(value) => return Ok(value),
+                Err(Pending::Refused(reason)) => return Err(Failure(reason)),
+                Err(Pending::Retry(reason)) if began.elapsed() >= self.timeout => {
+                    return Err(Failure(format!(
+                        "{reason} (Waited {} s; see --timeout.)",
+                        self.timeout.as_secs()
+                    )));
+                }
+                Err(Pending::Retry(_)) => {
+                    sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1)).await
+                }
+            }
+        }
+    }
+
+    /// The reports of all brokers, each of which has read as much of the state as this tool.
+    pub(super) async fn reports(&self) -> Result<Vec<Report>, Failure> {
+        let offset = self.store.read().offset;
+        self.until(async || {
+            let reports = all_reports(&self.target).await?;
+            match reports.iter().find(|it| it.offset < offset) {
+                None => Ok(reports),
+                Some(it) => Err(Pending::Retry(format!(
+                    "Broker {} has not read the state of the links. {}",
+                    it.broker,
+                    it.problem.as_deref().unwrap_or_default()
+                ))),
+            }
+        })
+        .await
+    }
+
+    /// Waits until `topics` of `cluster` are settled in `state`, and `check` accepts each partition.
+    pub(super) async fn settle(
+        &self,
+        cluster: &Admin,
+        (topics, state): (&[&str], MirrorState),
+        check: impl Fn(&str, &PartitionReport) -> Result<(), Pending>,
+    ) -> Result<Settled, Failure> {
+        self.until(async || {
+            let reports = all_reports(cluster).await?;
+            let (merged, mut all) = (merge(&reports), Settled::new());
+            for name in topics {
+                let partitions = settled(name, merged.get(name), (state, reports.len()))
+                    .map_err(Pending::Retry)?;
+                partitions.iter().try_for_each(|it| check(name, it))?;
+                all.insert((*name).to_owned(), partitions);
+            }
+            Ok(all)
+        })
+        .await
+    }
+
+    /// Waits until no broker of `cluster` has any of `topics` in another state.
+    pub(super) async fn applied(
+        &self,
+        cluster: &Admin,
+        topics: &[&str],
+        state: MirrorState,
+    ) -> Result<(), Failure> {
+        let topics = std::collections::BTreeSet::from_iter(topics.iter().copied());
+        self.until(async || {
+            let reports = all_reports(cluster).await?;
+            let mut all = reports
+                .iter()
+                .flat_map(|it| it.topics.iter().map(|topic| (it.broker, topic)));
+            match all.find(|it| topics.contains(&*it.1.name) && it.1.state() != state) {
+                Some((broker, topic)) => Err(Pending::Retry(format!(
+                    "Broker {broker} does not have {} in the state {}.",
+                    topic.name,
+                    state.name()
+                ))),
+                None => Ok(()),
+            }
+        })
+        .await
+    }
+
+    /// Stores the link, and waits for a round that begins afterwards.
+    pub(super) async fn store_and_await_round(&self, link: &Link) -> Result<Round, Failure> {
+        self.write(&[(
+            Key::Link(self.name.clone()),
+            Some(Value::Link(link.clone())),
+        )])
+        .await?;
+        let offset = self.store.read().offset;
+        self.until(async || {
+            let links = all_reports(&self.target)
+                .await?
+                .into_iter()
+                .flat_map(|it| it.links);
+            let mut rounds = links
+                .filter(|it| it.name == self.name)
+                .filter_map(|it| it.round);
+            let round = rounds.find(|it| it.offset >= offset);
+            round.ok_or_else(|| Pending::Retry("No broker has tried the source yet.".to_owned()))
+        })
+        .await
+    }
+}
