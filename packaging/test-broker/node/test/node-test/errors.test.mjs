@@ -39,7 +39,7 @@ function useScript(text, mode = 0o755) {
   fs.writeFileSync(process.env.OTTLA_BINARY, text, { mode });
 }
 
-const FIRST_LINE = `echo '{"protocol": 1, "bootstrap_servers": "", "log_file": "none"}'`;
+const FIRST_LINE = `echo '{"protocol": 1, "nodes": [], "bootstrap_servers": "", "log_file": "none"}'`;
 
 test("require and import give the same error class", () => {
   assert.equal(createRequire(import.meta.url)("ottla").TestBrokerError, TestBrokerError);
