@@ -37,6 +37,7 @@ mod observer;
 mod output;
 mod partition;
 mod pauses;
+mod postponed;
 mod roles;
 mod scrub;
 mod storage;
@@ -76,6 +77,7 @@ pub(crate) use scrub::{Fetchings, RepairId};
 pub use storage::{FormatError, OpenedStorage, open_storage};
 pub(crate) use tiered::{is_tiered, is_tiering_abandoned};
 
+pub(crate) use self::postponed::Destination;
 use self::{
     assignments::DirectoryAssignments, cleaning::Cleaning, counters::ReplicaCounters,
     deletions::WaitingDeletions, isr_proposals::IsrProposals, log_creation::PendingCreations,
@@ -98,6 +100,7 @@ pub(crate) struct HostedPartitions {
     sync_retries: SyncRetries,
     watch: Watch,
     pauses: pauses::Pauses,
+    pub(crate) postponed: postponed::Postponed,
     log_reports: log_reports::LogReports,
     scrubber: scrub::Scrubber,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
@@ -133,6 +136,7 @@ impl HostedPartitions {
             isr_proposals: IsrProposals::default(),
             lag_check: Alarm::default(),
             pauses: pauses::Pauses::default(),
+            postponed: postponed::Postponed::default(),
             log_reports: log_reports::LogReports::default(),
             scrubber: scrub::Scrubber::default(),
             sync_retries: SyncRetries::default(),

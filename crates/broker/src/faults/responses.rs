@@ -137,9 +137,7 @@ fn produce(it: &mut Refused<'_>) -> Outcome {
     if request.acks == 0 {
         return Ok(Answer::Close);
     }
-    if it.code.is_retriable() {
-        it.node.postpone_batches(&request);
-    }
+    it.node.postpone_batches(it.connection, &request, it.code);
     let topics = each(request.topic_data, |topic| {
         with!(TopicProduceResponse {
             name: topic.name,

@@ -30,7 +30,7 @@ use ottla_protocol::{
         produce_response::{PartitionProduceResponse, TopicProduceResponse},
     },
 };
-use ottla_records::Decompressor;
+use ottla_records::{BatchHeader, Decompressor};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{
     ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, cluster_mirror::STATE_TOPIC, effort,
@@ -45,7 +45,9 @@ use self::{
 use crate::{
     admission::{Access, Admitted, Caller, Operation, Resource, TopicKey},
     node::Node,
-    partitions::{Acks, Append, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas},
+    partitions::{
+        Acks, Append, Destination, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas,
+    },
     request::{Call, Early, Reply, RequestContext},
     topics::is_internal_topic,
 };
@@ -291,7 +293,11 @@ impl<'a> ProduceRequests<'a> {
                     });
                     PartitionProduceResponse::default()
                 }
-                Err(refused) => refused,
+                Err(refused) => {
+                    let connection = self.connection.facts.id;
+                    note_refusal(self.node, connection, (&topic, data), refused.error_code);
+                    refused
+                }
             };
             partition_responses.push(PartitionProduceResponse {
                 index: data.index,
@@ -344,11 +350,7 @@ impl<'a> ProduceRequests<'a> {
         if partition.topic() == STATE_TOPIC && !access.allows(Operation::Alter, Resource::Cluster) {
             return Err(bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
         }
-        let postpone = |reason| {
-            partition.postpone(bytes_of(data));
-            interrupted(reason)
-        };
-        effort::check().map_err(postpone)?;
+        effort::check().map_err(interrupted)?;
         let check = || {
             partition.check(
                 self.now,
@@ -360,7 +362,7 @@ impl<'a> ProduceRequests<'a> {
         };
         let (batch, schemas) = effort::metered(check).map_err(|refusal| match effort::check() {
             Ok(()) => refused_by(&partition, refusal),
-            Err(reason) => postpone(reason),
+            Err(reason) => interrupted(reason),
         })?;
         if partition.topic() == METADATA_TOPIC {
             request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
@@ -384,14 +386,12 @@ impl<'a> ProduceRequests<'a> {
                 return Err(bare(ErrorCode::REQUEST_TIMED_OUT));
             }
             SchemaOutcome::Refused(refusal) => {
-                if refusal.code.is_retriable() {
-                    partition.postpone(bytes_of(data));
-                }
                 findings.schema_refusals.push((partition, refusal.code));
                 return Err(refused(*refusal, None));
             }
         };
-        if !partition.admit_in_order(batch.header()) {
+        let to = destination(self.connection.facts.id, topic, data);
+        if !(self.node.partitions().postponed).admit(to, batch.header(), &partition) {
             let refusal = ProduceRefusal::by_log(
                 ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
                 partition.log().log_start_offset(),
@@ -441,9 +441,21 @@ impl<'a> ProduceRequests<'a> {
             let appends = of_partition.iter().map(|pending| &pending.append);
             let outcomes = partition.append_each(self.now, appends, out);
             for (pending, outcome) in of_partition.iter().zip(outcomes) {
-                if let Some(request) = self.requests.get_mut(pending.request) {
-                    request.state.appended(pending.position, partition, outcome);
+                let Some(request) = self.requests.get_mut(pending.request) else {
+                    continue;
+                };
+                if let Err(refusal) = &outcome
+                    && let Some(topic) = request.state.topic_at(pending.position)
+                {
+                    let to = Destination {
+                        connection: self.connection.facts.id,
+                        topic,
+                        index: partition.index().0,
+                    };
+                    let header = pending.append.batch.header();
+                    (self.node.partitions().postponed).note(to, header, refusal.code);
                 }
+                request.state.appended(pending.position, partition, outcome);
             }
         }
         self.appends.clear();
@@ -470,6 +482,32 @@ impl Findings<'_> {
             partition.count_schema_refusal(code);
         }
         None
+    }
+}
+
+fn destination<'t>(
+    connection: u64,
+    topic: &'t TopicProduceData<'_>,
+    data: &PartitionProduceData<'_>,
+) -> Destination<'t> {
+    Destination {
+        connection,
+        topic: (topic.topic_id, &topic.name),
+        index: data.index,
+    }
+}
+
+/// Notes that the batch of `data` is refused, so that no later one overtakes its retry.
+#[cold]
+pub(crate) fn note_refusal(
+    node: &Node,
+    connection: u64,
+    (topic, data): (&TopicProduceData<'_>, &PartitionProduceData<'_>),
+    code: ErrorCode,
+) {
+    if let Ok(header) = BatchHeader::parse(bytes_of(data)) {
+        let to = destination(connection, topic, data);
+        node.partitions().postponed.note(to, &header, code);
     }
 }
 

@@ -5,20 +5,15 @@ use ottla_shares::{ConnectionId, SessionKey, SessionRequest, TopicIdPartition};
 use ottla_types::{ErrorCode, PartitionIndex, TopicId};
 
 use super::Node;
+use crate::api::produce::note_refusal;
 
 impl Node {
-    /// Notes that the batches of `request` get a retriable error, so that no later batch overtakes them.
+    /// Notes that the batches of `request` on `connection` are refused, so that no later batch overtakes them.
     #[doc(hidden)]
-    pub fn postpone_batches(&self, request: &ProduceRequest<'_>) {
-        let hosted = self.partitions().map();
+    pub fn postpone_batches(&self, connection: u64, request: &ProduceRequest<'_>, code: ErrorCode) {
         for topic in &request.topic_data {
             for data in &topic.partition_data {
-                let partition = (hosted.by_id(topic.topic_id, data.index))
-                    .or_else(|| hosted.by_name(&topic.name, data.index));
-                let bytes = data.records.as_ref().and_then(|it| it.as_slice());
-                if let Some((partition, bytes)) = partition.zip(bytes) {
-                    partition.postpone(bytes);
-                }
+                note_refusal(self, connection, (topic, data), code);
             }
         }
     }

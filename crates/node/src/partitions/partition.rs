@@ -27,7 +27,6 @@ mod following;
 mod in_sync;
 mod metrics;
 mod mirror;
-mod postponed;
 mod produce;
 mod produce_refusal;
 mod progress;
@@ -146,7 +145,6 @@ pub struct Partition {
     commit_watch: stalls::CommitWatch,
     leader_epoch: AtomicI32,
     leader: AtomicI32,
-    postponed: postponed::Postponed,
     /// Whether a change of the role waits for the end of an append.
     has_next_role: AtomicBool,
     sync_turn: SyncTurn,
@@ -203,7 +201,6 @@ impl Partition {
             append_lock: Mutex::new(()),
             high_watermark: AtomicI64::new(role.high_watermark().0),
             commit_watch: stalls::CommitWatch::default(),
-            postponed: postponed::Postponed::default(),
             log_end: AtomicI64::new(role.log_end().0),
             leader_epoch: AtomicI32::new(role.leader_epoch().0),
             leader: AtomicI32::new(leader_and_isr.leader.0),

@@ -475,3 +475,25 @@ fn only_a_compressed_record_is_limited_by_its_decompressed_size() {
         assert_eq!(answer.error_code, expected, "{compression:?} {size}");
     }
 }
+
+#[test]
+fn no_batch_overtakes_a_first_one_that_came_before_its_topic() {
+    let mut node =
+        TestNode::start(Arc::new(MemoryFileSystem::new()), config(&[])).expect("a start");
+    let (waiting, moved) = (node.init_producer(), node.init_producer());
+    let unknown = (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, -1);
+    for producer in [waiting, moved] {
+        assert_eq!(send(&mut node, &["a", "b"], producer), unknown);
+    }
+    node.create_topic("orders", 1, &[]);
+    let at = |next| Sequence { next, ..waiting };
+    for next in [2, 3] {
+        let refused = (ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
+        assert_eq!(send(&mut node, &["x"], at(next)), refused);
+    }
+    assert_eq!(send(&mut node, &["a", "b"], at(0)), (OK, 0));
+    assert_eq!(send(&mut node, &["x"], at(2)), (OK, 2));
+    // This producer has written its earlier batches to another leader.
+    let later = Sequence { next: 9, ..moved };
+    assert_eq!(send(&mut node, &["y"], later), (OK, 3));
+}

@@ -9,7 +9,7 @@ use ottla_protocol::messages::{
         TopicProduceResponse,
     },
 };
-use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken};
+use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken, TopicId};
 
 use crate::{
     node::Node,
@@ -62,6 +62,12 @@ impl<'a> ProduceState<'a> {
                 ..ProduceRefusal::bare(code).into()
             };
         }
+    }
+
+    /// The id and the name of a topic, as the request has them.
+    pub(super) fn topic_at(&self, position: ResponsePosition) -> Option<(TopicId, &str)> {
+        let topic = self.responses.get(position.topic)?;
+        Some((topic.topic_id, &topic.name))
     }
 
     /// Adds the outcome of an append.
