@@ -1,4 +1,4 @@
-"""Runs docs/guide/mirroring.md and docs/reference/mirror-maker.md from top to bottom in one shell. Only the ports are replaced.
+"""Runs the pages on mirroring, or the guide to links, from top to bottom in one shell. Only the ports are replaced.
 
 A `properties` block that begins with a comment is written to the file that the comment names. The lines of a `sh` block must
 succeed. In a `console` block, each command must print what follows it, where `...` stands for any text and white space does
@@ -72,8 +72,16 @@ $ ottla console-consumer $south --topic north.heartbeats --from-beginning --max-
 
 
 def run(ottla: Path, work: Path, table: Table) -> None:
-    with table.row("mirror-manual", ", ".join(page.name for page in PAGES)) as shown:
-        text = with_free_ports("".join(page.read_text() for page in PAGES))
+    _run_pages(ottla, work, table, "mirror-manual", PAGES, {*BEFORE, *AFTER})
+
+
+def run_linking(ottla: Path, work: Path, table: Table) -> None:
+    _run_pages(ottla, work, table, "link-manual", [DOCS / "guide" / "linking.md"], set())
+
+
+def _run_pages(ottla: Path, work: Path, table: Table, name: str, pages: list[Path], checked: set[str]) -> None:
+    with table.row(name, ", ".join(page.name for page in pages)) as shown:
+        text = with_free_ports("".join(page.read_text() for page in pages))
         seen: set[str] = set()
         shell = Shell(ottla, work)
         try:
@@ -83,7 +91,7 @@ def run(ottla: Path, work: Path, table: Table) -> None:
             shell.close()
             for properties in work.glob("*/node-1.properties"):
                 process.run([ottla, "cluster", "down", "--dir", properties.parent], 120)
-        if missing := {*BEFORE, *AFTER} - seen:
+        if missing := checked - seen:
             raise Failure(f"checks did not run, because the pages lack their commands: {sorted(missing)}")
         shown.append(f"{shell.commands} commands print what is expected")
 
