@@ -12,7 +12,10 @@ use ottla_protocol::{
     metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
 };
 use ottla_types::{
-    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, system_topics::SystemTopic, text::joined,
+    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex,
+    cluster_mirror::{LINK, STATE},
+    system_topics::SystemTopic,
+    text::joined,
 };
 
 use super::{Command, Controller, Draft, MAX_ATOMIC_RECORDS};
@@ -282,6 +285,10 @@ impl Controller {
         };
         draft.push(VersionedRecord::new(MetadataRecord::TopicRecord(record), 0));
         let mut settings = deleted::settings(&self.image, note.id);
+        if name != note.name {
+            // A link would take the topic for the copy of the source's topic with the new name.
+            settings.retain(|key, _| ![STATE, LINK].contains(&key.as_str()));
+        }
         draft.extend(self.inherit_highest_id(name, &mut settings));
         for (key, value) in &settings {
             draft.push(config_record(ConfigKind::TOPIC, name, key, Some(value)));

@@ -4,7 +4,11 @@
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource};
 use ottla_protocol::deleted_topics::KeptTopic;
-use ottla_types::{TopicId, system_topics::RESTORE_SOURCE};
+use ottla_types::{
+    TopicId,
+    cluster_mirror::{MirrorState, STATE},
+    system_topics::RESTORE_SOURCE,
+};
 
 use super::Result;
 
@@ -44,15 +48,18 @@ pub(super) fn is_held(topic: &KeptTopic) -> bool {
     topic.settings.iter().any(|(key, _)| key == RESTORE_SOURCE)
 }
 
-/// Turns retention off. Returns false if the topic has none.
+/// Turns retention off. Returns false if the topic has none, or is a copy, whose link sets the source's retention.
 pub(super) async fn hold(admin: &Admin, name: &str, id: TopicId) -> Result<bool> {
     let topic = ConfigResource::topic(name);
     let keys = [
         LIMITS.as_flattened(),
-        &[POLICY, TIERED, UPLOADS_OFF, RESTORE_SOURCE],
+        &[POLICY, TIERED, UPLOADS_OFF, RESTORE_SOURCE, STATE],
     ]
     .concat();
     let entries = settings(admin, topic.clone(), &keys).await?;
+    if value(&entries, STATE).is_some_and(|it| MirrorState::named(it).is_copy()) {
+        return Ok(false);
+    }
     let (earlier, held) = (value(&entries, RESTORE_SOURCE), held_values(&entries));
     if held.is_empty() {
         return Ok(earlier.is_some());

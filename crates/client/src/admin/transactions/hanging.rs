@@ -3,6 +3,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -118,11 +119,17 @@ impl Admin {
         Ok(suspects)
     }
 
-    /// Removes the transactions that a coordinator will end.
+    /// Removes the transactions that a coordinator or a link will end.
     pub(crate) async fn retain_uncoordinated(
         &self,
         suspects: &mut Vec<HangingTransaction>,
     ) -> Result<(), SearchError> {
+        let place =
+            |it: &HangingTransaction| (Arc::clone(&it.partition.topic), it.producer.producer_id);
+        let own = self.retain_own_transactions(suspects, place).await;
+        own.map_err(failed(
+            "Failed to describe the settings of topics".to_owned(),
+        ))?;
         if !suspects.is_empty() {
             let producers = suspects.iter().map(|it| it.producer.producer_id).collect();
             let known = self.coordinated_partitions(producers).await?;

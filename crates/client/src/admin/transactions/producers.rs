@@ -9,7 +9,7 @@ use ottla_protocol::messages::{
     describe_producers_response::PartitionResponse,
     write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, system_topics::FIRST_RESTORED_PRODUCER};
 use ottla_wire::UnknownTags;
 
 use crate::{
@@ -205,6 +205,12 @@ impl Admin {
                     "since the provided coordinator epoch {} has been fenced by the active coordinator",
                     spec.coordinator_epoch
                 ),
+            ),
+            ErrorCode::POLICY_VIOLATION if spec.producer_id >= FIRST_RESTORED_PRODUCER => (
+                "because the topic is a copy".to_owned(),
+                "since the topic is a copy of another cluster's topic. The transaction ends when it ends there, or with \
+                 `ottla cluster-mirrors --stop`."
+                    .to_owned(),
             ),
             _ => (
                 format!("due to an unexpected error {}", code.name()),

@@ -80,6 +80,8 @@ impl Admin {
                 .filter(|it| it.transaction_start_offset.is_some());
             open.extend(producers.map(|it| (partition.partition.0, it)));
         }
+        let place = |it: &(i32, ProducerState)| (current_name.into(), it.1.producer_id);
+        self.retain_own_transactions(&mut open, place).await?;
         // If another undelete has opened the topic meanwhile, these transactions may have begun since.
         if open.is_empty()
             || !self

@@ -151,7 +151,9 @@ impl Partition {
             Role::Follower(follower) => (None, Some(follower.leader()), follower.lag()),
         };
         let log = self.log();
-        let has_late_transaction = log.has_transaction_idle_since(late_before);
+        // The transactions of a copy have the source's timestamps, and end with the source's markers.
+        let has_late_transaction = log.has_transaction_idle_since(late_before)
+            && !self.config.load().mirror_state().is_copy();
         ReplicaMetrics {
             index: self.index(),
             log_start: log.log_start_offset(),
