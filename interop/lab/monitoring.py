@@ -117,8 +117,9 @@ def check_set(trial: Trial, _: Prometheus) -> str:
 def check_alerts(trial: Trial, prometheus: Prometheus) -> str:
     rules = prometheus.rules()
     names = {name for rule in rules for name in re.findall(r"\b(?:kafka|ottla|process)_\w+", rule["query"])}
-    # The trial cluster has no TLS and no backup.
-    names = {name for name in names if not name.startswith(("ottla_backup_", "ottla_certificate_", "ottla_revocation_"))}
+    # The trial cluster has no TLS, no backup and no link.
+    absent = ("ottla_backup_", "ottla_certificate_", "ottla_link_", "ottla_revocation_")
+    names = {name for name in names if not name.startswith(absent)}
     if unknown := without_data(prometheus, sorted(names), 10):
         raise Failure(f"the rules use metrics that no node serves: {unknown}")
     if active := [rule["name"] for rule in rules if rule["state"] == "firing" or rule["health"] != "ok"]:

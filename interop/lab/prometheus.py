@@ -45,6 +45,7 @@ class Prometheus:
 
     def check_files(self) -> str:
         """Runs promtool on the sample configuration and its rules, and returns its output."""
+        process.run([self._program("promtool"), "test", "rules", FILES / "alerts-test.yml"], 60, env=self._environment)
         return process.run([self._program("promtool"), "check", "config", FILES / "prometheus.yml"], 60, env=self._environment)
 
     def start(self) -> None:

@@ -147,6 +147,47 @@ groups:
           summary: "{{ $labels.job }} has lost data that an earlier backup still has."
           description: "Restore it before that backup expires. Run: ottla health"
 
+  - name: ottla-links
+    rules:
+      - alert: OttlaLinkCopyFailed
+        expr: max by (job, link, topic) (ottla_link_copy_state{job=~"ottla.*",state="FAILED"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The copy {{ $labels.topic }} of the link {{ $labels.link }} has failed, and waits for an operator."
+          description: "Run: ottla cluster-mirrors --describe"
+
+      - alert: OttlaLinkLagUnknown
+        # A partition without a leader counts too, since no broker measures it. Paused and failed copies are left out.
+        expr: >
+          count by (job, link) (
+            max by (job, link, topic) (ottla_link_partitions{job=~"ottla.*"}) > sum by (job, link, topic) (ottla_link_measured_partitions)
+              unless on (job, link, topic) ottla_link_copy_state{state=~"PAUSED|FAILED"})
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The lag of {{ $value }} copies of the link {{ $labels.link }} is unknown."
+          description: "Run: ottla cluster-mirrors --describe"
+
+      - alert: OttlaLinkBehind
+        # Adjust the number to the throughput of the link.
+        expr: sum by (job, link) (ottla_link_lag{job=~"ottla.*"}) > 1000000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link {{ $labels.link }} is at least {{ $value | humanize }} offsets behind its source."
+
+      - alert: OttlaLinkLostRecords
+        # The largest earlier sum is compared, since a change of leaders lowers the sum for a moment.
+        expr: >
+          sum by (job, link, topic) (ottla_link_lost_offsets{job=~"ottla.*"}) > 0
+            unless sum by (job, link, topic) (ottla_link_lost_offsets)
+              <= max_over_time((sum by (job, link, topic) (ottla_link_lost_offsets))[1h:1m] offset 15m)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The source of the link {{ $labels.link }} has deleted records of {{ $labels.topic }} before they were copied."
+
   - name: ottla-performance
     rules:
       - alert: OttlaSlowJournal

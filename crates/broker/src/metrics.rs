@@ -7,6 +7,8 @@ mod backup;
 mod connections;
 mod disks;
 mod file_system;
+#[cfg(feature = "linking")]
+mod linking;
 mod node;
 mod quorum;
 mod requests;
@@ -51,6 +53,8 @@ struct Shared {
     threads: ThreadMetrics,
     #[cfg(feature = "tiering")]
     store: store::StoreMetrics,
+    #[cfg(feature = "linking")]
+    links: OnceLock<Weak<ottla_linking::Service>>,
     remote_totals: Mutex<tiering::Totals>,
     /// Locked for a whole scrape, and by nothing else.
     meters: Mutex<Meters<RateKey>>,
@@ -107,6 +111,11 @@ impl NodeMetrics {
         });
     }
 
+    #[cfg(feature = "linking")]
+    pub(crate) fn attach_links(&self, service: &Arc<ottla_linking::Service>) {
+        self.0.links.get_or_init(|| Arc::downgrade(service));
+    }
+
     pub(crate) fn requests(&self) -> &RequestMetrics {
         &self.0.requests
     }
@@ -161,6 +170,10 @@ impl NodeMetrics {
             let totals = &mut shared.remote_totals.lock();
             tiering::collect(out.scrape, totals, (&node, &snapshot), now);
             backup::collect(out.scrape, &node, now);
+            #[cfg(feature = "linking")]
+            if let Some(service) = shared.links.get().and_then(Weak::upgrade) {
+                linking::collect(out.scrape, &service);
+            }
             #[cfg(feature = "tiering")]
             shared.store.collect(out, node.config().tiering());
         }

@@ -1,6 +1,9 @@
 //! The state of all links, put together from the reports of the brokers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use ottla_client::Admin;
 use ottla_types::cluster_mirror::MirrorState;
@@ -178,7 +181,60 @@ pub(crate) fn merge(reports: &[Report]) -> BTreeMap<&str, Merged<'_>> {
     topics
 }
 
+/// The sum of `lags`; `None` if any is unknown, or there is none.
+fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
+    lags.reduce(|sum, lag| Some(sum?.saturating_add(lag?)))?
+}
+
+impl LinkStatus {
+    /// The offsets that all copies lack, apart from stopped ones; `None` if that is unknown for any, or there is none.
+    #[must_use]
+    pub fn lag(&self) -> Option<i64> {
+        total(self.copies().map(|it| it.lag))
+    }
+
+    /// Like [`Self::lag`], for the partitions whose leader has reported.
+    #[must_use]
+    pub fn reported_lag(&self) -> Option<i64> {
+        let reported = self.copies().filter(|it| it.reported().next().is_some());
+        total(reported.map(TopicStatus::reported_lag))
+    }
+
+    /// The topics that are not stopped.
+    pub fn copies(&self) -> impl Iterator<Item = &TopicStatus> {
+        self.topics.iter().filter(|it| it.state != State::Stopped)
+    }
+}
+
 impl TopicStatus {
+    /// The partitions whose leader has reported.
+    pub fn reported(&self) -> impl Iterator<Item = &PartitionStatus> {
+        self.partitions.iter().filter(|it| it.end.is_some())
+    }
+
+    /// The offsets that the [reported](Self::reported) partitions lack; `None` if that is unknown for any, or there is none.
+    #[must_use]
+    pub fn reported_lag(&self) -> Option<i64> {
+        total(self.reported().map(|it| it.lag)).filter(|_| self.state == State::Mirroring)
+    }
+
+    /// The longest time since the source has answered for a [reported](Self::reported) partition; `None` if one has had no answer.
+    #[must_use]
+    pub fn source_age(&self) -> Option<Duration> {
+        let ages = self.reported().map(|it| it.source_end_age_ms);
+        let oldest = ages.reduce(|oldest, age| Some(oldest?.max(age?)))?;
+        oldest.map(Duration::from_millis)
+    }
+
+    /// The number of offsets that the source had deleted before they were copied.
+    #[must_use]
+    pub fn lost_offsets(&self) -> i64 {
+        let ranges = self.partitions.iter().flat_map(|it| &it.lost);
+        ranges.fold(0, |sum: i64, it| {
+            sum.saturating_add(it.1.saturating_sub(it.0))
+        })
+    }
+
     fn of(merged: &Merged<'_>) -> Self {
         let (topic, setting) = (merged.topic, merged.topic.state());
         // The limit keeps a wrong report from using up the memory.
@@ -201,8 +257,7 @@ impl TopicStatus {
             MirrorState::Copy => State::Mirroring,
             _ => State::Paused,
         };
-        let mut lags = partitions.iter().map(|it| it.lag);
-        let lag = lags.try_fold(0, |sum: i64, lag| Some(sum.saturating_add(lag?)));
+        let lag = total(partitions.iter().map(|it| it.lag));
         Self {
             name: topic.name.clone(),
             lag: lag.filter(|_| state == State::Mirroring),

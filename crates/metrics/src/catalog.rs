@@ -10,6 +10,7 @@ pub mod controller;
 pub mod coordinators;
 pub mod dead_letters;
 pub mod disks;
+pub mod linking;
 pub mod logs;
 pub mod mirror;
 pub mod placeholders;
@@ -37,6 +38,7 @@ pub static SECTIONS: &[&Section] = &[
     &scrub::SECTION,
     &tiering::SECTION,
     &backup::SECTION,
+    &linking::SECTION,
     &coordinators::SECTION,
     &dead_letters::SECTION,
     &quotas::SECTION,

@@ -48,6 +48,7 @@ impl Thread {
             .node
             .set_mirror_reporter(Arc::<Reporter>::clone(&reporter));
         dispatch.node.add_health_source(reporter);
+        dispatch.metrics.attach_links(&service);
         let (stop, stopping) = crossbeam_channel::bounded(0);
         let (shared, running) = (Arc::clone(shared), Arc::clone(&service));
         let run = dispatch

@@ -2,7 +2,7 @@
 
 use ottla_linking::{LinkStatus, State, Status, Subject, TopicStatus};
 use ottla_node::health::{HealthSource, LASTING, Problem, Severity};
-use ottla_types::Mono;
+use ottla_types::{Mono, text::joined};
 
 use super::Reporter;
 
@@ -22,6 +22,7 @@ impl HealthSource for Reporter {
         }));
         let status = Status::of(&[report]);
         for link in &status.links {
+            problems.extend(progress(link, is_first));
             of_link(link, is_first, problems);
             link.topics
                 .iter()
@@ -35,6 +36,32 @@ impl HealthSource for Reporter {
                 .push(Problem::new(Severity::Notice, "topics are sealed", text).of_topic(topic));
         }
     }
+}
+
+/// The notice with the states and the lag of the partitions that this broker leads. It is given even if all is well.
+fn progress(link: &LinkStatus, is_first: bool) -> Option<Problem> {
+    let count = |state: State| -> usize {
+        let topics = link.topics.iter().filter(|it| it.state == state);
+        topics.map(|it| it.reported().count()).sum()
+    };
+    let counts = State::ALL.map(|state| (count(state), state.name()));
+    let counts = counts.iter().filter(|it| it.0 > 0);
+    let counts = joined(counts.map(|(count, state)| format!("{count} {state}")));
+    let name = &link.name;
+    let text = match link.reported_lag() {
+        _ if is_first && link.copies().next().is_none() => {
+            format!("The link {name} copies no topic.")
+        }
+        _ if counts.is_empty() => return None,
+        Some(lag) => format!(
+            "The link {name} has a lag of {lag} offset(s) in the partitions that it copies here: {counts}."
+        ),
+        None => format!(
+            "The link {name} has an unknown lag in the partitions that it copies here: {counts}."
+        ),
+    };
+    let brief = "this cluster has links to other clusters";
+    Some(Problem::new(Severity::Notice, brief, text))
 }
 
 fn of_link(link: &LinkStatus, is_first: bool, problems: &mut Vec<Problem>) {
@@ -104,12 +131,7 @@ fn of_topic(link: &str, topic: &TopicStatus, is_first: bool, problems: &mut Vec<
         }
         _ => {}
     }
-    let lost: i64 = topic
-        .partitions
-        .iter()
-        .flat_map(|it| &it.lost)
-        .map(|it| it.1 - it.0)
-        .sum();
+    let lost = topic.lost_offsets();
     if lost > 0 {
         add(
             Severity::Notice,

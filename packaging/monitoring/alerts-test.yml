@@ -1,0 +1,65 @@
+# Tests of the rules for links: promtool test rules packaging/monitoring/alerts-test.yml
+rule_files: [alerts.yml]
+tests:
+  - name: a failure that only one leader knows
+    interval: 1m
+    input_series:
+      - {series: 'ottla_link_copy_state{job="ottla",instance="1",link="dr",topic="t",state="MIRRORING"}', values: 1x30}
+      - {series: 'ottla_link_copy_state{job="ottla",instance="2",link="dr",topic="t",state="FAILED"}', values: 1x30}
+      - {series: 'ottla_link_partitions{job="ottla",instance="1",link="dr",topic="t"}', values: 2x30}
+      - {series: 'ottla_link_measured_partitions{job="ottla",instance="1",link="dr",topic="t"}', values: 1x30}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: OttlaLinkLagUnknown}
+      - eval_time: 3m
+        alertname: OttlaLinkCopyFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ottla, link: dr, topic: t}
+            exp_annotations:
+              summary: The copy t of the link dr has failed, and waits for an operator.
+              description: "Run: ottla cluster-mirrors --describe"
+
+  - name: a leader that stops reporting, beside a paused copy
+    interval: 1m
+    input_series:
+      - {series: 'ottla_link_partitions{job="ottla",instance="1",link="dr",topic="t"}', values: 2x40}
+      - {series: 'ottla_link_measured_partitions{job="ottla",instance="1",link="dr",topic="t"}', values: 1x40}
+      - {series: 'ottla_link_measured_partitions{job="ottla",instance="2",link="dr",topic="t"}', values: 1x15 stale}
+      - {series: 'ottla_link_copy_state{job="ottla",instance="1",link="dr",topic="p",state="PAUSED"}', values: 1x40}
+      - {series: 'ottla_link_partitions{job="ottla",instance="1",link="dr",topic="p"}', values: 1x40}
+      - {series: 'ottla_link_measured_partitions{job="ottla",instance="1",link="dr",topic="p"}', values: 0x40}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: OttlaLinkLagUnknown}
+      - eval_time: 30m
+        alertname: OttlaLinkLagUnknown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ottla, link: dr}
+            exp_annotations:
+              summary: The lag of 1 copies of the link dr is unknown.
+              description: "Run: ottla cluster-mirrors --describe"
+
+  - name: the lag of all brokers together
+    interval: 1m
+    input_series:
+      - {series: 'ottla_link_lag{job="ottla",instance="1",link="dr",topic="t"}', values: 600000x40}
+      - {series: 'ottla_link_lag{job="ottla",instance="2",link="dr",topic="t"}', values: 0x19 600000x20}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: OttlaLinkBehind}
+      - eval_time: 36m
+        alertname: OttlaLinkBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ottla, link: dr}
+            exp_annotations: {summary: The link dr is at least 1.2M offsets behind its source.}
+
+  - name: a loss is reported once, also if its partition gets another leader
+    interval: 1m
+    input_series:
+      - {series: 'ottla_link_lost_offsets{job="ottla",instance="1",link="dr",topic="t"}', values: 0x19 5x20 stale}
+      - {series: 'ottla_link_lost_offsets{job="ottla",instance="2",link="dr",topic="t"}', values: 0x44 5x30}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: OttlaLinkLostRecords}
+      - {eval_time: 58m, alertname: OttlaLinkLostRecords}
+      - eval_time: 22m
+        alertname: OttlaLinkLostRecords
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ottla, link: dr, topic: t}
+            exp_annotations: {summary: The source of the link dr has deleted records of t before they were copied.}
