@@ -29,6 +29,7 @@ mod format;
 mod guard;
 mod history;
 mod lag;
+mod linking;
 mod links;
 mod mirrors;
 mod node_identity;

@@ -1,11 +1,13 @@
-//! The mirrors that copy to and from this cluster.
+//! The links and mirrors that copy to and from this cluster.
 
 use askama::Template;
 use axum::{Router, response::Response};
 
 use crate::{
     error::{Error, Result},
-    format, links,
+    format,
+    linking::{Links, SHOWN},
+    links,
     mirrors::{Mirrors, Traces},
     routing::get,
     ui::{Frame, Section, render},
@@ -20,6 +22,7 @@ pub(super) fn routes() -> Router {
 #[template(path = "mirrors/page.html")]
 struct Page {
     frame: Frame,
+    cluster_links: Links,
     mirrors: Mirrors,
     traces: Vec<Traces>,
     group_error: Option<Error>,
@@ -27,12 +30,14 @@ struct Page {
 
 async fn show(visit: Visit) -> Result<Response> {
     let snapshot = visit.snapshot().await?;
-    let (mirrors, traces) = tokio::join!(
+    let (cluster_links, mirrors, traces) = tokio::join!(
+        Links::load(visit.admin(), &snapshot),
         Mirrors::find(&visit, &snapshot),
         Traces::find(visit.admin(), &snapshot)
     );
     render(&Page {
         frame: visit.frame(Section::Mirrors, "Mirrors").showing(&snapshot),
+        cluster_links,
         mirrors,
         traces,
         group_error: snapshot.group_error.clone(),

@@ -13,6 +13,7 @@ use crate::{
     format,
     history::Series,
     lag::Lag,
+    linking::Links,
     links,
     mirrors::Mirrors,
     routing::get,
@@ -39,6 +40,7 @@ struct Page<'a> {
     verdict: Verdict,
     charts: Vec<Chart>,
     groups: Vec<(&'a Group, TimeLag)>,
+    cluster_links: Links,
     mirrors: Mirrors,
     topics: Vec<(&'a str, &'a Topic)>,
     brokers: BrokerTable<'a>,
@@ -82,7 +84,8 @@ async fn overview(visit: Visit) -> Result<Response> {
     groups.truncate(TOP);
     let backlogs = groups.iter().map(|it| &it.backlog).collect();
     let age_ms: i64 = snapshot.began.elapsed().as_millis().saturate();
-    let (times, mirrors) = tokio::join!(
+    let (cluster_links, times, mirrors) = tokio::join!(
+        Links::load(visit.admin(), &snapshot),
         visit.time_lags(backlogs, format::now_ms() - age_ms),
         Mirrors::find(&visit, &snapshot)
     );
@@ -116,6 +119,7 @@ async fn overview(visit: Visit) -> Result<Response> {
         verdict: Verdict::full(&visit, &health).live(),
         charts,
         groups: groups.into_iter().zip(times).collect(),
+        cluster_links,
         mirrors,
         topics,
         brokers: BrokerTable::new(&snapshot, &health, visit.listing("id")),

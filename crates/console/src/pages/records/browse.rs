@@ -22,7 +22,7 @@ use super::{
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    format, links,
+    format, linking, links,
     ui::{Frame, TopicHeader, render},
 };
 
@@ -38,6 +38,8 @@ struct Page<'a> {
     header: TopicHeader,
     context: &'a Context,
     is_live: bool,
+    /// Whether a link has closed the topic to producers.
+    is_closed: bool,
     /// `None` if the URL is invalid.
     selection: Option<Selection>,
     list: Result<List>,
@@ -87,7 +89,9 @@ async fn show(context: &Context, is_live: bool) -> Result<Response> {
         Err(error) => error.status,
         Ok(_) => StatusCode::OK,
     };
+    let state = linking::state_of(context.visit.admin(), context.topic.name()).await;
     let page = render(&Page {
+        is_closed: linking::closure(state).is_some(),
         frame: context.frame(if is_live { "Live tail" } else { "Records" }),
         header: context.header(),
         context,

@@ -9,15 +9,18 @@ use axum::http::StatusCode;
 use ottla_client::{
     Admin, ConfigEntry, ConfigResource, Isolation, TopicPartition, admin::OffsetQuery,
 };
+use ottla_types::cluster_mirror::{CopyOf, LINK, MirrorState, STATE};
 use tokio::time::timeout;
 
 use crate::{error::Error, format, snapshot::Topic};
 
-const KEYS: [&str; 4] = [
+const KEYS: [&str; 6] = [
     "cleanup.policy",
     "retention.ms",
     "retention.bytes",
     ottla_types::system_topics::RESTORE_IN_PROGRESS,
+    STATE,
+    LINK,
 ];
 /// The longest wait. The values that take longer are unknown.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -39,6 +42,9 @@ struct Cleanup {
     max_age_ms: Option<i64>,
     max_bytes: Option<i64>,
     is_being_restored: bool,
+    mirror_state: MirrorState,
+    /// Whether the topic is a copy whose log start follows the source's, so that its limits do not apply.
+    follows_source: bool,
 }
 
 impl Contents {
@@ -145,6 +151,20 @@ impl Contents {
             .is_some_and(|it| it.is_being_restored)
     }
 
+    pub(super) fn mirror_state(&self, topic: &str) -> MirrorState {
+        let cleanup = self.cleanups.get(topic);
+        cleanup.map(|it| it.mirror_state).unwrap_or_default()
+    }
+
+    /// The badge of a topic that a link has closed.
+    pub(super) fn closed_as(&self, topic: &str) -> Option<&'static str> {
+        match self.mirror_state(topic) {
+            MirrorState::Open => None,
+            MirrorState::Sealed => Some("sealed"),
+            _ => Some("copy"),
+        }
+    }
+
     pub(super) fn policy(&self, topic: &str) -> &'static str {
         match self.cleanups.get(topic).map(|it| (it.compacts, it.deletes)) {
             Some((true, true)) => "compact, delete",
@@ -165,6 +185,9 @@ impl Contents {
         let Some(cleanup) = self.cleanups.get(topic) else {
             return UNKNOWN.to_owned();
         };
+        if cleanup.follows_source {
+            return "As the source".to_owned();
+        }
         match (
             cleanup.max_age_ms.map(format::duration),
             cleanup.max_bytes.map(format::bytes),
@@ -177,9 +200,13 @@ impl Contents {
 
 impl Cleanup {
     fn described(entries: &[ConfigEntry]) -> Option<Self> {
-        let [policy, ms, bytes, restore] =
+        let [policy, ms, bytes, restore, state, link] =
             KEYS.map(|key| entries.iter().find(|it| it.name == key)?.value.as_deref());
+        let mirror_state = state.map(MirrorState::named).unwrap_or_default();
+        let copy_of = link.and_then(CopyOf::parse);
         Some(Self {
+            mirror_state,
+            follows_source: mirror_state.is_copy() && copy_of.is_none_or(|it| it.follows_start),
             is_being_restored: restore.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             ..Self::new(policy?, ms?.parse().ok()?, bytes?.parse().ok()?)
         })
@@ -195,6 +222,8 @@ impl Cleanup {
             max_age_ms: limit(retention_ms),
             max_bytes: limit(retention_bytes),
             is_being_restored: false,
+            mirror_state: MirrorState::Open,
+            follows_source: false,
         }
     }
 }

@@ -6,6 +6,7 @@ use askama::Template;
 use axum::response::Response;
 use ottla_client::{Admin, NewPartitions};
 use ottla_operations::deleted::DeletionPolicy;
+use ottla_types::cluster_mirror::MirrorState;
 use serde_json::json;
 
 use super::{
@@ -16,7 +17,7 @@ use crate::{
     change::{Change, Done, settle},
     error::{Error, Result},
     form::Fields,
-    format,
+    format, linking,
     links::{self, Name},
     snapshot::total,
     ui::{Frame, Section, TopicHeader, TopicTab, render},
@@ -37,6 +38,7 @@ struct Page {
     protection: Option<String>,
     /// The reason why the pattern of protected topics forbids a deletion.
     deletion_refusal: Option<String>,
+    mirror_state: MirrorState,
 }
 
 pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
@@ -53,6 +55,7 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
         path: links::topic(&name),
         protection,
         deletion_refusal: policy.and_then(|it| it.refusal(&name)),
+        mirror_state: linking::state_of(visit.admin(), &name).await,
         name,
         partitions: topic.partitions.len(),
         replicas: replicas.min().unwrap_or(1),
@@ -278,7 +281,10 @@ pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Resu
         settle(|| async { Described::load(admin, &name).await.is_err() }).await;
         Ok(Done::new(format!("Deleted the topic {name}."), "/topics"))
     };
-    let change = change_of(&topic, "Delete topic");
+    let mut change = change_of(&topic, "Delete topic");
+    if linking::state_of(admin, &name).await.is_copy() {
+        change = change.warning("The topic is a link's copy. The link then reports it as failed, and copies it again only after --recover.");
+    }
     with_consequences(change, admin, std::slice::from_ref(&name))
         .await
         .fact("Partitions", topic.partitions.len())

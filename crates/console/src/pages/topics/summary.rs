@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    format,
+    format, linking,
     links::Name,
     visit::Visit,
 };
@@ -49,6 +49,7 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         .then(|| "The topic is being restored, and refuses writes.".to_owned());
     let problems = restore
         .into_iter()
+        .chain(linking::closure(contents.mirror_state(&name)).map(str::to_owned))
         .chain(unhealthy)
         .chain(error.map(|it| format!("Some figures are unknown: {it}")));
     let figures = json!({

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, Isolation, TopicPartition, admin::OffsetQuery};
+use ottla_client::{Admin, ClientError, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery};
 
 use super::delete_unused::listed;
 use crate::{
@@ -88,6 +88,17 @@ async fn unread<'a>(
         if !matches!(owner, Ok(None)) {
             rows.remove(name);
             first_error = first_error.or_else(|| owner.err());
+        }
+    }
+    // A link's copy has no readers until the switch.
+    for (name, state) in names.iter().zip(admin.mirror_states(&names).await) {
+        let is_hidden = |it: &ClientError| it.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        if state
+            .as_ref()
+            .map_or_else(|it| !is_hidden(it), |it| it.is_copy())
+        {
+            rows.remove(name);
+            first_error = first_error.or_else(|| state.err());
         }
     }
     for (partition, newest) in admin
