@@ -2,6 +2,7 @@
 
 use ottla_config::{BrokerConfig, describe_topic};
 use ottla_types::{
+    cluster_mirror::STATE_TOPIC,
     system_topics::{CATALOGUE_TOPIC, OWNER, Protection, Rule, SystemTopic, set_command},
     text::Escaped,
 };
@@ -66,8 +67,12 @@ fn deviations_of(image: &Image, config: &BrokerConfig, topic: &Topic) -> Vec<Dev
     }));
     let count = topic.partitions.len();
     if row.has_one_partition && count > 1 {
-        let remedy = "Ottla uses only partition 0, but other registries refuse the topic. Copy the schemas to a registry on \
-                      a new topic with `ottla schemas import`.";
+        let remedy = if name == STATE_TOPIC {
+            "Links use only partition 0. Stop and delete all links, and then delete the topic."
+        } else {
+            "Ottla uses only partition 0, but other registries refuse the topic. Copy the schemas to a registry on a new \
+             topic with `ottla schemas import`."
+        };
         found.push(deviation(
             format!("one partition, not {count}"),
             remedy.to_owned(),

@@ -142,6 +142,9 @@ const WRITABLE: &[Rule] = &[
     Rule::exactly(RESTORE_IN_PROGRESS, "false"),
 ];
 
+/// The rule for topics with a fixed name. A link copies and seals marked topics, such as the registry's, but none of these.
+const UNLINKED: &[Rule] = &[Rule::exactly(cluster_mirror::STATE, "open")];
+
 /// All system topics. Those with a fixed name are exempt from the topic policy, and are neither mirrored nor backed up.
 pub const SYSTEM_TOPICS: &[SystemTopic] = {
     use Identity::{Mark, Name};
@@ -267,7 +270,11 @@ impl SystemTopic {
         } else {
             &[]
         };
-        self.retention.iter().chain(writable)
+        let unlinked = match self.identity {
+            Identity::Name(_) if self.has_fixed_partitions() => UNLINKED,
+            _ => &[],
+        };
+        self.retention.iter().chain(writable).chain(unlinked)
     }
 
     /// The message that refuses a change of `topic`. `consequence` follows "so".

@@ -8,7 +8,10 @@ mod site;
 use ottla_client::{AlterConfig, ConfigResource, ErrorCode, NewPartitions, TopicPartition};
 use ottla_config::{Scope, find, keys};
 use ottla_test_wait::retry;
-use ottla_types::system_topics::{OWNER, OwnSetting, Protection, SYSTEM_TOPICS, SystemTopic};
+use ottla_types::{
+    cluster_mirror::STATE,
+    system_topics::{OWNER, OwnSetting, Protection, SYSTEM_TOPICS, SystemTopic},
+};
 
 use self::{features::Features, site::Site};
 
@@ -23,6 +26,7 @@ const EXTREMES: [&[&str]; 2] = [
         "LogAppendTime",
         "gzip",
         "*",
+        "sealed",
     ],
     &["100000000", "false", "compact", "0", "CreateTime", "zstd"],
 ];
@@ -61,7 +65,10 @@ fn no_setting_of_a_system_topic_breaks_its_feature() {
     let topics = features.system_topics();
     for values in EXTREMES {
         for (topic, row) in &topics {
-            for (key, value) in changes(values).filter(|it| !is_left_to_health(row, it.0, it.1)) {
+            // A promote seals a marked topic on purpose.
+            let is_promote = |key| key == STATE && SystemTopic::named(topic).is_none();
+            let is_tried = |it: &(_, _)| !is_left_to_health(row, it.0, it.1) && !is_promote(it.0);
+            for (key, value) in changes(values).filter(is_tried) {
                 try_alter(&features.site, topic, AlterConfig::set(key, value));
             }
         }

@@ -1,6 +1,6 @@
 //! The checks that ask the running cluster. All of its requests only read.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use ottla_client::{
     Admin, ClientConfig, ClientError, ConfigEntry, ConfigResource, Connector, ErrorCode,
@@ -10,6 +10,7 @@ use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_login::{System, TlsRole};
 use ottla_metadata::MetadataVersion;
 use ottla_quorum::check_feature_level;
+use ottla_types::cluster_mirror::{MirrorState, STATE};
 
 use super::{
     Arguments,
@@ -221,10 +222,40 @@ impl Cluster<'_> {
                 format_args!("The settings of {}: {cause}", some_of(&unread)),
             );
         }
+        self.read_mirror_states(stored, &unread, report).await;
         match self.admin.describe_acls(&AclFilter::default()).await {
             Ok(acls) => stored.acl_hosts = acls.into_iter().map(|it| it.host).collect(),
             Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => {}
             Err(error) => report.add(Kind::NotChecked, format_args!("The ACLs: {error}")),
+        }
+    }
+
+    /// Adds `ottla.mirror.state`, which is described only by name. The topics in `unread` have been reported already.
+    async fn read_mirror_states(
+        &self,
+        stored: &mut Stored,
+        unread: &[String],
+        report: &mut Report,
+    ) {
+        let unread = BTreeSet::from_iter(unread);
+        let topics = stored.topics.iter_mut().filter(|it| !unread.contains(it.0));
+        let (names, topics): (Vec<&str>, Vec<&mut Topic>) =
+            topics.map(|it| (&**it.0, it.1)).unzip();
+        let mut failure = None;
+        for (topic, state) in topics
+            .into_iter()
+            .zip(self.admin.mirror_states(&names).await)
+        {
+            match state {
+                Ok(MirrorState::Open) => {}
+                Ok(state) => drop(topic.settings.insert(STATE.into(), state.name().into())),
+                Err(error) if is_deleted(&error) => {}
+                Err(error) => failure = Some(error),
+            }
+        }
+        if let Some(error) = failure {
+            let text = format_args!("Whether topics are copies of another cluster's: {error}");
+            report.add(Kind::NotChecked, text);
         }
     }
 }

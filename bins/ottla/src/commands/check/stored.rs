@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_config::{BrokerConfig, ConfigMap, Scope, invalid_keys, no_dynamic_effect};
 use ottla_metadata::{ConfigKind, Image, MetadataVersion};
-use ottla_types::system_topics::OwnSetting;
+use ottla_types::{
+    cluster_mirror::{MirrorState, STATE},
+    system_topics::OwnSetting,
+};
 
 use super::report::{Kind, Report, some_of};
 
@@ -84,6 +87,7 @@ impl Stored {
         self.check_broker_settings(config, report);
         self.check_tiered_topics(config, report);
         self.check_erasable_settings(report);
+        self.check_linked_topics(report);
         if config.identity.roles.broker {
             self.check_topics(report);
             self.check_dead_letters(config, report);
@@ -205,6 +209,30 @@ impl Stored {
                 Kind::Warning,
                 format_args!("Apache Kafka would erase the topic setting {key} if it ran on this node or on a controller. It is set for {names}."),
                 "Before that, save the output of ottla configs --describe --entity-type topics. Set the values again afterwards.",
+            );
+        }
+    }
+
+    /// Names the topics that only Ottla keeps closed to producers.
+    fn check_linked_topics(&self, report: &mut Report) {
+        let state = |it: &Topic| {
+            let value = it.settings.get(STATE);
+            value.map_or(MirrorState::Open, |it| MirrorState::named(it))
+        };
+        let effect =
+            "Apache Kafka would open them to producers if it ran on this node or on a controller";
+        if let Some(names) = self.topics_where(|it| state(it).is_copy()) {
+            report.advise(
+                Kind::Warning,
+                format_args!("These topics are copies of another cluster's topics: {names}. {effect}, and they would stop following their source."),
+                "Before that, end each link with ottla cluster-mirrors --promote or --stop, and then --delete.",
+            );
+        }
+        if let Some(names) = self.topics_where(|it| state(it) == MirrorState::Sealed) {
+            report.advise(
+                Kind::Warning,
+                format_args!("These topics are sealed, since a promote has moved them to another cluster: {names}. {effect}."),
+                "Before that, delete them, or deny their producers Write with ottla acls.",
             );
         }
     }

@@ -6,13 +6,13 @@ use ottla_test_wait::block_on;
 use ottla_types::system_topics::{
     Identity, OWNER, Protection, REGISTRY_COPY, SYSTEM_TOPICS, SystemTopic,
 };
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 
 use super::site::{Site, tiered};
 
 pub(super) struct Features {
     pub(super) site: Site,
-    /// The source of a mirror.
+    /// The source of a mirror and of a link.
     source: Site,
     /// The schema id of each round. A round also adds one record to each topic.
     ids: Vec<i64>,
@@ -56,6 +56,16 @@ impl Features {
             coordinated: None,
             _bucket: bucket,
         };
+        let source = features.source.cluster.bootstrap_servers();
+        let file = NamedTempFile::new().unwrap();
+        let settings = format!(
+            "bootstrap.servers={source}\ntopics.include=far\ntopics.exclude=_schemas\ngroups.include=none\nsync.interval.ms=500"
+        );
+        std::fs::write(&file, settings).unwrap();
+        features.site.ok(&format!(
+            "cluster-mirrors --mirror dr --create --mirror-config {}",
+            file.path().display()
+        ));
         features.use_all();
         features
     }
@@ -155,6 +165,11 @@ impl Features {
                 check("A.far");
             },
         );
+
+        site.await_output("get-offsets --topic far", &format!("far:0:{count}"));
+        check("far");
+        site.ok("cluster-mirrors --mirror dr --pause");
+        site.ok("cluster-mirrors --mirror dr --resume");
 
         site.ok(
             "consumer-groups --reset-offsets --execute --group readers --topic paid --to-latest",

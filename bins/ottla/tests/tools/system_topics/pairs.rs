@@ -276,3 +276,65 @@ fn check_names_the_settings_that_apache_kafka_would_erase() {
     };
     assert!(findings.iter().any(|it| is_named(&it.1)), "{findings:?}");
 }
+
+#[test]
+fn check_names_the_copies_and_sealed_topics_that_apache_kafka_would_open() {
+    let node = Server::start_new();
+    let address = node.address().to_owned();
+    for state in ["paused", "sealed", "open"] {
+        let options = format!("--topic is-{state} --config ottla.mirror.state={state}");
+        run(
+            &address,
+            &format!("topics --bootstrap-server {{B}} --create {options}"),
+        )
+        .ok();
+    }
+    // A node with another directory gets the topics from the brokers.
+    let empty = TempDir::new().unwrap();
+    let meta = std::fs::read_to_string(node.directory().join("meta.properties")).unwrap();
+    let id = meta.lines().find_map(|it| it.strip_prefix("cluster.id="));
+    let mut other = server::command(empty.path(), "127.0.0.1:0");
+    other.env("CLUSTER_ID", id.unwrap());
+    let asked = server::check(&other, &["--bootstrap-server", &address]);
+    let directory = node.stop();
+    let read = server::check(&server::command(directory.path(), "127.0.0.1:0"), &[]);
+    for (_, findings) in [asked, read] {
+        for text in [
+            "copies of another cluster's topics: is-paused. Apache Kafka would open them",
+            "another cluster: is-sealed. Apache Kafka would open them",
+        ] {
+            let is_named = findings
+                .iter()
+                .any(|it| it.0 == "warning" && it.1.contains(text));
+            assert!(is_named, "{findings:?}");
+        }
+    }
+}
+
+#[test]
+fn a_mirror_neither_seals_its_copy_nor_opens_a_sealed_one() {
+    let source = Site::start(Broker::builder().topic("t", 1));
+    let target = Site::start(Broker::builder());
+    let state = || {
+        target
+            .admin(async |it| it.mirror_states(&["A.t"]).await)
+            .remove(0)
+            .unwrap()
+            .name()
+    };
+    source
+        .run_with_input("console-producer --topic t", "plain")
+        .ok();
+    source.ok("configs --alter --topic t --add-config ottla.mirror.state=sealed");
+    source.mirror_to(&target, "config.properties.exclude=none", |_| {
+        target.await_output("console-consumer --topic A.t --partition 0 --offset 0 --max-messages 1 --timeout-ms 3000 --command-property allow.auto.create.topics=false", "plain");
+    });
+    assert_eq!(state(), "open");
+    source
+        .ok("configs --alter --topic t --add-config ottla.mirror.state=open,retention.ms=77777777");
+    target.ok("configs --alter --topic A.t --add-config ottla.mirror.state=sealed");
+    source.mirror_to(&target, "config.properties.exclude=none", |_| {
+        target.await_output("configs --describe --topic A.t", "retention.ms=77777777");
+    });
+    assert_eq!(state(), "sealed");
+}
