@@ -37,7 +37,7 @@ def names_of(known: Collection[str]) -> Callable[[str], list[str]]:
 
 
 def parse_options() -> scenario.Options:
-    parts = [*(workload.name for workload in WORKLOADS), "growth"]
+    parts = [*(workload.name for workload in WORKLOADS), "growth", "link"]
     parser = argparse.ArgumentParser(prog="cargo xtask soak", description=__doc__, allow_abbrev=False)
     parser.add_argument("--binary", "--ottla", type=Path, required=True, metavar="PATH", help="the server; xtask builds one by default")
     parser.add_argument("--seed", type=int, default=random.randrange(1, 10**9), help="selects the faults; random by default")

@@ -26,6 +26,8 @@ class Workload:
     library = JAVA
     partitions = 1
     interval_s = 1.0
+    # Whether the link copies the topic.
+    is_linked = True
     node_settings: Mapping[str, str] = {}
     topic_settings: Mapping[str, str] = {}
     producer_settings: Mapping[str, object] = {}
@@ -57,7 +59,11 @@ class Workload:
 
     def check(self) -> None:
         """Runs after each round, on the recovered cluster, while `write` is paused."""
-        self.history.check_log(self.read())
+        self.check_rows(self.read())
+
+    def check_rows(self, rows: Sequence[Row]) -> None:
+        """Checks a complete read of the topic, or of its copy."""
+        self.history.check_log(rows)
 
     def evidence(self) -> dict[str, int]:
         """Counts that prove that the feature was active. None may be zero at the end of the run."""

@@ -103,7 +103,7 @@ class Cluster:
         self.bucket.mkdir()
         self.nodes: dict[int, Node] = {}
         self.disks: dict[int, machine.Disk] = {}
-        ports = _free_ports()
+        self.free_ports = ports = _free_ports()
         for id in IDS:
             group = None if "filter" in missing else machine.FIRST_GROUP + id
             self.nodes[id] = Node(id, binary, home, Ports(*(next(ports) for _ in Ports._fields)), group)
@@ -116,7 +116,7 @@ class Cluster:
         bootstrap = ",".join(f"127.0.0.1:{node.ports.clients}" for node in self.nodes.values())
         self.admin = Login(bootstrap, "PLAIN", "admin", secrets.token_hex(8), ca=self.authority.certificate)
         self.application = Login(bootstrap, "SCRAM-SHA-256", "application", secrets.token_hex(8), ca=self.authority.certificate)
-        self._tool_settings = self.admin.write_properties(home / "admin.properties")
+        self.tool_settings = self.admin.write_properties(home / "admin.properties")
 
     def format(self, settings: dict[str, str]) -> None:
         shared = SETTINGS | self.authority.server_settings("node") | settings | {
@@ -142,7 +142,7 @@ class Cluster:
             node.start()
 
     def tool(self, name: str, *args: str, codes: Collection[int] = (0,)) -> str:
-        argv = [self.binary, name, "--bootstrap-server", self.admin.bootstrap, "--command-config", self._tool_settings, *args]
+        argv = [self.binary, name, "--bootstrap-server", self.admin.bootstrap, "--command-config", self.tool_settings, *args]
         try:
             return process.run(argv, PATIENCE_S, codes=codes)
         except Failure as failure:

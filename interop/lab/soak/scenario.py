@@ -16,6 +16,7 @@ from . import faults, machine, replicas, undelete
 from .agents import JAVA, LIBRDKAFKA, Agent
 from .context import Context, Partition
 from .growth import Growth
+from .link import Link
 from .load import PREFIX, Load
 from .nodes import IDS, Cluster
 from .verdicts import Verdicts
@@ -74,6 +75,7 @@ class Soak:
         self._wait_for_tool("acls", "--add", "--allow-principal", f"User:{cluster.application.user}", "--operation", "All",
                             "--resource-pattern-type", "prefixed", "--topic", PREFIX, "--group", PREFIX, "--transactional-id", PREFIX)
         self._workloads = [workload(context) for workload in chosen]
+        self._link = None if "link" in without else Link(stack, context, self._workloads)
         self._load = stack.enter_context(closing(Load(self._workloads, self._timeline)))
         self._timeline.guards.append(self._load.guard)
         self._growth = Growth(context, is_enforced="growth" not in without)
@@ -89,6 +91,8 @@ class Soak:
         self._timeline.guards.append(verdicts.guard)
         for number, pair in enumerate(faults.schedule(self._context.seed, names), 1):
             self._timeline.note(f"round {number}")
+            if self._link:
+                self._link.begin_round(number)
             faults.Round(self._context, self._load, number, pair, self._checked).run(verdicts)
             staged.update(it.fault for it in pair)
             figures, elapsed = self._check(), (time.monotonic() - started) / 60
@@ -99,6 +103,8 @@ class Soak:
         if "outage" in names and not verdicts.confirmed:
             raise Failure("no verdict was checked during a stall")
         totals: dict[str, Mapping[str, int]] = {"faults": staged, "health": {"verdicts during stalls": verdicts.confirmed}}
+        if self._link:
+            totals["link"] = self._link.evidence()
         for name, counts in {**{it.name: it.evidence() for it in self._workloads}, **totals}.items():
             print(f"{name:>13}: " + ", ".join(f"{count} {what}" for what, count in counts.items()))
 
@@ -115,6 +121,8 @@ class Soak:
         self._checked = replicas.check(self._context)
         for workload in self._workloads:
             workload.check()
+        if self._link:
+            self._link.check()
         self._timeline.eventually("a healthy cluster", self._context.cluster.require_healthy)
         undelete.purge_all(self._context)
         usage = self._growth.check()

@@ -6,7 +6,7 @@ import base64
 import dataclasses
 import http.client
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import closing, suppress
 
 from ..process import Failure
@@ -41,8 +41,11 @@ class Compaction(Workload):
 
     def check(self) -> None:
         rows = self.read()
-        check_compacted(self.topic, self._written, rows)
+        self.check_rows(rows)
         self._removed = set(self._written).difference(rows)
+
+    def check_rows(self, rows: Sequence[Row]) -> None:
+        check_compacted(self.topic, self._written, rows)
 
     def evidence(self) -> dict[str, int]:
         return {"records cleaned": len(self._removed), "tombstones expired": sum(row.value is None for row in self._removed)}
@@ -65,7 +68,10 @@ class Deletion(Workload):
 
     def check(self) -> None:
         self.context.timeline.eventually(f"the start of {self.topic}", self._check_start)
-        self.history.check_log(self.read(), deleted_below=self._requested)
+        super().check()
+
+    def check_rows(self, rows: Sequence[Row]) -> None:
+        self.history.check_log(rows, deleted_below=self._requested)
 
     def evidence(self) -> dict[str, int]:
         return {"records deleted": self._confirmed}
@@ -227,6 +233,7 @@ class Churn(Workload):
     """Deletes and creates a topic once a round, often while one of its replicas is away."""
 
     name = "churn"
+    is_linked = False
     interval_s = 2.0
     _deleted = _steps_left = 0
 
