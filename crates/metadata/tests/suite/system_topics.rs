@@ -111,7 +111,7 @@ fn a_broken_rule_is_refused_or_reported() {
                 key.parse(rule.value).is_ok() && rule.allows(rule.value),
                 "{rule}"
             );
-            let wrong = ["100", "true", "compact,delete"]
+            let wrong = ["100", "true", "compact,delete", "sealed"]
                 .into_iter()
                 .find(|it| key.parse(it).is_ok())
                 .unwrap();
