@@ -194,3 +194,15 @@ pub(crate) fn fuzz(bytes: &[u8]) {
         assert_eq!(again, Some(change));
     }
 }
+
+#[cfg(test)]
+#[path = "../fuzz/replay.rs"]
+mod replay;
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_corpus_of_the_fuzz_target_passes() {
+        super::replay::replay("linking", crate::fuzz);
+    }
+}
