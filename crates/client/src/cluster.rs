@@ -263,6 +263,11 @@ impl Cluster {
         self.newest().note_leader(topic, index, leader, epoch);
     }
 
+    /// Accepts the next metadata even if its leader epochs are lower than the known ones.
+    pub(crate) fn forget_epochs(&self) {
+        *self.newest() = Newest::default();
+    }
+
     fn newest(&self) -> MutexGuard<'_, Newest> {
         self.newest.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -43,6 +43,8 @@ const METADATA_INTERVAL: (Duration, Duration) =
     (Duration::from_secs(5), Duration::from_millis(200));
 /// The time without metadata after which the client is created again, with the present secrets and certificates.
 const RECONNECT_TIME: Duration = Duration::from_secs(10);
+/// The length of a series of errors after which lower leader epochs are accepted. The source may have been rolled back.
+const DOUBT_TIME: Duration = Duration::from_secs(5);
 
 /// The state of a partition for the report.
 #[derive(Debug, Default)]
@@ -76,6 +78,8 @@ struct Copier<'a> {
     /// The time of the last request for metadata; `None` while one is under way.
     asked_at: Option<Instant>,
     is_stale: bool,
+    /// The time since which each request for metadata has followed an error.
+    stale_since: Option<Instant>,
     /// The earliest time of the next fetch from each broker; `None` while one is under way.
     brokers: BTreeMap<i32, Option<Instant>>,
     /// The end of the pause that the rate limit imposes.
@@ -98,6 +102,7 @@ pub(crate) async fn run(context: &Context<'_>) {
         metadata: None,
         asked_at: Some(Instant::now() - METADATA_INTERVAL.1),
         is_stale: true,
+        stale_since: None,
         brokers: BTreeMap::new(),
         throttled_until: Instant::now(),
         bytes_per_second: None,
@@ -217,6 +222,14 @@ impl Copier<'_> {
         let Some((fetcher, _)) = self.fetcher.clone() else {
             return;
         };
+        let is_in_doubt = |since: &mut Instant| since.elapsed() > DOUBT_TIME;
+        if !self.is_stale {
+            self.stale_since = None;
+        } else if self.stale_since.take_if(is_in_doubt).is_some() {
+            fetcher.forget_epochs();
+        } else {
+            self.stale_since.get_or_insert_with(Instant::now);
+        }
         let topics = BTreeSet::from_iter(self.partitions.keys().map(|it| Arc::clone(&it.topic)));
         let ask = async move { Event::Metadata(fetcher.metadata(&Vec::from_iter(topics)).await) };
         self.pending.push(ask.boxed_local());
@@ -247,13 +260,17 @@ impl Copier<'_> {
         else {
             return now + TICK;
         };
+        if let Some(id) = self.seen.as_ref().and_then(|it| it.0.foreign_broker) {
+            self.fail_all(&Problem::passing(crate::sync::foreign_broker(id)));
+            return now + TICK;
+        }
         let mut wake_at = now + TICK;
         if now < self.throttled_until {
             return wake_at.min(self.throttled_until);
         }
         // The partitions of each broker that are ready, and whether others have to wait.
         let mut plans = BTreeMap::<i32, (Vec<(FetchPosition, Position)>, bool)>::new();
-        for partition in self.partitions.values_mut().filter(|it| !it.is_fetching) {
+        for partition in (self.partitions.values_mut()).filter(|it| it.fetching_from.is_none()) {
             let leader = match partition.leader(&metadata) {
                 Ok(leader) => leader,
                 Err(problem) => {
@@ -268,7 +285,8 @@ impl Copier<'_> {
                 Some(_) => {
                     let (plan, next) =
                         (plans.entry(leader).or_default(), partition.next_fetch(now));
-                    (partition.is_fetching, plan.1) = (next.is_some(), plan.1 || next.is_none());
+                    partition.fetching_from = next.is_some().then_some(leader);
+                    plan.1 |= next.is_none();
                     plan.0.extend(next);
                 }
             }
@@ -316,16 +334,11 @@ impl Copier<'_> {
         let (context, now_ms) = (self.context, self.context.now_ms());
         let (mut changes, mut outcomes) = (Vec::new(), Vec::new());
         for (name, at, answer) in fetched.answers {
-            let Some(partition) = self
-                .partitions
-                .get_mut(&name)
-                .filter(|it| it.epoch == at.epoch)
-            else {
+            let has_asked = |it: &&mut Partition| it.fetching_from == Some(fetched.broker);
+            let Some(partition) = self.partitions.get_mut(&name).filter(has_asked) else {
                 continue;
             };
-            if !std::mem::take(&mut partition.is_fetching) {
-                continue;
-            }
+            partition.fetching_from = None;
             self.is_stale |= matches!(answer, Answer::Failed(_));
             let mut round = Round {
                 records: &context.store.read(),

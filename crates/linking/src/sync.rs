@@ -9,7 +9,7 @@ mod topics;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use ottla_client::Admin;
+use ottla_client::{Admin, ClientError, ErrorCode};
 use ottla_types::text::Escaped;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -91,10 +91,7 @@ async fn step(
     }
     let (topics, remarks) = (&mut Topics::of(context, view), &mut round.remarks);
     if let Some(id) = view.foreign_broker {
-        return Err(Failure(format!(
-            "Broker {id} runs Apache Kafka, which accepts writes to copies and erases their settings. Stop the link's topics \
-             before a node leaves Ottla."
-        )));
+        return Err(Failure(foreign_broker(id)));
     }
     let source = match &memory.source {
         Some(source) => source,
@@ -140,6 +137,7 @@ async fn step(
         target: context.target,
         store: context.store,
         now_ms: context.now_ms(),
+        is_last: false,
     };
     remarks.extend(groups::sync(&sides, &context.settings.groups, &topics.following).await?);
     let orphans = Vec::from_iter(
@@ -152,6 +150,26 @@ async fn step(
     );
     context.store.write(&orphans, context.now_ms()).await?;
     Ok(if has_created { Next::Now } else { Next::Later })
+}
+
+/// The reason why a link waits while the broker `id` of its own cluster runs Apache Kafka.
+pub(crate) fn foreign_broker(id: i32) -> String {
+    format!(
+        "Broker {id} runs Apache Kafka, which accepts writes to copies and erases their settings. Nothing is copied until \
+         that broker is shut down, or runs Ottla."
+    )
+}
+
+/// The text of `error`. A refusal names the missing `right` instead, which Apache Kafka's own text does not.
+fn explain(error: &ClientError, right: &str) -> String {
+    match error.code() {
+        Some(
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+            | ErrorCode::GROUP_AUTHORIZATION_FAILED
+            | ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+        ) => format!("the user needs {right}."),
+        _ => error.to_string(),
+    }
 }
 
 /// Reports a link that cannot run at all.

@@ -19,7 +19,7 @@ fn wait_for_failure(target: &Side, cause: &str) {
     assert!(code != 0 && health.contains(cause), "{health}");
 }
 
-fn copy_directory(from: &Path, to: &Path) {
+pub(crate) fn copy_directory(from: &Path, to: &Path) {
     if to.exists() {
         std::fs::remove_dir_all(to).unwrap();
     }

@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{
-    Admin, Consumer, ConsumerConfig, ErrorCode, Subscription, TopicPartition,
+    Admin, Consumer, ConsumerConfig, ErrorCode, GroupMetadata, OffsetAndMetadata, Producer,
+    ProducerConfig, Subscription, TopicPartition, TransactionConfig,
     admin::groups::CommittedOffset,
 };
 use ottla_test_wait as wait;
@@ -14,6 +15,13 @@ fn at(offset: i64) -> BTreeMap<TopicPartition, CommittedOffset> {
     let mut committed = CommittedOffset::new(offset);
     (committed.leader_epoch, committed.metadata) = (Some(0), "note".to_owned());
     BTreeMap::from([(TopicPartition::new(TOPIC, 0), committed)])
+}
+
+fn consumed(offset: i64) -> BTreeMap<TopicPartition, OffsetAndMetadata> {
+    BTreeMap::from([(
+        TopicPartition::new(TOPIC, 0),
+        OffsetAndMetadata::new(offset),
+    )])
 }
 
 fn commit(side: &Side, group: &str, offset: i64) {
@@ -84,13 +92,71 @@ fn a_group_that_has_moved_keeps_its_own_progress() {
     wait_for_offset(&target, "g", 1);
     let consumer = member(&target, "g");
     commit(&source, "g", 2);
+    target.wait_for_text("has members in this cluster");
+    let results = target
+        .runtime
+        .block_on(consumer.commit_offsets(&consumed(4)));
+    results.unwrap().into_values().for_each(Result::unwrap);
     pass_a_round(&source, &target);
     target.runtime.block_on(consumer.close());
-    commit(&target, "g", 4);
     target.kafka.restart().unwrap();
     pass_a_round(&source, &target);
     target.mirrors("--promote --execute");
     assert_eq!(committed(&target, "g").unwrap().offset, 4);
+}
+
+#[test]
+fn an_offset_that_idle_members_hold_back_stops_a_promote_and_follows_when_they_leave() {
+    let (source, target) = pair();
+    source.write("a=1 b=1");
+    commit(&source, "g", 1);
+    target.link(&source, "");
+    wait_for_offset(&target, "g", 1);
+    let consumer = member(&target, "g");
+    commit(&source, "g", 2);
+    pass_a_round(&source, &target);
+    target.refuses(
+        "--promote --execute",
+        "The group g has members in this cluster",
+    );
+    target.runtime.block_on(consumer.close());
+    wait_for_offset(&target, "g", 2);
+    target.mirrors("--promote --execute");
+}
+
+#[test]
+fn an_offset_in_an_open_transaction_holds_up_only_a_promote() {
+    let (source, target) = pair();
+    source.write("a=1 b=1");
+    commit(&source, "g", 1);
+    let producer = source.runtime.block_on(async {
+        let transactions = TransactionConfig::new("x");
+        let producer =
+            Producer::transactional(source.connector(), ProducerConfig::default(), transactions)
+                .unwrap();
+        producer.init_transactions().await.unwrap();
+        producer.begin_transaction().unwrap();
+        producer
+            .send_offsets_to_transaction(&consumed(2), &GroupMetadata::new("g"))
+            .await
+            .unwrap();
+        producer
+    });
+    target.link(&source, "");
+    wait_for_offset(&target, "g", 1);
+    target.catch_up(&source, TOPIC);
+    wait::until("the promote waits for the transaction", || {
+        let (code, output) =
+            target.try_tool("cluster-mirrors --mirror dr --promote --execute --timeout 1");
+        assert_eq!(code, 1, "{output}");
+        output.contains("unstable offsets")
+    });
+    source
+        .runtime
+        .block_on(producer.commit_transaction())
+        .unwrap();
+    target.mirrors("--promote --execute");
+    assert_eq!(committed(&target, "g").unwrap().offset, 2);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 mod access;
 mod failures;
 mod groups;
+mod model;
 mod observing;
 mod records;
 mod side;

@@ -248,3 +248,19 @@ fn a_tiered_topic_is_copied_from_its_bucket_into_the_targets() {
     source.write("c=1");
     target.assert_equal(&source, TOPIC);
 }
+
+#[test]
+fn a_rate_limit_holds_back_a_copy_until_it_is_lifted() {
+    let (source, target) = pair();
+    // At the limit, each record takes longer than a test may wait.
+    source.write(&format!("a={} ", "x".repeat(900_000)).repeat(3));
+    target.link(&source, "max.bytes.per.second=1024");
+    wait::until("a record is copied", || {
+        target.status(TOPIC)["partitions"][0]["end"] == 1
+    });
+    source.tool("topics --create --topic later");
+    target.wait_for_text("later");
+    assert_eq!(target.offsets(TOPIC, OffsetSpec::Latest), [1]);
+    target.mirrors(&format!("--alter --mirror-config {}", source.link_file("")));
+    target.assert_equal(&source, TOPIC);
+}

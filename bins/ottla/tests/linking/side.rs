@@ -178,6 +178,24 @@ impl Side {
         })
     }
 
+    pub(crate) fn offset(
+        &self,
+        partition: &TopicPartition,
+        spec: OffsetSpec,
+        isolation: Isolation,
+    ) -> i64 {
+        let wanted = std::slice::from_ref(partition);
+        wait::retry(|| {
+            let found = self.admin(async |admin| admin.list_offsets(wanted, spec, isolation).await);
+            found.map(|it| it[partition]).map_err(|it| it.to_string())
+        })
+    }
+
+    /// The high watermark.
+    pub(crate) fn end(&self, partition: &TopicPartition) -> i64 {
+        self.offset(partition, OffsetSpec::Latest, Isolation::ReadUncommitted)
+    }
+
     /// Writes `key=value` words to partition 0, each in a batch of its own. An empty value is a tombstone.
     pub(crate) fn try_write(&self, topic: &str, words: &str) -> Result<(), ClientError> {
         self.runtime.block_on(async {
@@ -259,7 +277,11 @@ impl Side {
                     batches.for_each(&mut Decompressor::new(), |it| {
                         let record = it.record;
                         let details = is_detailed.then(|| {
-                            format!("@{}{:?}", record.timestamp, Vec::from_iter(record.headers))
+                            details(
+                                record.timestamp,
+                                record.value,
+                                &Vec::from_iter(record.headers),
+                            )
                         });
                         words.push(format!(
                             "{}:{}={}{}",
@@ -322,6 +344,16 @@ impl Side {
                 .unwrap()
         })
     }
+}
+
+/// The part of a detailed word that follows the value.
+pub(crate) fn details(
+    timestamp: i64,
+    value: Option<&[u8]>,
+    headers: &[ottla_client::Header<'_>],
+) -> String {
+    let null = if value.is_none() { "null" } else { "" };
+    format!("{null}@{timestamp}{headers:?}")
 }
 
 pub(crate) async fn send(

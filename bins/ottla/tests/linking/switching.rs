@@ -67,6 +67,25 @@ fn a_promote_seals_the_source_and_opens_an_equal_topic() {
 }
 
 #[test]
+fn a_promote_leaves_no_new_topic_behind_unasked() {
+    let (source, target) = pair();
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--pause");
+    source.tool("topics --create --topic new");
+    target.refuses("--promote --execute", "new: The link has no copy of it yet");
+    let (_, output) = target.try_tool("cluster-mirrors --mirror dr --promote --topics t");
+    assert!(!output.contains("new:"), "{output}");
+    target.mirrors("--resume");
+    target.catch_up(&source, "new");
+    assert!(
+        target
+            .mirrors("--promote --execute")
+            .contains("Promoted 2 topic(s)")
+    );
+}
+
+#[test]
 fn no_producer_of_the_target_shares_an_id_with_one_of_the_source() {
     let (source, target) = pair();
     source.write("a=1");
@@ -139,7 +158,7 @@ fn a_reverse_after_a_promote_continues_in_place() {
     b.link(&a, "");
     b.catch_up(&a, TOPIC);
     b.mirrors("--promote --execute");
-    a.link(&b, "");
+    assert!(a.link(&b, "").contains("a promote has sealed it"));
     for (round, (old, new)) in [(&a, &b), (&b, &a), (&a, &b)].into_iter().enumerate() {
         new.begin("x", &format!("r={round}")).end(true);
         assert!(old.mirrors("--reverse").contains("ends at the fork"));

@@ -65,7 +65,7 @@ struct Arguments {
     /// Carry out the plan
     #[arg(long, requires = "planned")]
     execute: bool,
-    /// Promote although groups still read the topics at the source. They repeat what they read from then on
+    /// Promote although groups still read the topics at the source, or have members here and are behind. They repeat records
     #[arg(long, requires = "promote")]
     allow_active_groups: bool,
     /// The time limit of each wait

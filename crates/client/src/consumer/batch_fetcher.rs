@@ -105,6 +105,12 @@ impl BatchFetcher {
         self.cluster.refresh(topics, false, deadline).await
     }
 
+    /// Accepts the next metadata even if its leader epochs are lower than the known ones, as after a cluster's rollback.
+    #[doc(hidden)]
+    pub fn forget_epochs(&self) {
+        self.cluster.forget_epochs();
+    }
+
     /// Fetches up to `max_bytes` from `broker`, or the first batch if that is larger. Topic ids and
     /// leader epochs are taken from `metadata`. Returns a result for each of `wanted`, in order.
     ///

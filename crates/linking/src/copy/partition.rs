@@ -53,7 +53,8 @@ pub(super) struct Partition {
     asks_for_end: bool,
     /// The source's leader epoch of the copy's last batch.
     last_epoch: Option<i32>,
-    pub(super) is_fetching: bool,
+    /// The source's broker that has a Fetch for it. The answers of others were asked for by a predecessor.
+    pub(super) fetching_from: Option<i32>,
     not_before: Instant,
     /// The log end before the last append. It must be committed before the next fetch, which bounds the uncommitted bytes.
     awaited: i64,
@@ -80,7 +81,7 @@ impl Partition {
             last_epoch: known.map(|it| it.epoch).filter(|it| *it >= 0),
             caught_up_ms: records.caught_up(run, index),
             epoch: at.epoch,
-            is_fetching: false,
+            fetching_from: None,
             not_before: Instant::now(),
             awaited: 0,
             goal: None,
@@ -201,11 +202,10 @@ impl Partition {
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
         let prepared = prepare_all(fetched, &(at.start..at.end), round.decompressor);
         let prepared = prepared.map_err(Problem::passing)?;
-        if at.start == at.end {
-            // An empty copy has no value whose tombstone it could miss.
+        if at.start == at.end && self.replica.open_transactions().is_empty() {
+            // Such a copy has nothing whose tombstone or marker it could miss.
             self.caught_up_ms = Some(round.began_ms);
-        }
-        if prepared.has_gap {
+        } else if prepared.has_gap {
             self.check_deletions(at, round.now_ms)?;
         }
         let end = prepared.epochs.last().map_or(at.end, |it| it.1.end);
@@ -296,10 +296,16 @@ impl Partition {
         }
         let mut bytes = aborts(&open, at.end).map_err(Problem::passing)?;
         // A leader cannot append batches together that do not fit into one segment.
-        if after_markers < start && (bytes.is_empty() || start - at.end < i32::MAX.into()) {
+        let is_near = start - at.end < i32::MAX.into();
+        if is_near && after_markers < start - 1 {
+            // Once the topic is open, recovery takes a gap before the last batch for a damaged offset.
+            bytes.extend(filler(start - 1).map_err(Problem::passing)?);
+        }
+        if after_markers < start && (bytes.is_empty() || is_near) {
             bytes.extend(filler(start).map_err(Problem::passing)?);
         }
-        if at.end > 0 {
+        // A new copy begins at the source's log start, and has lost nothing by that.
+        if at.end > 0 || self.caught_up_ms.is_some() {
             let lost = Fact::Lost(self.index(), at.end);
             (round.changes).push(self.binding.fact(lost, Some(Value::Lost(start))));
         }
@@ -336,7 +342,7 @@ impl Partition {
     /// Fails if the source may have removed a tombstone or a marker that was written since the copy was last up to date.
     fn check_deletions(&self, at: Position, now_ms: i64) -> Result<(), Problem> {
         let behind_ms = self.caught_up_ms.map_or(0, |it| now_ms.saturating_sub(it));
-        if behind_ms <= at.delete_retention_ms || at.start == at.end {
+        if behind_ms <= at.delete_retention_ms {
             return Ok(());
         }
         let text = format!(

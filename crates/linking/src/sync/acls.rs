@@ -12,7 +12,7 @@ use ottla_client::{
 };
 use ottla_types::text::joined;
 
-use super::topics::Topics;
+use super::{explain, topics::Topics};
 use crate::{
     Context as _, Failure, Remark, Settings, Subject,
     service::Context,
@@ -114,8 +114,8 @@ async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failur
         Ok(acls) => Ok(Some(acls.into_iter().collect())),
         Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
         Err(error) => Err(Failure(format!(
-            "Cannot list the ACLs of the {side}, so no new topic is copied: {error} That needs Describe on the cluster. An empty \
-             acls.include copies topics without ACLs."
+            "Cannot list the ACLs of the {side}, so no new topic is copied: {} An empty acls.include copies topics without ACLs.",
+            explain(&error, "Describe on the cluster")
         ))),
     }
 }

@@ -3,6 +3,7 @@
 //! G1  an offset is committed within the copy's range, and without a leader epoch
 //! G2  each value of the source is committed once, also if it is a rewind; so a group that has moved to the target keeps its
 //!     own progress until it commits at the source again
+//! G3  a value that is refused because the group has members here is committed once they have left, unless they have reached it
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,6 +20,7 @@ use ottla_client::{
 };
 use ottla_config::patterns::Filter;
 
+use super::explain;
 use crate::{
     Context as _, Failure, Remark, Subject,
     store::{Binding, Change, Fact, Store, Value},
@@ -33,6 +35,13 @@ pub(crate) struct Sides<'a> {
     pub(crate) target: &'a Admin,
     pub(crate) store: &'a Store,
     pub(crate) now_ms: i64,
+    /// Whether no sync follows. A group then fails while a transaction has yet to end that commits one of its offsets.
+    pub(crate) is_last: bool,
+}
+
+/// The stored form of a value that the group's members have held back (G3). It is negative, unlike any offset.
+const fn held_back(offset: i64) -> i64 {
+    !offset
 }
 
 type Offsets = BTreeMap<TopicPartition, CommittedOffset>;
@@ -75,22 +84,30 @@ pub(crate) async fn sync(
 }
 
 fn failure(group: &str, error: &ClientError) -> Remark {
-    let text = format!("The offsets of the group {group} are not copied: {error}");
+    let reason = explain(error, "Describe on the group");
+    let text = format!("The offsets of the group {group} are not copied: {reason}");
     Remark::problem(Subject::Group(group.to_owned()), text)
 }
 
-/// The offsets of each group in `topics`.
+/// The offsets of each group in `topics`. See [`Sides::is_last`] for `is_last`.
 pub(crate) async fn read(
     admin: &Admin,
     groups: &[String],
     topics: &Topics,
+    is_last: bool,
 ) -> BTreeMap<String, Result<Offsets, ClientError>> {
-    let all = admin
-        .complete_group_offsets(groups, |topic| topics.contains_key(topic))
-        .await;
-    let convert = |offsets: Result<Vec<_>, ClientError>| match offsets {
+    let is_wanted = |topic: &str| topics.contains_key(topic);
+    let all = match is_last {
+        true => admin.complete_group_offsets(groups, is_wanted).await,
+        false => admin.group_offsets(groups).await,
+    };
+    let convert = |offsets: Result<Vec<(TopicPartition, _)>, ClientError>| match offsets {
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(Offsets::new()),
-        offsets => offsets.map(Offsets::from_iter),
+        offsets => offsets.map(|all| {
+            all.into_iter()
+                .filter(|it| is_wanted(&it.0.topic))
+                .collect()
+        }),
     };
     all.into_iter()
         .map(|(group, offsets)| (group, convert(offsets)))
@@ -104,8 +121,8 @@ async fn step(
     remarks: &mut Vec<Remark>,
 ) -> Result<(), Failure> {
     let (of_source, mut of_target) = tokio::join!(
-        read(sides.source, groups, topics),
-        read(sides.target, groups, topics)
+        read(sides.source, groups, topics, sides.is_last),
+        read(sides.target, groups, topics, false)
     );
     let mut due = BTreeMap::new();
     for (group, offsets) in of_source {
@@ -120,30 +137,40 @@ async fn step(
                 continue;
             }
         };
-        let records = sides.store.read();
-        offsets.retain(|partition, offset| {
-            let settled = topics
+        let (records, mut reached) = (sides.store.read(), Vec::new());
+        offsets.retain(|partition, &mut CommittedOffset { offset, .. }| {
+            let stored = topics
                 .get(&partition.topic)
-                .and_then(|it| records.group(&it.run, &group));
-            settled.and_then(|it| it.get(&partition.partition.0)) != Some(&offset.offset)
-                || !current.contains_key(partition)
+                .and_then(|it| records.group(&it.run, &group)?.get(&partition.partition.0));
+            match stored.zip(current.get(partition)) {
+                Some((&stored, own)) if stored == held_back(offset) && own.offset >= offset => {
+                    reached.push((partition.clone(), offset));
+                    false
+                }
+                Some((&stored, _)) => stored != offset,
+                None => true,
+            }
         });
-        due.extend((!offsets.is_empty()).then_some((group, offsets)));
+        if !offsets.is_empty() || !reached.is_empty() {
+            due.insert(group, (offsets, reached));
+        }
     }
     if due.is_empty() {
         return Ok(());
     }
     let ranges = ranges(
         sides,
-        due.values().flat_map(Offsets::keys).collect(),
+        due.values().flat_map(|it| it.0.keys()).collect(),
         topics,
     )
     .await?;
     let commits = due
         .iter()
-        .map(|(group, offsets)| commit(sides.target, group, offsets, &ranges));
+        .map(|(group, (offsets, _))| commit(sides.target, group, offsets, &ranges));
     let mut changes = Vec::new();
-    for (group, (settled, remark)) in due.keys().zip(join_all(commits).await) {
+    for ((group, (_, reached)), (mut settled, remark)) in due.iter().zip(join_all(commits).await) {
+        settled.extend_from_slice(reached);
+        settled.sort();
         remarks.extend(remark);
         changes.extend(settle(sides.store, group, &settled, topics));
     }
@@ -205,7 +232,7 @@ async fn ranges(
     Ok(ranges.collect())
 }
 
-/// Commits the offsets of one group (G1). Returns the source's values that need no further commit.
+/// Commits the offsets of one group (G1). Returns the source's values that need no further commit, or are held back.
 async fn commit(
     target: &Admin,
     group: &str,
@@ -246,7 +273,7 @@ async fn commit(
                 );
                 remark =
                     remark.or_else(|| Some(Remark::note(Subject::Group(group.to_owned()), text)));
-                settled.push((partition, source.offset));
+                settled.push((partition, held_back(source.offset)));
             }
             Err(error) => remark = Some(failure(group, &error)),
         }

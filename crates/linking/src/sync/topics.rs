@@ -6,7 +6,8 @@ use std::{
 };
 
 use ottla_client::{
-    Admin, AlterConfig, ClusterMetadata, ConfigResource, NewPartitions, NewTopic, TopicMetadata,
+    Admin, AlterConfig, ClientError, ClusterMetadata, ConfigResource, NewPartitions, NewTopic,
+    TopicMetadata,
 };
 use ottla_types::{
     Saturate,
@@ -15,7 +16,10 @@ use ottla_types::{
 };
 use tracing::info;
 
-use super::settings::{self, TOPICS_PER_REQUEST};
+use super::{
+    explain,
+    settings::{self, TOPICS_PER_REQUEST},
+};
 use crate::{
     Context as _, Failure, Remark, Subject, View,
     service::Context,
@@ -41,6 +45,11 @@ pub(super) struct Topics<'a> {
 fn problem(topic: &str, text: impl std::fmt::Display) -> Remark {
     let text = format!("The topic {topic} {text}");
     Remark::problem(Subject::Topic(topic.to_owned()), text)
+}
+
+fn unreadable(error: &ClientError) -> String {
+    let reason = explain(error, "DescribeConfigs on the topic");
+    format!("its settings cannot be read at the source: {reason}")
 }
 
 impl<'a> Topics<'a> {
@@ -104,8 +113,7 @@ impl<'a> Topics<'a> {
                 .describe_config_keys(&resources, &[STATE, LINK])
                 .await;
             for ((name, topic, other_link), entries) in batch.iter().zip(described) {
-                let entries = entries
-                    .map_err(|it| format!("its settings cannot be read at the source: {it}"));
+                let entries = entries.map_err(|it| unreadable(&it));
                 let obstacle = entries.and_then(|entries| {
                     let value = |key| entries.iter().find(|it| it.name == key)?.value.as_deref();
                     let is_copy = value(STATE).is_some_and(|it| MirrorState::named(it).is_copy());
@@ -145,6 +153,11 @@ impl<'a> Topics<'a> {
         }
         if !self.view.ids.contains_key(name) || self.awaits_binding(name) {
             return Ok(());
+        }
+        if (self.view.closed.get(name)).is_some_and(|it| it.state == MirrorState::Sealed) {
+            return Err(
+                "a promote has sealed it in this cluster. --reverse makes it a copy.".to_owned(),
+            );
         }
         Err("this cluster has a topic of that name. --start takes over an empty one, and --reverse a former source. Otherwise \
              delete it, or add it to topics.exclude."
@@ -229,9 +242,7 @@ impl<'a> Topics<'a> {
                     )),
                     Err(error) => remarks.push(problem(
                         name,
-                        format_args!(
-                            "is not copied: its settings cannot be read at the source: {error}"
-                        ),
+                        format_args!("is not copied: {}", unreadable(&error)),
                     )),
                 }
                 partitions += topic.partitions.len();

@@ -432,7 +432,9 @@ impl Tool<'_> {
             ranges(&self.target, &partitions).await?,
             ranges(source, &partitions).await?,
         );
-        let fork = &fork;
+        // A transaction whose records are deleted holds back only the source's last stable offset.
+        let ends = source.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
+        let (fork, ends) = (&fork, &ends.await.context("read the offsets")?);
         let all = ours.into_iter().zip(theirs).enumerate().map(
             |(index, ((partition, ours), (_, theirs)))| async move {
                 let limit = fork
@@ -448,9 +450,9 @@ impl Tool<'_> {
                     is_compacted.then_some([theirs.end, ours.end]),
                 )
                 .await?;
-                if ours.end.min(limit) > theirs.end {
+                let offset = ends.get(&partition).copied().unwrap_or(theirs.end);
+                if ours.end.min(limit) > offset {
                     outcome = {
-                        let offset = theirs.end;
                         let text = format!(
                             "the copy has offsets from {offset} on, which the source lacks"
                         );

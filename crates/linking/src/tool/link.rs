@@ -33,8 +33,12 @@ impl Tool<'_> {
             ));
         }
         self.load().await?;
-        // This refuses a cluster with a broker that has no links.
-        let brokers = self.reports().await?.len();
+        let reports = self.reports().await.map_err(|it| {
+            Failure(format!(
+                "The link was not created, since every broker of this cluster must take part in it. {it}"
+            ))
+        });
+        let brokers = reports?.len();
         let (existing, count) = {
             let records = self.store.read();
             (records.link(&self.name).cloned(), records.links().count())

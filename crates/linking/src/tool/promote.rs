@@ -2,11 +2,16 @@
 //!
 //! An Ottla source is sealed first. Another source must stand still, and is checked again before and after the opening.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+mod active_groups;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_client::{
-    Admin, ClusterMetadata, ConfigResource, Isolation, OffsetSpec, TopicPartition,
-    admin::groups::{GroupKind, GroupListing},
+    Admin, ClusterMetadata, ConfigResource, ErrorCode, Isolation, OffsetSpec, TopicPartition,
 };
 use ottla_types::cluster_mirror::{MirrorState, STATE};
 use tokio::time::{Instant, sleep};
@@ -69,9 +74,11 @@ impl Tool<'_> {
             link.is_paused
                 .then(|| "The link is paused. Resume it first.".to_owned()),
         );
-        if !options.allows_active_groups {
-            obstacles.extend(active_groups(&promotion).await?);
+        if !new.is_empty() {
+            let left_out = self.left_out(&promotion.settings, (&selected, &metadata), options);
+            obstacles.extend(left_out.await?);
         }
+        obstacles.extend(active_groups::obstacles(&promotion, &self.target, options).await?);
         self.show_plan(&promotion, &new);
         refuse("promoted", &obstacles)?;
         if new.is_empty() && begun.is_empty() {
@@ -173,6 +180,35 @@ impl Tool<'_> {
             .filter(|it| !is_promoted(it));
         obstacles.extend(stopping.map(|name| format!("{name}: A --stop has begun. Repeat that.")));
         obstacles
+    }
+
+    /// A sentence for each selected topic of the source that this cluster lacks. Its clients would find nothing here.
+    async fn left_out(
+        &self,
+        settings: &Settings,
+        (known, source): (&[TopicStatus], &ClusterMetadata),
+        options: &Switch,
+    ) -> Result<Vec<String>, Failure> {
+        let known = BTreeSet::from_iter(names_of(known));
+        let unknown = source.topics.iter().filter(|(name, topic)| {
+            !topic.is_internal
+                && !known.contains(&***name)
+                && settings.selects(name, "")
+                && options.selects(name)
+        });
+        let unknown = Vec::from_iter(unknown.map(|it| Arc::clone(it.0)));
+        let here = self.target.describe_partitions(&unknown).await;
+        let here = here.context("list the topics")?;
+        let is_missing = |name: &&Arc<str>| {
+            (here.topics.get(*name))
+                .is_none_or(|it| it.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        };
+        let text = |name| {
+            format!(
+                "{name}: The link has no copy of it yet. --describe shows any problem, and --topics can leave it out."
+            )
+        };
+        Ok(unknown.iter().filter(is_missing).map(text).collect())
     }
 
     fn show_plan(&self, promotion: &Promotion<'_>, topics: &[&TopicStatus]) {
@@ -278,18 +314,18 @@ impl Tool<'_> {
                 has_no_open_transaction,
             )
             .await?;
-        if !options.allows_active_groups {
-            active_groups(promotion)
-                .await?
-                .into_iter()
-                .next()
-                .map_or(Ok(()), |it| Err(Failure(it)))?;
+        if let Some(obstacle) = active_groups::obstacles(promotion, &self.target, options)
+            .await?
+            .pop()
+        {
+            return Err(Failure(obstacle));
         }
         let sides = groups::Sides {
             source: &promotion.source,
             target: &self.target,
             store: &self.store,
             now_ms: (self.clock)(),
+            is_last: true,
         };
         let notes = self.until(async || {
             self.store.refresh().await?;
@@ -329,29 +365,29 @@ impl Tool<'_> {
         .await
     }
 
-    /// The ends of the source, once they have not moved for [`STILL_TIME`] and no transaction is open.
+    /// The ends of the source, if they do not move for [`STILL_TIME`] once no transaction is open.
+    ///
+    /// A movement is final, since further attempts would find a pause of a producer that still runs.
     async fn stand_still(&self, promotion: &Promotion<'_>) -> Result<Ends, Failure> {
         let read = async |isolation| ends(&promotion.source, &promotion.topics, isolation).await;
-        self.until(async || {
-            let before = read(Isolation::ReadUncommitted).await?;
-            sleep(STILL_TIME).await;
-            let (stable, after) = (
-                read(Isolation::ReadCommitted).await?,
-                read(Isolation::ReadUncommitted).await?,
-            );
-            if let Some(partition) = first_difference(&before, &after) {
-                return Err(Pending::Retry(format!(
-                    "The source still receives records in {partition}. Stop its producers."
-                )));
-            }
-            match first_difference(&stable, &after) {
-                Some(partition) => Err(Pending::Retry(format!(
-                    "The source has an open transaction in {partition}."
+        let without_transactions = self.until(async || {
+            let all = read(Isolation::ReadUncommitted).await?;
+            let stable = read(Isolation::ReadCommitted).await?;
+            match all.iter().find(|it| stable.get(it.0) < Some(it.1)) {
+                Some((partition, _)) => Err(Pending::Retry(format!(
+                    "The source has an open transaction in {partition}. Stop its producers."
                 ))),
-                None => Ok(after),
+                None => Ok(all),
             }
-        })
-        .await
+        });
+        let before = without_transactions.await?;
+        sleep(STILL_TIME).await;
+        match first_difference(&before, &read(Isolation::ReadUncommitted).await?) {
+            Some(partition) => Err(Failure(format!(
+                "The source still receives records in {partition}. Stop its producers."
+            ))),
+            None => Ok(before),
+        }
     }
 
     /// Returns both sides to their state before the promote.
@@ -522,50 +558,4 @@ async fn source_states(
         }
     }
     Ok(states)
-}
-
-/// A sentence for each of the link's groups that still reads one of the topics at the source.
-async fn active_groups(promotion: &Promotion<'_>) -> Result<Vec<String>, Failure> {
-    if promotion.topics.is_empty() {
-        return Ok(Vec::new());
-    }
-    let mut groups = groups::list(&promotion.source, &promotion.settings.groups).await?;
-    groups.retain(|it| !it.state.is_inactive() && it.kind != GroupKind::Share);
-    let mut active = Vec::new();
-    let kind_of = |it: &GroupListing| {
-        if it.kind == GroupKind::Streams {
-            it.kind
-        } else {
-            GroupKind::Consumer
-        }
-    };
-    for kind in [GroupKind::Consumer, GroupKind::Streams] {
-        let of_kind = groups.iter().filter(|it| {
-            kind_of(it) == kind && (kind == GroupKind::Streams || it.protocol_type == "consumer")
-        });
-        let ids = Vec::from_iter(of_kind.map(|it| it.id.clone()));
-        let mut offsets = groups::read(&promotion.source, &ids, &promotion.topics).await;
-        for (id, group) in promotion.source.describe_groups(kind, &ids).await {
-            let group = group.context(format_args!("describe the source's group {id}"))?;
-            let mut assigned = group
-                .members
-                .iter()
-                .flat_map(|it| &it.assignment)
-                .peekable();
-            let reads = match (assigned.peek(), &group.topology) {
-                (_, Some(topology)) => promotion.topics.keys().any(|it| topology.reads(it)),
-                (Some(_), _) => assigned.any(|it| promotion.topics.contains_key(&it.topic)),
-                // Members have no assignment during a rebalance.
-                (None, _) => !offsets
-                    .remove(&id)
-                    .is_some_and(|it| it.is_ok_and(|it| it.is_empty())),
-            };
-            if reads && !group.members.is_empty() {
-                active.push(format!(
-                    "The group {id} still reads these topics at the source, and would repeat records here. Stop it, or add --allow-active-groups."
-                ));
-            }
-        }
-    }
-    Ok(active)
 }

@@ -187,7 +187,9 @@ fn show_findings(link: &LinkStatus, out: &Sink) {
             out.line(format_args!("Lost: {}-{index}: the source deleted offsets {start} to {} before they were copied.", topic.name, end - 1));
         }
     }
-    for remark in link.remarks.iter().rev() {
+    let mut remarks = Vec::from_iter(&link.remarks);
+    remarks.sort_by_key(|it| !it.is_problem);
+    for remark in remarks {
         out.line(format_args!(
             "{}: {}",
             if remark.is_problem { "Problem" } else { "Note" },

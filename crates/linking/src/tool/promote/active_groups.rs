@@ -1,0 +1,113 @@
+//! Finds the groups whose members, on either side, would make them repeat records after a promote.
+
+use std::collections::BTreeSet;
+
+use ottla_client::{
+    Admin,
+    admin::groups::{GroupFilter, GroupKind, GroupListing},
+};
+
+use super::Promotion;
+use crate::{Context as _, Failure, Switch, sync::groups};
+
+const GROUP_ADVICE: &str = "Stop its members, or add --allow-active-groups. One that stops without leaving, as Kafka Streams \
+                            does, counts until its session times out.";
+
+/// A sentence for each such group, unless `options` allow them.
+pub(super) async fn obstacles(
+    promotion: &Promotion<'_>,
+    target: &Admin,
+    options: &Switch,
+) -> Result<Vec<String>, Failure> {
+    if options.allows_active_groups || promotion.topics.is_empty() {
+        return Ok(Vec::new());
+    }
+    let groups = groups::list(&promotion.source, &promotion.settings.groups).await?;
+    let (at_source, here) = tokio::try_join!(
+        active_groups(promotion, &groups),
+        held_back_groups(promotion, &groups, target)
+    )?;
+    Ok([at_source, here].concat())
+}
+
+fn has_members(group: &&GroupListing) -> bool {
+    !group.state.is_inactive() && group.kind != GroupKind::Share
+}
+
+/// A sentence for each of the source's `groups` that is behind on the target, and has members there that refuse its offsets.
+async fn held_back_groups(
+    promotion: &Promotion<'_>,
+    groups: &[GroupListing],
+    target: &Admin,
+) -> Result<Vec<String>, Failure> {
+    let here = target.list_groups(&GroupFilter::default()).await;
+    let here = here.context("list the groups")?;
+    let here = BTreeSet::from_iter(here.iter().filter(has_members).map(|it| &it.id));
+    let ids = Vec::from_iter(
+        groups
+            .iter()
+            .map(|it| &it.id)
+            .filter(|it| here.contains(it))
+            .cloned(),
+    );
+    let read = |side| groups::read(side, &ids, &promotion.topics, false);
+    let (theirs, ours) = tokio::join!(read(&promotion.source), read(target));
+    let mut behind = Vec::new();
+    for ((id, theirs), ours) in theirs.into_iter().zip(ours.into_values()) {
+        let action = format!("read the offsets of the group {id}");
+        let (theirs, ours) = (theirs.context(&action)?, ours.context(&action)?);
+        if (theirs.iter())
+            .any(|(partition, it)| ours.get(partition).is_none_or(|own| own.offset < it.offset))
+        {
+            behind.push(format!(
+                "The group {id} has members in this cluster, so it cannot get its later offsets of the source, and would \
+                 repeat records. {GROUP_ADVICE}"
+            ));
+        }
+    }
+    Ok(behind)
+}
+
+/// A sentence for each of the source's `groups` that still reads one of the topics there.
+async fn active_groups(
+    promotion: &Promotion<'_>,
+    groups: &[GroupListing],
+) -> Result<Vec<String>, Failure> {
+    let mut active = Vec::new();
+    let kind_of = |it: &GroupListing| {
+        if it.kind == GroupKind::Streams {
+            it.kind
+        } else {
+            GroupKind::Consumer
+        }
+    };
+    for kind in [GroupKind::Consumer, GroupKind::Streams] {
+        let of_kind = groups.iter().filter(has_members).filter(|it| {
+            kind_of(it) == kind && (kind == GroupKind::Streams || it.protocol_type == "consumer")
+        });
+        let ids = Vec::from_iter(of_kind.map(|it| it.id.clone()));
+        let mut offsets = groups::read(&promotion.source, &ids, &promotion.topics, false).await;
+        for (id, group) in promotion.source.describe_groups(kind, &ids).await {
+            let group = group.context(format_args!("describe the source's group {id}"))?;
+            let mut assigned = group
+                .members
+                .iter()
+                .flat_map(|it| &it.assignment)
+                .peekable();
+            let reads = match (assigned.peek(), &group.topology) {
+                (_, Some(topology)) => promotion.topics.keys().any(|it| topology.reads(it)),
+                (Some(_), _) => assigned.any(|it| promotion.topics.contains_key(&it.topic)),
+                // Members have no assignment during a rebalance.
+                (None, _) => !offsets
+                    .remove(&id)
+                    .is_some_and(|it| it.is_ok_and(|it| it.is_empty())),
+            };
+            if reads && !group.members.is_empty() {
+                active.push(format!(
+                    "The group {id} still reads these topics at the source, and would repeat records here. {GROUP_ADVICE}"
+                ));
+            }
+        }
+    }
+    Ok(active)
+}
