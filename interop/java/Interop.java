@@ -28,6 +28,7 @@ public final class Interop {
             case "reject" -> Shares.reject(rest.get(0), rest.get(1), rest.get(2));
             case "copy-by-streams" -> StreamsCopy.run(rest.get(0), rest.get(1), rest.get(2), rest.get(3));
             case "count" -> Counter.count(rest.get(0), rest.get(1), rest.get(2));
+            case "regroup" -> Regrouper.run(rest.get(0), rest.get(1), rest.get(2));
             case "feed" -> Counter.feed(rest.get(0), rest.get(1), rest.get(2));
             case "chains" -> Chains.run(Path.of(rest.get(0)));
             case "logins" -> Logins.run(Path.of(rest.get(0)));

@@ -32,12 +32,14 @@ final class Mirrored {
     private final Admin admin;
     private final KafkaConsumer<byte[], byte[]> reader;
     private final Numbered writer;
+    private final Linked linked;
 
     private Mirrored(String properties) throws Exception {
         settings = Clients.settings(properties, Map.of("default.api.timeout.ms", (int) PATIENCE.toMillis()));
         admin = Admin.create(settings);
         reader = consumer(Map.of());
         writer = new Numbered(settings);
+        linked = new Linked(settings, admin);
     }
 
     static void run() throws Exception {
@@ -67,6 +69,15 @@ final class Mirrored {
             case "translate" -> offsets(RemoteClusterUtils.translateOffsets(settings, name, rest.get(0), PATIENCE));
             case "upstream" -> upstream();
             case "resume" -> resume(name, rest.get(0));
+            case "write-plain" -> linked.writePlain(name, Integer.parseInt(rest.get(0)), rest.get(1));
+            case "consume" -> linked.consume(name, rest.get(0), Integer.parseInt(rest.get(1)), rest.subList(2, rest.size()));
+            case "leave" -> linked.leave(name);
+            case "dump" -> linked.dump(name, rest);
+            case "committed-epochs" -> linked.committedEpochs(name);
+            case "reassign" -> linked.reassign(name);
+            case "ranges" -> linked.ranges();
+            case "is-stable" -> linked.isStable(args);
+            case "groups" -> linked.groups();
             case "close" -> close();
             default -> {
                 List<String> words = new ArrayList<>(args);

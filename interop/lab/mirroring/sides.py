@@ -75,10 +75,10 @@ class Side:
     def __init__(self, java: Java, alias: str, bootstrap: str, home: Path, policy: str = "") -> None:
         self.alias, self.bootstrap, self._java = alias, bootstrap, java
         settings = {"bootstrap.servers": bootstrap} | ({"replication.policy.class": policy} if policy else {})
-        self._properties = write_properties(home / f"{alias}-client.properties", settings)
+        self.properties = write_properties(home / f"{alias}-client.properties", settings)
 
     def do(self, command: str, *args: object) -> Any:
-        return self._java.do(command, self._properties, *args)
+        return self._java.do(command, self.properties, *args)
 
     def create(self, topic: Topic, replicas: int = 1) -> None:
         self.do("create", topic.name, topic.partitions, replicas, *topic.settings)

@@ -1,0 +1,146 @@
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.admin.ListTopicsOptions;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.TopicDescription;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.Node;
+import org.apache.kafka.common.TopicPartition;
+
+/** The commands that the scenarios about cluster links add to those of {@link Mirrored}. */
+final class Linked {
+    private static final Duration PATIENCE = Duration.ofSeconds(120);
+
+    private final Map<String, Object> settings;
+    private final Admin admin;
+    private final Map<String, KafkaConsumer<byte[], byte[]>> members = new HashMap<>();
+
+    Linked(Map<String, Object> settings, Admin admin) {
+        this.settings = settings;
+        this.admin = admin;
+    }
+
+    /** Writes records that message format 0 can hold: without headers, and without a producer id. */
+    Void writePlain(String topic, int count, String codec) throws Exception {
+        Map<String, Object> all = new HashMap<>(settings);
+        all.putAll(Map.of("enable.idempotence", false, "compression.type", codec));
+        List<ProducerRecord<byte[], byte[]>> records = new ArrayList<>();
+        for (int number = 0; number < count; number++) {
+            records.add(new ProducerRecord<>(topic, Rows.utf8("k" + number), Rows.utf8(codec + number)));
+        }
+        try (KafkaProducer<byte[], byte[]> producer = Clients.producer(all)) {
+            Clients.sendAll(producer, records);
+        }
+        return null;
+    }
+
+    /** Lets a member read at least {@code count} records, or all if that is 0, and commit. It stays in its group. */
+    List<String> consume(String group, String protocol, int count, List<String> topics) {
+        KafkaConsumer<byte[], byte[]> member = members.computeIfAbsent(group, unused -> {
+            KafkaConsumer<byte[], byte[]> created = consumer(Map.of("group.id", group, "group.protocol", protocol,
+                "isolation.level", "read_committed", "max.poll.records", 70, "max.partition.fetch.bytes", 4000));
+            created.subscribe(topics);
+            return created;
+        });
+        List<String> rows = poll(member, topics, count);
+        member.commitSync();
+        return rows;
+    }
+
+    Void leave(String group) {
+        members.remove(group).close();
+        return null;
+    }
+
+    /** All records of the topics at an isolation level. */
+    List<String> dump(String isolation, List<String> topics) {
+        try (KafkaConsumer<byte[], byte[]> reader = consumer(Map.of("isolation.level", isolation))) {
+            reader.assign(partitions(reader, topics));
+            return poll(reader, topics, 0);
+        }
+    }
+
+    private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> further) {
+        Map<String, Object> all = new HashMap<>(settings);
+        all.putAll(Map.of("allow.auto.create.topics", false, "fetch.max.wait.ms", 20));
+        all.putAll(further);
+        return Clients.consumer(all);
+    }
+
+    private static List<TopicPartition> partitions(KafkaConsumer<byte[], byte[]> consumer, List<String> topics) {
+        return topics.stream().flatMap(topic -> consumer.partitionsFor(topic).stream())
+            .map(info -> new TopicPartition(info.topic(), info.partition())).toList();
+    }
+
+    /** Each row has the topic, the timestamp and {@link Rows#line}. */
+    private static List<String> poll(KafkaConsumer<byte[], byte[]> consumer, List<String> topics, int count) {
+        Map<TopicPartition, Long> ends = consumer.endOffsets(partitions(consumer, topics));
+        List<String> rows = new ArrayList<>();
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        while (count > 0 ? rows.size() < count : !consumer.assignment().containsAll(ends.keySet())
+            || ends.keySet().stream().anyMatch(partition -> consumer.position(partition) < ends.get(partition))) {
+            if (System.nanoTime() > deadline) {
+                throw new IllegalStateException("the consumer stalls after " + rows.size() + " records, before " + ends);
+            }
+            for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(50))) {
+                rows.add(record.topic() + "\t" + record.timestamp() + "\t" + Rows.line(record));
+            }
+        }
+        return rows;
+    }
+
+    /** The leader epoch of each committed offset of a group; -1 for none. */
+    List<Integer> committedEpochs(String group) throws Exception {
+        return admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get().values().stream()
+            .map(offset -> offset.leaderEpoch().orElse(-1)).toList();
+    }
+
+    /** Reassigns each partition to its present replicas, for which a controller with ZooKeeper raises the leader epoch. */
+    Void reassign(String topic) throws Exception {
+        Map<TopicPartition, Optional<NewPartitionReassignment>> moves = new HashMap<>();
+        admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().forEach(info -> moves.put(
+            new TopicPartition(topic, info.partition()),
+            Optional.of(new NewPartitionReassignment(info.replicas().stream().map(Node::id).toList()))));
+        return admin.alterPartitionReassignments(moves).all().get();
+    }
+
+    /** The log start and the high watermark of every partition, including those of the internal topics. */
+    Map<String, List<Long>> ranges() throws Exception {
+        Set<String> names = admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get();
+        Map<String, List<Long>> ranges = new TreeMap<>();
+        for (OffsetSpec spec : List.of(OffsetSpec.earliest(), OffsetSpec.latest())) {
+            Map<TopicPartition, OffsetSpec> wanted = new HashMap<>();
+            for (TopicDescription topic : admin.describeTopics(names).allTopicNames().get().values()) {
+                topic.partitions().forEach(info -> wanted.put(new TopicPartition(topic.name(), info.partition()), spec));
+            }
+            admin.listOffsets(wanted).all().get().forEach((partition, found) ->
+                ranges.computeIfAbsent(partition.toString(), unused -> new ArrayList<>()).add(found.offset()));
+        }
+        return ranges;
+    }
+
+    /** Whether all transactions in the topics have their markers. */
+    boolean isStable(List<String> topics) {
+        try (KafkaConsumer<byte[], byte[]> all = consumer(Map.of());
+            KafkaConsumer<byte[], byte[]> committed = consumer(Map.of("isolation.level", "read_committed"))) {
+            List<TopicPartition> partitions = partitions(all, topics);
+            return all.endOffsets(partitions).equals(committed.endOffsets(partitions));
+        }
+    }
+
+    List<String> groups() throws Exception {
+        return admin.listGroups().all().get().stream().map(GroupListing::groupId).sorted().toList();
+    }
+}

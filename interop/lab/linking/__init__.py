@@ -1,0 +1,1 @@
+"""Scenarios about cluster links: `ottla cluster-mirrors`."""
