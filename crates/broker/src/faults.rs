@@ -8,7 +8,7 @@ mod responses;
 use ottla_node::Node;
 use ottla_protocol::{ApiKey, Frame, parse_request};
 use ottla_types::{
-    ErrorCode,
+    ErrorCode, Mono,
     text::{Quoted, joined},
 };
 use parking_lot::Mutex;
@@ -16,6 +16,9 @@ use tracing::{info, warn};
 
 use self::responses::Answer;
 use crate::error::StartError;
+
+/// The parts of a node that use the clients' listener for their visitors. Only a fault that names them applies to them.
+const BUILT_IN_CLIENTS: [&str; 3] = ["ottla-schema-registry", "ottla-console", "ottla-exporter"];
 
 /// The most faults that can be pending.
 const MAX_FAULTS: usize = 10_000;
@@ -209,14 +212,21 @@ impl Faults {
     }
 
     /// Applies the oldest fault that matches a request of a client. `frame` is without its length.
-    pub(crate) fn take(&self, frame: &[u8], node: &Node, connection: u64) -> Option<Effect> {
+    pub(crate) fn take(
+        &self,
+        now: Mono,
+        frame: &[u8],
+        node: &Node,
+        connection: u64,
+    ) -> Option<Effect> {
         // The node reports requests that cannot be read.
         let (header, body) = parse_request(frame).ok()?;
         let client_id = header.client_id.as_deref().unwrap_or_default();
         let mut pending = self.pending.lock();
         let (index, fault) = pending.iter_mut().enumerate().find(|(_, it)| {
             it.api.0 == header.request_api_key
-                && it.client_id.as_ref().is_none_or(|id| id == client_id)
+                && (it.client_id.as_ref())
+                    .map_or(!BUILT_IN_CLIENTS.contains(&client_id), |id| id == client_id)
         })?;
         let (api, client_id) = (fault.api.name(), Quoted(client_id));
         let effect = match fault.error {
@@ -225,8 +235,13 @@ impl Faults {
                 Effect::DropResponse
             }
             Some(code) => {
-                let answer =
-                    responses::refuse(&header, body, code, node, (&self.listener, connection));
+                let answer = responses::refuse(
+                    &header,
+                    body,
+                    code,
+                    (node, now),
+                    (&self.listener, connection),
+                );
                 let effect = match answer {
                     Ok(Answer::Error(frame)) => Effect::Respond(frame),
                     Ok(Answer::Close) => Effect::Close,

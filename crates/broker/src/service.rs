@@ -314,12 +314,13 @@ impl Service for NodeService {
             return;
         }
         let faults = (self.faults.as_deref()).filter(|it| it.apply_to(&connection.peer().listener));
-        let drops_response =
-            match faults.and_then(|it| it.take(first, &self.node, connection.peer().id)) {
-                Some(Effect::Respond(frame)) => return replies.push(NetReply::Ready(frame)),
-                Some(Effect::Close) => return replies.push(NetReply::Close),
-                effect => effect.is_some(),
-            };
+        let drops_response = match faults
+            .and_then(|it| it.take(now.mono, first, &self.node, connection.peer().id))
+        {
+            Some(Effect::Respond(frame)) => return replies.push(NetReply::Ready(frame)),
+            Some(Effect::Close) => return replies.push(NetReply::Close),
+            effect => effect.is_some(),
+        };
         // Each request is compared with the pending faults.
         let requests = requests.take(if faults.is_some() { 1 } else { usize::MAX });
         let mut dispatch_early = |outputs, why| match why {

@@ -396,6 +396,7 @@ impl Node {
     /// soon ends the session of that broker.
     pub fn connection_closed(&self, connection: &ConnectionFacts, out: &mut Vec<Output>) {
         self.machines.shares.connection_closed(connection.id, out);
+        self.partitions().postponed.connection_closed(connection.id);
         if let Some((broker, epoch)) = connection.broker.lock().take() {
             out.push(Output::Metadata(MetadataRequest {
                 token: None,

@@ -10,7 +10,7 @@ use ottla_protocol::{
     ApiKey, Frame, Reader, Records, Response, encode_response,
     messages::{self as m, RequestHeader, v4_4},
 };
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, Mono};
 
 /// The way in which a request is refused.
 #[derive(Debug)]
@@ -33,6 +33,7 @@ struct Refused<'a> {
     body: Reader<'a>,
     code: ErrorCode,
     node: &'a Node,
+    now: Mono,
     listener: &'a str,
     connection: u64,
 }
@@ -112,7 +113,7 @@ pub(super) fn refuse(
     header: &RequestHeader<'_>,
     body: Reader<'_>,
     code: ErrorCode,
-    node: &Node,
+    (node, now): (&Node, Mono),
     (listener, connection): (&str, u64),
 ) -> Outcome {
     let refused = Refused {
@@ -121,6 +122,7 @@ pub(super) fn refuse(
         body,
         code,
         node,
+        now,
         listener,
         connection,
     };
@@ -137,7 +139,8 @@ fn produce(it: &mut Refused<'_>) -> Outcome {
     if request.acks == 0 {
         return Ok(Answer::Close);
     }
-    it.node.postpone_batches(it.connection, &request, it.code);
+    it.node
+        .postpone_batches(it.now, it.connection, &request, it.code);
     let topics = each(request.topic_data, |topic| {
         with!(TopicProduceResponse {
             name: topic.name,

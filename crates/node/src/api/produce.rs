@@ -295,7 +295,13 @@ impl<'a> ProduceRequests<'a> {
                 }
                 Err(refused) => {
                     let connection = self.connection.facts.id;
-                    note_refusal(self.node, connection, (&topic, data), refused.error_code);
+                    note_refusal(
+                        self.node,
+                        self.now.mono,
+                        connection,
+                        (&topic, data),
+                        refused.error_code,
+                    );
                     refused
                 }
             };
@@ -391,7 +397,8 @@ impl<'a> ProduceRequests<'a> {
             }
         };
         let to = destination(self.connection.facts.id, topic, data);
-        if !(self.node.partitions().postponed).admit(to, batch.header(), &partition) {
+        if !(self.node.partitions().postponed).admit(self.now.mono, to, batch.header(), &partition)
+        {
             let refusal = ProduceRefusal::by_log(
                 ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
                 partition.log().log_start_offset(),
@@ -453,7 +460,12 @@ impl<'a> ProduceRequests<'a> {
                         index: partition.index().0,
                     };
                     let header = pending.append.batch.header();
-                    (self.node.partitions().postponed).note(to, header, refusal.code);
+                    (self.node.partitions().postponed).note(
+                        self.now.mono,
+                        to,
+                        header,
+                        refusal.code,
+                    );
                 }
                 request.state.appended(pending.position, partition, outcome);
             }
@@ -501,13 +513,14 @@ fn destination<'t>(
 #[cold]
 pub(crate) fn note_refusal(
     node: &Node,
+    now: Mono,
     connection: u64,
     (topic, data): (&TopicProduceData<'_>, &PartitionProduceData<'_>),
     code: ErrorCode,
 ) {
     if let Ok(header) = BatchHeader::parse(bytes_of(data)) {
         let to = destination(connection, topic, data);
-        node.partitions().postponed.note(to, &header, code);
+        node.partitions().postponed.note(now, to, &header, code);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use ottla_protocol::messages::{ProduceRequest, ShareFetchRequest};
 use ottla_shares::{ConnectionId, SessionKey, SessionRequest, TopicIdPartition};
-use ottla_types::{ErrorCode, PartitionIndex, TopicId};
+use ottla_types::{ErrorCode, Mono, PartitionIndex, TopicId};
 
 use super::Node;
 use crate::api::produce::note_refusal;
@@ -10,10 +10,16 @@ use crate::api::produce::note_refusal;
 impl Node {
     /// Notes that the batches of `request` on `connection` are refused, so that no later batch overtakes them.
     #[doc(hidden)]
-    pub fn postpone_batches(&self, connection: u64, request: &ProduceRequest<'_>, code: ErrorCode) {
+    pub fn postpone_batches(
+        &self,
+        now: Mono,
+        connection: u64,
+        request: &ProduceRequest<'_>,
+        code: ErrorCode,
+    ) {
         for topic in &request.topic_data {
             for data in &topic.partition_data {
-                note_refusal(self, connection, (topic, data), code);
+                note_refusal(self, now, connection, (topic, data), code);
             }
         }
     }

@@ -497,3 +497,35 @@ fn no_batch_overtakes_a_first_one_that_came_before_its_topic() {
     let later = Sequence { next: 9, ..moved };
     assert_eq!(send(&mut node, &["y"], later), (OK, 3));
 }
+
+#[test]
+fn a_refused_first_batch_holds_back_later_ones_only_while_it_may_be_sent_again() {
+    let mut node =
+        TestNode::start(Arc::new(MemoryFileSystem::new()), config(&[])).expect("a start");
+    node.create_topic("orders", 1, &[("max.message.bytes", "200")]);
+    let large = "x".repeat(200);
+    for ending in ["split", "final error", "time", "closed connection"] {
+        let first = node.init_producer();
+        let second = Sequence { next: 2, ..first };
+        assert_eq!(
+            send(&mut node, &[&large, "b"], first).0,
+            ErrorCode::MESSAGE_TOO_LARGE
+        );
+        assert_eq!(
+            send(&mut node, &["c"], second).0,
+            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+        );
+        match ending {
+            "split" => assert_eq!(send(&mut node, &["a", "b"], first).0, OK),
+            "final error" => assert_eq!(
+                send(&mut node, &[&large], first).0,
+                ErrorCode::MESSAGE_TOO_LARGE
+            ),
+            "time" => node.advance(std::time::Duration::from_secs(30)),
+            _ => node
+                .node()
+                .connection_closed(node.connection(), &mut Vec::new()),
+        }
+        assert_eq!(send(&mut node, &["c"], second).0, OK, "{ending}");
+    }
+}
