@@ -97,6 +97,53 @@ fn the_end_of_input_removes_everything() {
 }
 
 #[test]
+fn the_registry_leaves_a_fault_to_the_application() {
+    let temporary = TempDir::new().unwrap();
+    let mut broker = Running::start(&mut command(
+        temporary.path(),
+        &["--secure", "--schema-registry"],
+    ));
+    broker.must(&json!({"command": "drop_response", "api": "Metadata"}));
+    let schema = temporary.path().join("a.avsc");
+    fs::write(&schema, r#""string""#).unwrap();
+    let mut tool = Command::new(OTTLA);
+    tool.args(["schemas", "register", "a-value"]).arg(schema);
+    tool.args([
+        "--command-config",
+        broker.first_line["client_properties_file"]
+            .as_str()
+            .unwrap(),
+    ]);
+    let output = tool.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(
+        broker.must(&json!({"command": "pending_faults"}))["pending"],
+        1
+    );
+    broker.stop();
+}
+
+#[test]
+fn a_failed_reset_must_be_repeated() {
+    let temporary = TempDir::new().unwrap();
+    let mut broker = Running::start(&mut command(temporary.path(), &["--topic=orders"]));
+    broker.must(&json!({"command": "stop_node", "node": 1}));
+    let taken =
+        std::net::TcpListener::bind(broker.first_line["bootstrap_servers"].as_str().unwrap())
+            .unwrap();
+    assert_eq!(broker.ask(json!({"command": "reset"}))["ok"], false);
+    drop(taken);
+    let refusal = broker.ask(json!({"command": "start_node", "node": 1}));
+    assert!(refusal.to_string().contains("repeat it"), "{refusal}");
+    // A child that another test is starting may still hold the listener.
+    wait::until("the reset succeeds", || {
+        broker.ask(json!({"command": "reset"}))["ok"] == true
+    });
+    assert!(broker.tool(&["topics", "--list"]).contains("orders"));
+    broker.stop();
+}
+
+#[test]
 fn a_wrong_request_gets_an_error_and_changes_nothing() {
     let temporary = TempDir::new().unwrap();
     let mut broker = Running::start(&mut command(temporary.path(), &[]));
@@ -210,7 +257,25 @@ fn a_later_broker_removes_only_the_files_of_a_killed_one() {
     let (mut killed, mut living) = (start(), start());
     killed.process.kill().unwrap();
     killed.process.wait().unwrap();
+    let log = Path::new(killed.first_line["log_file"].as_str().unwrap());
+    let saved = log.parent().unwrap().with_extension("saved");
+    fs::create_dir(&saved).unwrap();
+    fs::copy(log.with_file_name("owner"), saved.join("owner")).unwrap();
+    let inside = [
+        "--dir",
+        killed.first_line["directory"].as_str().unwrap(),
+        "--",
+        "true",
+    ];
+    let refusal = command(temporary.path(), &inside).output().unwrap().stderr;
+    assert!(
+        String::from_utf8(refusal)
+            .unwrap()
+            .contains("move the data")
+            && log.exists()
+    );
     start().stop();
+    assert!(saved.exists());
     let exists = |it: &Running| Path::new(it.first_line["directory"].as_str().unwrap()).exists();
     assert!(!exists(&killed) && exists(&living) && foreign.exists());
     living.must(&json!({"command": "create_topic", "name": "a"}));

@@ -143,3 +143,9 @@ def test_a_bad_request_leaves_the_broker_usable(kafka_broker: Broker) -> None:
     with pytest.raises(BrokerError, match="^create_topic: "):
         kafka_broker.create_topic("x" * (2 << 20))
     assert kafka_broker.pending_faults() == 0
+
+
+@pytest.mark.parametrize("name, value", [("directory", ""), ("secure", "false")])
+def test_a_value_from_an_environment_variable(name: str, value: Any) -> None:
+    with pytest.raises((TypeError, ValueError), match=name):
+        Broker(**{name: value})

@@ -1,6 +1,6 @@
 //! The private temporary directory of a test broker, and the removal of those whose broker was killed.
 //!
-//! A broker holds a lock on the file `owner` for its whole life, and writes [`MARK`] to it only under that lock. So a
+//! A broker holds a lock on the file `owner` for its whole life, and writes its [`mark`] to it only under that lock. So a
 //! directory with a marked, unlocked file belongs to a test broker that has ended.
 
 use std::{
@@ -15,7 +15,28 @@ use tracing::{info, warn};
 
 const PREFIX: &str = "ottla-test-";
 const OWNER: &str = "owner";
-const MARK: &str = "A temporary directory of `ottla test-broker`.\n";
+
+/// The content of [`OWNER`]. It names the directory, so that a copy under another name is kept.
+fn mark(directory: &Path) -> String {
+    let name = directory.file_name().unwrap_or_default().display();
+    format!("{name} is a temporary directory of `ottla test-broker`.\n")
+}
+
+/// Refuses a `--dir` that another broker would remove along with a temporary directory.
+pub(super) fn check_lasting(directory: &Path) -> Result<(), String> {
+    let absolute = std::path::absolute(directory).unwrap_or_default();
+    let existing = absolute
+        .ancestors()
+        .find_map(|it| it.canonicalize().ok())
+        .unwrap_or_default();
+    match existing.ancestors().find(|it| open_mark(it).is_some()) {
+        Some(scratch) => Err(format!(
+            "--dir is inside {}, which is removed once its test broker has ended; move the data elsewhere first",
+            scratch.display()
+        )),
+        None => Ok(()),
+    }
+}
 
 pub(super) struct Scratch {
     path: PathBuf,
@@ -32,7 +53,7 @@ impl Scratch {
                 .tempdir_in(std::path::absolute(&parent)?)?;
             let mut lock = File::create_new(directory.path().join(OWNER))?;
             lock.lock()?;
-            lock.write_all(MARK.as_bytes())?;
+            lock.write_all(mark(directory.path()).as_bytes())?;
             let path = directory.keep();
             Ok(Self { path, _lock: lock })
         };
@@ -87,7 +108,7 @@ fn remove_leftovers(parent: &Path) -> io::Result<()> {
             continue;
         }
         let path = entry.path();
-        if let Some(_lock) = lock_if_abandoned(&path) {
+        if let Some(_lock) = open_mark(&path).filter(|it| it.try_lock().is_ok()) {
             match remove(&path) {
                 Ok(()) => info!("Removed {}, whose test broker was killed", path.display()),
                 Err(error) => warn!("Cannot remove {}: {error}", path.display()),
@@ -97,8 +118,8 @@ fn remove_leftovers(parent: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The lock of a directory that an ended test broker of this user has left. `None` in case of any doubt.
-fn lock_if_abandoned(path: &Path) -> Option<File> {
+/// The file [`OWNER`], if a test broker of this user has created the directory. `None` in case of any doubt.
+fn open_mark(path: &Path) -> Option<File> {
     let (directory, file) = (path.symlink_metadata().ok()?, path.join(OWNER));
     let is_own = directory.is_dir() && directory.uid() == rustix::process::geteuid().as_raw();
     if !is_own || !file.symlink_metadata().ok()?.is_file() {
@@ -106,7 +127,7 @@ fn lock_if_abandoned(path: &Path) -> Option<File> {
     }
     let (file, mut content) = (File::open(file).ok()?, String::new());
     (&file).take(1024).read_to_string(&mut content).ok()?;
-    (content == MARK && file.try_lock().is_ok()).then_some(file)
+    (content == mark(path)).then_some(file)
 }
 
 /// Removes a directory with `owner` last, so that an interrupted removal is continued by a later broker.

@@ -7,7 +7,12 @@ use ottla_config::Properties;
 use ottla_types::text::joined;
 use serde_json::{Value, json};
 
-use super::{options::Options, requests::Request, scratch::Scratch, security::Security};
+use super::{
+    options::Options,
+    requests::Request,
+    scratch::{self, Scratch},
+    security::Security,
+};
 
 /// The version of the protocol. It changes only if a wrapper that knows this one would break.
 const PROTOCOL: u32 = 1;
@@ -17,6 +22,8 @@ pub(super) struct Session {
     nodes: i32,
     /// The nodes that were started while no majority could run. Like any node without a quorum, they serve nobody.
     waiting: BTreeSet<i32>,
+    /// Whether a reset has failed, so that the first topics and users may be missing.
+    is_half_reset: bool,
     description: Value,
 }
 
@@ -27,6 +34,10 @@ impl Session {
         loggers: Arc<Loggers>,
         has_socket: bool,
     ) -> Result<Self, String> {
+        options
+            .directory
+            .as_deref()
+            .map_or(Ok(()), scratch::check_lasting)?;
         let security = options.secure.then(|| Security::create(scratch.path()));
         let security = (security.transpose())
             .map_err(|error| format!("cannot create the certificates: {error}"))?;
@@ -79,6 +90,7 @@ impl Session {
             cluster,
             nodes: options.nodes,
             waiting: BTreeSet::new(),
+            is_half_reset: false,
             description,
         })
     }
@@ -90,6 +102,9 @@ impl Session {
 
     /// Carries out a request, and returns its results as an object.
     pub(super) fn carry_out(&mut self, request: Request) -> Result<Value, String> {
+        if self.is_half_reset && !matches!(request, Request::Reset | Request::Describe) {
+            return Err("the last reset has failed; repeat it".to_owned());
+        }
         self.check_nodes_run(&request)?;
         let cluster = &mut self.cluster;
         let done = |()| json!({});
@@ -120,7 +135,11 @@ impl Session {
                 cluster.clear_faults();
                 Ok(done(()))
             }
-            Request::Reset => cluster.reset().map(|()| self.waiting.clear()).map(done),
+            Request::Reset => {
+                let reset = cluster.reset();
+                self.is_half_reset = !matches!(reset, Ok(()) | Err(StartError::InvalidArgument(_)));
+                reset.map(|()| self.waiting.clear()).map(done)
+            }
         };
         outcome.map_err(|error| message(&error))
     }

@@ -40,9 +40,13 @@ class Broker:
             raise TypeError(f"ports must be a list with one port for each node, such as [{ports}].")
         if ports:
             self._options.append(f"--port={','.join(map(str, ports))}")
+        if directory == "":
+            raise ValueError("directory is empty. Give a path, or None for a temporary directory.")
         if directory is not None:
             self._options.append(f"--dir={os.path.abspath(directory)}")
         flags = {"--schema-registry": schema_registry, "--console": console, "--secure": secure}
+        if not all(isinstance(is_set, bool) for is_set in flags.values()):
+            raise TypeError("schema_registry, console and secure must be True or False.")
         self._options += [flag for flag, is_set in flags.items() if is_set]
         self._timeout = timeout
         self._process: Process | None = None
