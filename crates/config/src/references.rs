@@ -26,6 +26,39 @@ fn holds_secret(key: &str) -> bool {
     is_secret(key) && !names_store || key.ends_with("passphrase")
 }
 
+/// Whether a JAAS option is known to hold no secret. A misspelt one may be a password.
+fn is_public_option(name: &str) -> bool {
+    const NAMES: &str = "username clientId scope principal keyTab ticketCache serviceName";
+    const PREFIXES: [&str; 3] = ["extension_", "unsecuredLogin", "oauth.sasl.extension."];
+    const OAUTH_ENDINGS: &str = "id uri location type scope audience seconds millis retries username claim prefix algorithm certificates";
+    let ending = name
+        .strip_prefix("oauth.")
+        .and_then(|it| it.rsplit('.').next());
+    NAMES.split(' ').any(|it| it == name)
+        || PREFIXES.iter().any(|it| name.starts_with(it))
+        || OAUTH_ENDINGS.split(' ').any(|it| Some(it) == ending)
+}
+
+/// Whether JAAS text has a slash outside of quotes, which starts a comment.
+fn has_comment(text: &str) -> bool {
+    let (mut quote, mut chars) = (None, text.chars());
+    while let Some(next) = chars.next() {
+        match (quote, next) {
+            (None, '/') => return true,
+            (None, '"' | '\'') => quote = Some(next),
+            (Some(_), '\\') => _ = chars.next(),
+            (Some(open), _) if [open, '\n', '\r'].contains(&next) => quote = None,
+            _ => {}
+        }
+    }
+    false
+}
+
+/// The `ssl.*` and `sasl.*` settings of Kafka's clients.
+pub fn security_keys() -> impl Iterator<Item = &'static str> {
+    include_str!("references/security-keys.txt").lines().skip(1)
+}
+
 /// Checks that `value` contains no secret. Other values take no reference, since errors repeat them.
 ///
 /// # Errors
@@ -35,14 +68,14 @@ pub fn check(key: &str, value: &str) -> Result<(), &'static str> {
         _ if value.is_empty() => true,
         "sasl.jaas.config" if !is_reference(value) => {
             let module = jaas::parse_setting(value).map_err(|_| "it is no JAAS entry")?;
-            let is_secret = |name: &str| {
-                ["password", "secret", "token"]
-                    .iter()
-                    .any(|it| name.to_lowercase().ends_with(it))
-            };
-            module
-                .options()
-                .all(|(name, value)| !is_secret(name) || is_reference(value))
+            if has_comment(value) {
+                return Err("a comment could hold a secret, so remove it");
+            }
+            module.options().all(|(name, value)| {
+                is_public_option(name)
+                    || ["", "true", "false"].contains(&value)
+                    || is_reference(value)
+            })
         }
         _ if holds_secret(key) => is_reference(value),
         _ if has_reference(value) && !key.ends_with("certificates") && !key.ends_with("chain") => {
@@ -77,10 +110,17 @@ pub fn resolve(
             rest = after;
         }
         let resolved = providers.resolve(key, value).map_err(|it| it.to_string())?;
-        Ok((
-            key.clone(),
-            resolved.as_deref().unwrap_or(value).trim().to_owned(),
-        ))
+        let resolved = resolved.as_deref().unwrap_or(value).trim();
+        // The parser's own error would repeat a part of the secret.
+        if key == "sasl.jaas.config"
+            && has_reference(value)
+            && jaas::parse_setting(resolved).is_err()
+        {
+            return Err(format!(
+                "{key} is no JAAS entry once its references are replaced."
+            ));
+        }
+        Ok((key.clone(), resolved.to_owned()))
     };
     settings.iter().map(resolve).collect()
 }

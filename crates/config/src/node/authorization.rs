@@ -145,7 +145,12 @@ impl BrokerConfig {
             .is_some_and(|class| !class.is_empty())
     }
 
-    fn allows_without_acls(&self) -> Result<bool, ConfigError> {
+    /// `allow.everyone.if.no.acl.found`.
+    ///
+    /// # Errors
+    /// When the value is no boolean.
+    #[doc(hidden)]
+    pub fn allows_without_acls(&self) -> Result<bool, ConfigError> {
         const KEY: &str = "allow.everyone.if.no.acl.found";
         match self.text(KEY).filter(|text| !text.trim().is_empty()) {
             Some(text) => Ok(Value::parse(KEY, Type::Boolean, &text)? == Value::Boolean(true)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_client::sasl;
+use ottla_config::references::security_keys;
 
 use super::{
     file::{File, Setting, shown},
@@ -90,10 +91,6 @@ const PLACES: [(&[&str], &str); 7] = [
         "with the prefix CLUSTER.consumer., CLUSTER.producer. or CLUSTER.admin.",
     ),
 ];
-
-fn security_keys() -> impl Iterator<Item = &'static str> {
-    include_str!("security-keys.txt").lines().skip(1)
-}
 
 fn is_security_key(name: &str) -> bool {
     security_keys().any(|it| it == name)
