@@ -185,9 +185,9 @@ pub(crate) async fn state_of(admin: &Admin, topic: &str) -> MirrorState {
 pub(crate) const fn closure(state: MirrorState) -> Option<&'static str> {
     match state {
         MirrorState::Open => None,
-        MirrorState::Sealed => Some(
-            "The topic is sealed, since a promote has moved it to another cluster. It refuses producers.",
-        ),
+        MirrorState::Sealed => {
+            Some("The topic is sealed for a switch to another cluster. It refuses producers.")
+        }
         _ => Some(
             "The topic is a link's copy of another cluster's topic. It refuses producers until a promote or a stop.",
         ),

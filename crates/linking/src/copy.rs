@@ -7,7 +7,7 @@ mod partition;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, Weak},
     time::Duration,
 };
 
@@ -15,8 +15,8 @@ use futures_util::{
     FutureExt as _, StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered,
 };
 use ottla_client::{
-    ClientError, ClusterMetadata, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    TopicPartition,
+    Admin, ClientError, ClusterMetadata, ConfigResource, Connection, ConsumerConfig, Decompressor,
+    ErrorCode, Isolation, OffsetSpec, TopicPartition,
     relay::{BatchFetcher, FetchPosition},
 };
 use ottla_types::{Saturate, cluster_mirror::MirrorState, text::Escaped};
@@ -66,6 +66,8 @@ struct Fetched {
     broker: i32,
     began: (Instant, i64),
     answers: Vec<(TopicPartition, Position, Answer)>,
+    connection: Option<Weak<Connection>>,
+    delete_retentions: BTreeMap<Arc<str>, Result<i64, Problem>>,
 }
 
 struct Copier<'a> {
@@ -73,7 +75,8 @@ struct Copier<'a> {
     partitions: BTreeMap<TopicPartition, Partition>,
     /// The view and the revision of the state to which `partitions` corresponds.
     seen: Option<(Arc<View>, i64)>,
-    fetcher: Option<(BatchFetcher, Instant)>,
+    /// The clients of the source, and the time of their creation.
+    fetcher: Option<((BatchFetcher, Admin), Instant)>,
     metadata: Option<Arc<ClusterMetadata>>,
     /// The time of the last request for metadata; `None` while one is under way.
     asked_at: Option<Instant>,
@@ -211,7 +214,11 @@ impl Copier<'_> {
             };
             match self.context.connect().await {
                 Ok(client) => {
-                    self.fetcher = Some((BatchFetcher::new(client, config), Instant::now()))
+                    let clients = (
+                        BatchFetcher::new(client.clone(), config),
+                        Admin::new(client),
+                    );
+                    self.fetcher = Some((clients, Instant::now()));
                 }
                 Err(reason) => {
                     self.asked_at = Some(Instant::now() + normal);
@@ -219,7 +226,7 @@ impl Copier<'_> {
                 }
             }
         }
-        let Some((fetcher, _)) = self.fetcher.clone() else {
+        let Some(((fetcher, _), _)) = self.fetcher.clone() else {
             return;
         };
         let is_in_doubt = |since: &mut Instant| since.elapsed() > DOUBT_TIME;
@@ -256,7 +263,8 @@ impl Copier<'_> {
     /// Sends a Fetch to each idle broker. Returns the time at which more may be due.
     fn start_fetches(&mut self) -> Instant {
         let now = Instant::now();
-        let (Some(metadata), Some((fetcher, _))) = (self.metadata.clone(), self.fetcher.clone())
+        let (Some(metadata), Some(((fetcher, admin), _))) =
+            (self.metadata.clone(), self.fetcher.clone())
         else {
             return now + TICK;
         };
@@ -311,12 +319,21 @@ impl Copier<'_> {
             self.brokers.insert(broker, None);
             let (fetcher, metadata) = (fetcher.with_max_wait(wait), Arc::clone(&metadata));
             let began = (now, self.context.now_ms());
+            let asked = ready
+                .iter()
+                .filter_map(|it| self.partitions.get(&it.0.partition));
+            let compacted = asked
+                .filter(|it| it.expects_gaps)
+                .map(|it| Arc::clone(&it.name.topic));
+            let (admin, compacted) = (admin.clone(), BTreeSet::from_iter(compacted));
             let fetch = async move {
                 let answers = fetch(&fetcher, &metadata, (broker, max_bytes), ready).await;
                 Event::Fetched(Fetched {
                     broker,
                     began,
                     answers,
+                    connection: fetcher.connection_to(broker),
+                    delete_retentions: delete_retentions(&admin, compacted).await,
                 })
             };
             self.pending.push(fetch.boxed_local());
@@ -344,6 +361,8 @@ impl Copier<'_> {
                 records: &context.store.read(),
                 decompressor: &mut self.decompressor,
                 changes: &mut changes,
+                connection: fetched.connection.as_ref(),
+                delete_retention_ms: fetched.delete_retentions.get(&name.topic),
                 began_ms: fetched.began.1,
                 now_ms,
                 is_empty: bytes == 0,
@@ -430,6 +449,29 @@ async fn fetch(
     let all = wanted.iter().zip(positions).zip(outcomes);
     all.map(|((it, at), outcome)| (it.partition.clone(), at, answer(&it.partition, outcome)))
         .collect()
+}
+
+/// The source's `delete.retention.ms` of each topic.
+async fn delete_retentions(
+    source: &Admin,
+    topics: BTreeSet<Arc<str>>,
+) -> BTreeMap<Arc<str>, Result<i64, Problem>> {
+    const KEY: &str = "delete.retention.ms";
+    if topics.is_empty() {
+        return BTreeMap::new();
+    }
+    let resources = Vec::from_iter(topics.iter().map(|it| ConfigResource::topic(&**it)));
+    let described = source.describe_config_keys(&resources, &[KEY]).await;
+    let values = described.into_iter().map(|entries| {
+        let entries = entries
+            .map_err(|it| Problem::passing(format!("Cannot read the source's {KEY}: {it}")))?;
+        let value = entries
+            .into_iter()
+            .find(|it| it.name == KEY)
+            .and_then(|it| it.value?.parse().ok());
+        value.ok_or_else(|| Problem::passing(format!("The source names no {KEY}.")))
+    });
+    topics.into_iter().zip(values).collect()
 }
 
 /// Deletes the committed records that the source has deleted.

@@ -45,6 +45,8 @@ pub struct View {
     pub foreign_broker: Option<i32>,
     /// `default.replication.factor`.
     pub replication_factor: i16,
+    /// `allow.everyone.if.no.acl.found`.
+    pub allows_without_acls: bool,
     /// The topic of the schema registry.
     pub registry_topic: String,
     /// The id of each topic.
@@ -132,7 +134,7 @@ pub trait Replica: Debug + Send + Sync {
     /// When the log cannot be read.
     fn batch_at(&self, offset: i64) -> Result<Option<Vec<u8>>, String>;
 
-    /// The open transactions of the source's producers, oldest first.
+    /// The open transactions, oldest first. In a copy, only those of the source's producers count.
     fn open_transactions(&self) -> Vec<OpenTransaction>;
 
     /// Deletes the committed records before `offset`, in the state `copy`.

@@ -11,6 +11,7 @@
 //! L3  only the tool changes `ottla.mirror.state` of an existing topic, and brokers append and commit only in the state `copy`
 //! L4  the stored fork is the point of no return: before it a switch can be undone, and after it only be finished
 //! L5  a link deletes no records on its own, apart from following the source's log start
+//! L6  a switch changes a topic only while it has the topic's latest claim
 //!
 //! Spec: KIP-1279, for the names of commands and states.
 
@@ -35,6 +36,19 @@ pub use self::{
 };
 
 use ottla_client::relay::exact::{Context, Failure};
+use ottla_types::text::joined;
+
+/// The most names in one sentence.
+const SHOWN_NAMES: usize = 10;
+
+/// The first of the names, and the number of the others.
+fn listed<T: std::fmt::Display>(names: &[T]) -> String {
+    let shown = joined(names.iter().take(SHOWN_NAMES));
+    match names.len().saturating_sub(SHOWN_NAMES) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `linking`.
 #[doc(hidden)]

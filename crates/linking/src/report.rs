@@ -32,6 +32,8 @@ pub enum Cause {
     Deleted,
     /// The copy has lost `ottla.mirror.state`, or its link.
     Detached,
+    /// The user may not ask for the state.
+    Denied,
 }
 
 /// A [`Cause`], and a sentence that explains it.
@@ -110,6 +112,8 @@ pub struct Report {
     pub(crate) offset: i64,
     /// The reason why it cannot read on.
     pub(crate) problem: Option<String>,
+    /// The topic of the broker's schema registry.
+    pub(crate) registry_topic: String,
     pub(crate) links: Vec<LinkReport>,
     /// The bound topics, and all that are not open.
     pub(crate) topics: Vec<TopicReport>,
@@ -123,6 +127,8 @@ pub(crate) struct LinkReport {
     pub(crate) is_paused: bool,
     /// The last round of the broker that follows the source's topics, settings, ACLs and groups.
     pub(crate) round: Option<Round>,
+    /// The switches that have begun, from the same broker.
+    pub(crate) unfinished: Vec<Remark>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -142,7 +148,11 @@ pub(crate) struct TopicReport {
     setting: String,
     pub(crate) has_fork: bool,
     pub(crate) problem: Option<Problem>,
+    /// The other cluster's run that this topic has been reversed from.
+    pub(crate) reverses: Option<String>,
     pub(crate) count: usize,
+    /// The number of further partitions that the source has.
+    pub(crate) missing: usize,
     /// Those that the broker leads.
     pub(crate) partitions: Vec<PartitionReport>,
 }
@@ -189,8 +199,11 @@ impl Report {
     #[must_use]
     pub fn encode(mut self, may_describe: &dyn Fn(&Subject) -> bool) -> Vec<u8> {
         (self.topics).retain(|it| may_describe(&Subject::Topic(it.name.clone())));
-        for round in self.links.iter_mut().filter_map(|it| it.round.as_mut()) {
-            round.remarks.retain(|it| may_describe(&it.subject));
+        for link in &mut self.links {
+            let of_round = link.round.as_mut().map(|it| &mut it.remarks);
+            for remarks in of_round.into_iter().chain([&mut link.unfinished]) {
+                remarks.retain(|it| may_describe(&it.subject));
+            }
         }
         // A value of these types cannot fail to be written.
         serde_json::to_vec(&self).unwrap_or_default()
@@ -207,7 +220,7 @@ pub(crate) async fn collect(admin: &Admin) -> Result<Vec<Result<Report, Problem>
         match tokio::time::timeout(PATIENCE, admin.mirror_report(id)).await {
             Err(_) => Err(failed(Cause::Passing, &"it does not answer.")),
             Ok(Err(error)) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => Err(
-                failed(Cause::Missing, &"the user needs Describe on the cluster."),
+                failed(Cause::Denied, &"the user needs Describe on the cluster."),
             ),
             Ok(Err(error)) if error.is_retriable() => Err(failed(Cause::Passing, &error)),
             Ok(Err(error)) => Err(failed(Cause::Missing, &error)),

@@ -19,12 +19,12 @@ use ottla_types::{
 };
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::{
-    Cause, Host, LocalTopic, Problem, Report, Settings, View, copy,
+    Cause, Host, LocalTopic, Problem, Remark, Report, Settings, Subject, View, copy,
     report::{LinkReport, PartitionReport, Round, TopicReport},
-    store::{self, Binding, Link, Records, Store},
+    store::{self, Action, Binding, Link, Records, Store},
     sync,
 };
 
@@ -157,6 +157,9 @@ impl Service {
                 let links: BTreeMap<String, Link> = links;
                 let outdated = running.extract_if(.., |name, it| links.get(name) != Some(&it.0));
                 for (name, (_, task)) in outdated {
+                    if !links.contains_key(&name) {
+                        info!("The link {} is deleted.", Escaped(&name));
+                    }
                     task.abort();
                     self.rounds.lock().remove(&name);
                 }
@@ -213,6 +216,7 @@ impl Service {
             cluster: link.cluster.clone(),
             is_paused: link.is_paused,
             round: self.rounds.lock().get(name).cloned(),
+            unfinished: unfinished(&view, &records, name),
         });
         let bound = records.bindings().map(|it| it.0);
         let names = BTreeSet::from_iter(bound.chain(view.closed.keys().map(|it| &**it)));
@@ -223,6 +227,7 @@ impl Service {
             broker: view.broker,
             offset: records.offset,
             problem: self.lasting_problem(Duration::ZERO),
+            registry_topic: view.registry_topic.clone(),
             links: links.collect(),
             topics: topics.collect(),
         }
@@ -242,13 +247,14 @@ impl Service {
         report.has_fork = binding.is_some() && unfinished.is_none();
         report.link = (binding.or(unfinished).map(|it| it.link.clone()))
             .or_else(|| Some(named?.link.clone()));
+        report.reverses = binding.and_then(|it| it.reverses.clone());
         let is_unread = records.offset == 0 && view.ids.contains_key(STATE_TOPIC);
         let has_link =
             is_unread || (report.link.as_ref()).is_some_and(|it| records.link(it).is_some());
         report.problem = match (binding, unfinished) {
             (None, Some(_)) => Some(Problem::new(
                 Cause::Deleted,
-                "The copy was deleted. --recover copies the topic again.",
+                "The copy was deleted. --recover copies the topic again, and topics.exclude gives it up.",
             )),
             (Some(_), Some(_)) if !state.is_copy() => Some(Problem::new(
                 Cause::Detached,
@@ -265,6 +271,8 @@ impl Service {
         };
         if let Some(local) = local {
             report.count = local.partitions;
+            let of_source: usize = named.map_or(0, |it| it.partitions.saturate());
+            report.missing = of_source.saturating_sub(local.partitions);
             report.partitions = self.partitions(local, binding, records);
         }
         Some(report)
@@ -289,7 +297,9 @@ impl Service {
                 .failure(&run, index)
                 .map(|it| (it.clone(), u64::MAX));
             let passing = current.and_then(|it| it.problem.as_ref());
-            let open = (at.stable < at.committed).then(|| replica.open_transactions());
+            // The log start raises the last stable offset, and may so hide a transaction.
+            let open = (at.stable < at.committed || at.stable <= at.start)
+                .then(|| replica.open_transactions());
             Some(PartitionReport {
                 index,
                 epoch: at.epoch,
@@ -307,4 +317,24 @@ impl Service {
         };
         topic.led.iter().filter_map(report).collect()
     }
+}
+
+/// A problem for each closed topic that a switch has claimed.
+fn unfinished(view: &View, records: &Records, link: &str) -> Vec<Remark> {
+    let claims = records
+        .claims(link)
+        .filter(|it| view.is_first && view.closed.contains_key(it.0));
+    let remarks = claims.take(sync::MAX_REMARKS).map(|(topic, claim)| {
+        let option = claim.action.option();
+        let mut text =
+            format!("A {option} of {topic} is not finished. If it no longer runs, repeat it");
+        text += match claim.action {
+            Action::Promote => {
+                ", or undo it with --resume. Until then, both clusters may refuse producers."
+            }
+            _ => ".",
+        };
+        Remark::problem(Subject::Topic(topic.to_owned()), text)
+    });
+    remarks.collect()
 }

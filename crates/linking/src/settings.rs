@@ -21,6 +21,9 @@ const MAX_BYTES: usize = 128 << 10;
 /// The settings that describe the target cluster, not the topic's data.
 const EXCLUDED_CONFIGS: &str = r"(leader|follower)\.replication\.throttled\.replicas,min\.insync\.replicas,unclean\.leader\.election\.enable";
 
+/// The name of a topic with saved records ends with this text, and this many letters and digits.
+pub(crate) const SAVED_SUFFIX: (&str, usize) = (".saved-", 8);
+
 /// The checked settings of a link.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -48,6 +51,25 @@ impl Unread {
     fn patterns(&mut self, key: &str, default: &str) -> Result<Patterns, Failure> {
         let text = self.0.remove(key);
         Patterns::parse(text.as_deref().unwrap_or(default)).map_err(|it| invalid(key, &it))
+    }
+
+    /// Patterns for topics. An exclusion that cannot match would silently copy its topic.
+    fn topics(&mut self, key: &str, default: &str) -> Result<Patterns, Failure> {
+        let patterns = self.patterns(key, default)?;
+        let is_foreign = |it: char| !it.is_ascii_graphic() || "\"'#;".contains(it);
+        match patterns.items.iter().find(|it| it.contains(is_foreign)) {
+            Some(item) => {
+                let advice = "Separate patterns by commas, without quotes or a comment";
+                Err(invalid(
+                    key,
+                    &format!(
+                        "{} has a character that no topic has. {advice}",
+                        Quoted(item)
+                    ),
+                ))
+            }
+            None => Ok(patterns),
+        }
     }
 
     fn number<T: TryFrom<u64>>(&mut self, key: &str, min: u64) -> Result<Option<T>, Failure> {
@@ -94,8 +116,8 @@ impl Settings {
             request_timeout: rest.millis("request.timeout.ms", 30_000)?,
             security,
             topics: Filter {
-                include: rest.patterns("topics.include", ".*")?,
-                exclude: rest.patterns("topics.exclude", "__.*")?,
+                include: rest.topics("topics.include", ".*")?,
+                exclude: rest.topics("topics.exclude", "__.*")?,
             },
             groups: Filter {
                 include: rest.patterns("groups.include", ".*")?,
@@ -106,7 +128,12 @@ impl Settings {
                 rest.patterns("config.properties.exclude", "")?,
                 Patterns::parse(EXCLUDED_CONFIGS).map_err(Failure)?,
             ],
-            follows_start: match rest.0.remove("follow.log.start").as_deref() {
+            follows_start: match rest
+                .0
+                .remove("follow.log.start")
+                .map(|it| it.to_lowercase())
+                .as_deref()
+            {
                 None | Some("true") => true,
                 Some("false") => false,
                 Some(_) => return Err(invalid("follow.log.start", "expected true or false")),
@@ -129,10 +156,19 @@ impl Settings {
         }
     }
 
-    /// Whether the link copies `topic`. The schemas go with any selection of topics, unless they are excluded.
+    /// Whether the link copies `topic`. The schemas go with any selection of topics, unless they are excluded. Saved records
+    /// are copied only by their full name.
     pub(crate) fn selects(&self, topic: &str, registry_topic: &str) -> bool {
-        let is_included = [registry_topic, DEFAULT_REGISTRY_TOPIC].contains(&topic)
-            || self.topics.include.matches(topic);
+        let is_id = |id: &str| {
+            id.len() == SAVED_SUFFIX.1 && id.bytes().all(|it| it.is_ascii_alphanumeric())
+        };
+        let is_included = match topic.rsplit_once(SAVED_SUFFIX.0) {
+            Some((_, id)) if is_id(id) => self.topics.include.items.iter().any(|it| it == topic),
+            _ => {
+                [registry_topic, DEFAULT_REGISTRY_TOPIC].contains(&topic)
+                    || self.topics.include.matches(topic)
+            }
+        };
         is_included && !self.topics.exclude.matches(topic) && SystemTopic::named(topic).is_none()
     }
 
@@ -156,7 +192,7 @@ impl Settings {
 }
 
 fn is_security(key: &str) -> bool {
-    key == "security.protocol" || key.starts_with("ssl.") || key.starts_with("sasl.")
+    key == "security.protocol" || references::security_keys().any(|it| it == key)
 }
 
 fn bootstrap(list: &str) -> Result<Vec<(String, u16)>, Failure> {
@@ -165,7 +201,12 @@ fn bootstrap(list: &str) -> Result<Vec<(String, u16)>, Failure> {
         Some((host.to_owned(), port.parse().ok()?))
     };
     let addresses: Option<Vec<_>> = list.split(',').map(address).collect();
-    addresses.ok_or_else(|| invalid("bootstrap.servers", "expected the source's HOST:PORT list"))
+    addresses.ok_or_else(|| {
+        invalid(
+            "bootstrap.servers",
+            "expected the source's HOST:PORT list, without quotes",
+        )
+    })
 }
 
 #[cfg(test)]
@@ -194,6 +235,9 @@ pub(crate) mod tests {
             &format!("{module} password=\"hunter2${{env:A}}\";"),
             "sasl.jaas.config=a.B required clientSecret='hunter2' scope=\"${env:A}\";",
             "sasl.jaas.config=hunter2",
+            "sasl.jaas.config=a.B required passwd=hunter2;",
+            "sasl.jaas.config=a.B required oauth.client.assertion=\"hunter2\";",
+            "sasl.jaas.config=a.B required /* password=hunter2 */ username=a;",
             "sasl.oauthbearer.client.credentials.client.secret=hunter2",
             "ssl.keystore.key=hunter2",
             "sasl.mechanism=${file:/a:hunter2}",
@@ -207,6 +251,9 @@ pub(crate) mod tests {
     fn a_wrong_setting_is_named() {
         for line in [
             "topics=a",
+            "topics.exclude=a # private",
+            "topics.exclude=\"a\"",
+            "sasl.username=a",
             "topics.include=(",
             "max.bytes.per.second=0",
             "replication.factor=40000",
@@ -226,5 +273,6 @@ pub(crate) mod tests {
         assert!(!selects("topics.exclude=_schemas", "_schemas"));
         assert!(!selects("topics.exclude=", "__consumer_offsets"));
         assert!(!selects("topics.exclude=", "__ottla_mirrors"));
+        assert!(!selects("", "a.saved-AbCd1234") && selects("", "a.saved-items"));
     }
 }

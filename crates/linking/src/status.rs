@@ -101,6 +101,8 @@ pub struct TopicStatus {
     pub problem: Option<Problem>,
     /// Its partitions, unless it is open.
     pub partitions: Vec<PartitionStatus>,
+    /// The number of further partitions that the source has.
+    pub missing_partitions: usize,
 }
 
 /// One partition of a copy.
@@ -215,7 +217,8 @@ impl TopicStatus {
     /// The offsets that the [reported](Self::reported) partitions lack; `None` if that is unknown for any, or there is none.
     #[must_use]
     pub fn reported_lag(&self) -> Option<i64> {
-        total(self.reported().map(|it| it.lag)).filter(|_| self.state == State::Mirroring)
+        total(self.reported().map(|it| it.lag))
+            .filter(|_| self.state == State::Mirroring && self.missing_partitions == 0)
     }
 
     /// The longest time since the source has answered for a [reported](Self::reported) partition; `None` if one has had no answer.
@@ -260,7 +263,8 @@ impl TopicStatus {
         let lag = total(partitions.iter().map(|it| it.lag));
         Self {
             name: topic.name.clone(),
-            lag: lag.filter(|_| state == State::Mirroring),
+            lag: lag.filter(|_| state == State::Mirroring && topic.missing == 0),
+            missing_partitions: topic.missing,
             partitions: if state == State::Stopped {
                 Vec::new()
             } else {
@@ -280,10 +284,10 @@ impl Status {
         let newest = reports.iter().max_by_key(|it| it.offset);
         for link in newest.iter().flat_map(|it| &it.links) {
             let all = reports.iter().flat_map(|it| &it.links);
-            let rounds = all
+            let remarks = all
                 .filter(|it| it.name == link.name)
-                .flat_map(|it| &it.round);
-            let remarks = BTreeSet::from_iter(rounds.flat_map(|it| &it.remarks));
+                .flat_map(|it| (it.round.iter().flat_map(|it| &it.remarks)).chain(&it.unfinished));
+            let remarks = BTreeSet::from_iter(remarks);
             let status = LinkStatus {
                 name: link.name.clone(),
                 source: Some(link.source.clone()),

@@ -14,7 +14,10 @@ use ottla_types::{TopicId, cluster_mirror::STATE_TOPIC};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::records::{Binding, Change, Fact, Fork, Key, Link, Records, Value};
+pub(crate) use self::records::{
+    AclOwner, Action, Binding, Change, Claim, CopiedOffset, Fact, Fork, Key, Link, Records,
+    Replacement, Value,
+};
 use crate::{Context as _, Failure};
 
 /// The size above which changes are split into several batches.

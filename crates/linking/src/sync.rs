@@ -2,7 +2,7 @@
 //!
 //! Every round compares both sides anew, so a failed step or another broker needs no special path.
 
-mod acls;
+pub(crate) mod acls;
 pub(crate) mod groups;
 pub(crate) mod settings;
 mod topics;
@@ -23,10 +23,12 @@ use crate::{
     store::Store,
 };
 
-/// The settings of existing copies are compared in one of this many rounds, and after each change of the link.
-const ROUNDS_PER_SETTINGS: u32 = 6;
+/// The most rounds between two comparisons of the settings. A link with few topics compares them in each.
+const ROUNDS_PER_SETTINGS: usize = 6;
+/// The time after which the link commits unchanged offsets again, so that they do not expire.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(600);
 /// The most remarks of a round that are kept.
-const MAX_REMARKS: usize = 200;
+pub(crate) const MAX_REMARKS: usize = 200;
 /// The longest pause after a round that has failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -35,8 +37,11 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 struct Memory {
     source: Option<Admin>,
     /// The rounds until the settings are compared again.
-    countdown: u32,
+    countdown: usize,
     of_settings: Vec<Remark>,
+    /// The remarks of the last complete round. A stop needs them when the source is gone.
+    complete: Vec<Remark>,
+    renewed_at: Option<Instant>,
 }
 
 /// Never returns.
@@ -57,10 +62,21 @@ pub(crate) async fn run(context: &Context<'_>) {
         }
         let mut round = Round::default();
         let pause = match step(context, &view, &mut memory, &mut round).await {
-            Ok(Next::Now) => TICK,
-            Ok(Next::Later) => context.settings.interval,
+            Ok(next) => {
+                memory.complete.clone_from(&round.remarks);
+                match next {
+                    Next::Now => TICK,
+                    Next::Later => context.settings.interval,
+                }
+            }
             Err(failure) => {
-                round.remarks.push(Remark::problem(Subject::Link, failure));
+                if round.remarks.is_empty() {
+                    round.remarks.clone_from(&memory.complete);
+                }
+                round
+                    .remarks
+                    .insert(0, Remark::problem(Subject::Link, failure));
+                memory.countdown = 0;
                 // The next client has the present secrets and certificates.
                 memory.source = None;
                 context.settings.interval.min(RETRY_INTERVAL)
@@ -117,6 +133,7 @@ async fn step(
         }
         Some(_) => {}
     }
+    topics.forget_retired(&metadata).await?;
     topics.compare(source, &metadata, remarks).await;
     // No record may be readable before its ACLs apply.
     let mut has_created = false;
@@ -128,18 +145,29 @@ async fn step(
     let has_problem = memory.of_settings.iter().any(|it| it.is_problem);
     if memory.countdown == 0 || has_problem {
         memory.of_settings = settings::sync(context, source, &topics.following).await;
-        memory.countdown = ROUNDS_PER_SETTINGS;
+        memory.countdown =
+            (1 + topics.following.len() / settings::TOPICS_PER_REQUEST).min(ROUNDS_PER_SETTINGS);
     }
     memory.countdown -= 1;
     remarks.extend(memory.of_settings.iter().cloned());
+    let renews = memory
+        .renewed_at
+        .is_none_or(|it| it.elapsed() > RENEWAL_INTERVAL);
     let sides = groups::Sides {
         source,
         target: context.target,
         store: context.store,
         now_ms: context.now_ms(),
-        is_last: false,
+        pass: if renews {
+            groups::Pass::Renewal
+        } else {
+            groups::Pass::Changes
+        },
     };
     remarks.extend(groups::sync(&sides, &context.settings.groups, &topics.following).await?);
+    if renews {
+        memory.renewed_at = Some(Instant::now());
+    }
     let orphans = Vec::from_iter(
         context
             .store
@@ -161,7 +189,7 @@ pub(crate) fn foreign_broker(id: i32) -> String {
 }
 
 /// The text of `error`. A refusal names the missing `right` instead, which Apache Kafka's own text does not.
-fn explain(error: &ClientError, right: &str) -> String {
+pub(crate) fn explain(error: &ClientError, right: &str) -> String {
     match error.code() {
         Some(
             ErrorCode::CLUSTER_AUTHORIZATION_FAILED

@@ -1,30 +1,35 @@
 //! The commands of `ottla cluster-mirrors`. Each can be repeated after an interruption.
 
+mod claim;
 mod compare;
 mod link;
 mod promote;
+mod recover;
 mod replace;
+mod reverse;
+mod save;
 mod stop;
 mod wait;
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
-use ottla_client::{Admin, AlterConfig, ClusterMetadata, ConfigResource, Connector};
+use ottla_client::{Admin, AlterConfig, ClusterMetadata, ConfigResource, Connector, Notices};
 use ottla_config::{patterns::Patterns, references};
 use ottla_types::{
     cluster_mirror::{MirrorState, STATE, STATE_TOPIC},
-    text::joined,
+    text::Quoted,
 };
 
 use crate::{
     Context as _, Failure, LinkStatus, Settings, TopicStatus,
     copy::other_cluster,
+    listed,
     store::{self, Binding, Change, Link, Store},
     sync,
 };
 
-/// The most names in one sentence.
-const SHOWN_NAMES: usize = 10;
+/// The least time limit of a call to the source.
+const MIN_CALL_TIME: Duration = Duration::from_secs(5);
 
 /// The options of the commands that switch or compare topics.
 #[derive(Clone, Debug, Default)]
@@ -43,6 +48,22 @@ pub struct Switch {
 impl Switch {
     fn selects(&self, topic: &str) -> bool {
         self.topics.as_ref().is_none_or(|it| it.matches(topic))
+    }
+
+    /// Fails if a pattern matches none of `names`, since a mistyped name would leave a part of an application behind.
+    fn check_matches(&self, link: &str, names: &[&str]) -> Result<(), Failure> {
+        let mut items = self.topics.iter().flat_map(|it| it.items.iter());
+        // An item that is no pattern alone is a part of one with a comma.
+        let is_unused = |item: &&String| {
+            Patterns::parse(item).is_ok_and(|it| !names.iter().any(|name| it.matches(name)))
+        };
+        match items.find(is_unused) {
+            Some(item) => Err(Failure(format!(
+                "The link {link} has no topic that matches {}. --describe shows its topics and problems.",
+                Quoted(item)
+            ))),
+            None => Ok(()),
+        }
     }
 }
 
@@ -138,16 +159,9 @@ impl<'a> Tool<'a> {
     async fn select(&self, options: &Switch) -> Result<Vec<TopicStatus>, Failure> {
         let mut topics = self.status().await?.topics;
         topics.retain(|it| options.selects(&it.name));
+        options.check_matches(&self.name, &names_of(&topics))?;
         if topics.is_empty() {
-            let which = if options.topics.is_some() {
-                " that matches --topics"
-            } else {
-                ""
-            };
-            return Err(Failure(format!(
-                "The link {} has no topic{which}.",
-                self.name
-            )));
+            return Err(Failure(format!("The link {} has no topic.", self.name)));
         }
         Ok(topics)
     }
@@ -166,7 +180,7 @@ impl<'a> Tool<'a> {
     /// A client of the source, and its metadata. The cluster must be the link's.
     async fn source(&self, options: &Switch) -> Result<(Admin, ClusterMetadata), Failure> {
         let (link, settings) = self.link().await?;
-        let connector = match &options.source {
+        let mut connector = match &options.source {
             Some(connector) => connector.clone(),
             None if settings
                 .security
@@ -182,6 +196,11 @@ impl<'a> Tool<'a> {
                 ))
             })?,
         };
+        let config = &mut connector.config;
+        config.api_timeout = config.api_timeout.min(self.timeout.max(MIN_CALL_TIME));
+        config.request_timeout = config.request_timeout.min(config.api_timeout);
+        // The errors of the commands say more than a warning for each attempt to connect.
+        config.notices = Notices::new(|notice| tracing::debug!("{}", notice.text));
         let source = Admin::new(connector);
         let metadata = source
             .describe_all_partitions()
@@ -235,15 +254,6 @@ async fn set_state(admin: &Admin, topics: &[&str], state: MirrorState) -> Result
 
 fn names_of<'t>(topics: impl IntoIterator<Item = &'t TopicStatus>) -> Vec<&'t str> {
     topics.into_iter().map(|it| it.name.as_str()).collect()
-}
-
-/// The first of the names, and the number of the others.
-fn listed<T: fmt::Display>(names: &[T]) -> String {
-    let shown = joined(names.iter().take(SHOWN_NAMES));
-    match names.len().saturating_sub(SHOWN_NAMES) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
 }
 
 /// An error with one line for each obstacle, if there is any.

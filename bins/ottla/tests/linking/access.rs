@@ -15,7 +15,7 @@ use crate::side::{Side, TOPIC, builder, pair};
 
 const JAAS: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
-fn with_acls() -> Builder {
+pub(crate) fn with_acls() -> Builder {
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     builder()
         .set("authorizer.class.name", authorizer)
@@ -47,7 +47,7 @@ fn login(password: &str) -> String {
 }
 
 #[test]
-fn acls_come_before_the_topic_and_only_copied_ones_are_revoked() {
+fn acls_follow_and_only_copied_ones_are_revoked() {
     let source = Side::of(with_acls().topic(TOPIC, 1).scram_user("alice", "secret"));
     let target = Side::of(with_acls().topic("payroll", 1));
     source.tool("acls --add --allow-principal User:alice --operation Read --topic * --group g");

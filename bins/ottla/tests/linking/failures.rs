@@ -158,14 +158,14 @@ fn another_cluster_at_the_address_is_not_copied() {
 
 #[test]
 fn a_pause_beyond_delete_retention_fails_a_compacted_copy() {
-    let topic = Topic::new(TOPIC, 1)
-        .set("cleanup.policy", "compact")
-        .set("delete.retention.ms", 0);
+    let topic = Topic::new(TOPIC, 1).set("cleanup.policy", "compact");
     let (source, target) = (Side::of(builder().topic_with(topic)), Side::of(builder()));
     source.write("a=1 b=1");
-    target.link(&source, "");
+    target.link(&source, "sync.interval.ms=600000");
     target.catch_up(&source, TOPIC);
     target.mirrors("--pause --topics t");
+    // The copy still has the longer time when it resumes.
+    source.tool("configs --alter --topic t --add-config delete.retention.ms=0");
     source.write("a= c=1");
     (0..2).for_each(|_| source.kafka.run_compaction(TOPIC).unwrap());
     target.mirrors("--resume --topics t");
@@ -247,5 +247,35 @@ fn a_link_that_cannot_reach_its_source_is_not_created() {
         wait::until("the link is gone", || {
             target.tool("cluster-mirrors --list").contains("no links")
         });
+    }
+}
+
+#[test]
+fn a_rollback_is_noticed_between_two_fetches_and_with_older_epochs() {
+    // The rate limit pauses the link for some seconds after the large record.
+    for (settings, restarts) in [("max.bytes.per.second=1024", 0), ("", 2)] {
+        let (mut source, target) = pair();
+        let files = tempfile::tempdir().unwrap();
+        let (data, old) = (
+            source.kafka.directory().join("node-1"),
+            files.path().join("data"),
+        );
+        source.kafka.stop_node(1).unwrap();
+        copy_directory(&data, &old);
+        source.kafka.start_node(1).unwrap();
+        (0..restarts).for_each(|_| source.kafka.restart().unwrap());
+        target.link(&source, settings);
+        source.write(&format!("a={}", "x".repeat(5000)));
+        wait::until("the record is copied", || {
+            target.status(TOPIC)["partitions"][0]["end"] == 1
+        });
+        source.kafka.stop_node(1).unwrap();
+        copy_directory(&old, &data);
+        source.kafka.start_node(1).unwrap();
+        source.write("x=1 y=1");
+        wait_for_failure(&target, "truncated or replaced");
+        target.mirrors("--recover --execute");
+        assert!(saved(&target).starts_with("0:a=x"));
+        target.assert_equal(&source, TOPIC);
     }
 }

@@ -24,7 +24,7 @@ fn consumed(offset: i64) -> BTreeMap<TopicPartition, OffsetAndMetadata> {
     )])
 }
 
-fn commit(side: &Side, group: &str, offset: i64) {
+pub(crate) fn commit(side: &Side, group: &str, offset: i64) {
     let results = side.admin(async |admin| admin.alter_group_offsets(group, &at(offset)).await);
     results.unwrap().into_values().for_each(Result::unwrap);
 }
@@ -186,4 +186,65 @@ fn a_late_commit_of_the_link_is_refused_after_the_switch() {
         .block_on(async { Admin::new(connector).alter_group_offsets("g", &at(0)).await });
     let error = results.unwrap().into_values().next().unwrap().unwrap_err();
     assert_eq!(error.code(), Some(ErrorCode::POLICY_VIOLATION));
+}
+
+#[test]
+fn a_promote_follows_deletions_raises_groups_and_names_those_that_are_ahead() {
+    let (source, target) = pair();
+    source.write("a=1 b=1 c=1");
+    target.link(&source, "");
+    for group in ["deleted", "behind", "ahead"] {
+        commit(&source, group, 2);
+        wait_for_offset(&target, group, 2);
+    }
+    pass_a_round(&source, &target);
+    source.tool("consumer-groups --delete --group deleted");
+    commit(&target, "behind", 0);
+    commit(&target, "ahead", 3);
+    let output = target.mirrors("--promote --execute");
+    assert!(
+        output.contains("The group ahead has committed offsets in this cluster"),
+        "{output}"
+    );
+    let offsets =
+        ["deleted", "behind", "ahead"].map(|group| committed(&target, group).map(|it| it.offset));
+    assert_eq!(offsets, [None, Some(2), Some(3)]);
+}
+
+#[test]
+fn a_rewind_that_members_hold_back_is_not_taken_for_reached() {
+    let (source, target) = pair();
+    source.write("a=1 b=1");
+    commit(&source, "g", 2);
+    target.link(&source, "");
+    wait_for_offset(&target, "g", 2);
+    let consumer = member(&target, "g");
+    commit(&source, "g", 1);
+    pass_a_round(&source, &target);
+    target.refuses("--promote --execute", "repeat or skip");
+    target.runtime.block_on(consumer.close());
+    wait_for_offset(&target, "g", 1);
+}
+
+#[test]
+fn a_consumer_that_outlives_the_switch_moves_no_offset_of_the_target() {
+    let (source, target) = pair();
+    source.tool("topics --create --topic later");
+    source.write("a=1 b=1");
+    commit(&source, "g", 1);
+    target.link(&source, "");
+    wait_for_offset(&target, "g", 1);
+    let consumer = member(&source, "g");
+    let output = target.mirrors("--promote --topics t --execute --allow-active-groups");
+    assert!(output.contains("Restart their clients"), "{output}");
+    source
+        .runtime
+        .block_on(consumer.commit_offsets(&consumed(2)))
+        .unwrap();
+    // This command waits for a whole round.
+    target.mirrors(&format!("--alter --mirror-config {}", source.link_file("")));
+    assert_eq!(
+        [&source, &target].map(|it| committed(it, "g").unwrap().offset),
+        [2, 1]
+    );
 }

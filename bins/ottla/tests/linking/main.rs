@@ -4,8 +4,10 @@
 mod access;
 mod failures;
 mod groups;
+mod interrupted;
 mod model;
 mod observing;
 mod records;
+mod replacing;
 mod side;
 mod switching;

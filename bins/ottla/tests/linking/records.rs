@@ -123,6 +123,7 @@ fn the_limits_of_the_target_refuse_no_copied_record() {
     let source = Side::of(builder().topic(TOPIC, 1));
     let strict = builder()
         .set("message.max.bytes", 70_000)
+        .set("log.message.timestamp.before.max.ms", 0)
         .set("log.message.timestamp.type", "LogAppendTime");
     let target = Side::of(strict.set("compression.type", "gzip"));
     source.write(&format!("a={}", "x".repeat(100_000)));

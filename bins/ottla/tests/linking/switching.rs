@@ -1,12 +1,12 @@
 //! `--promote`, `--stop` and `--reverse`.
 
-use std::process::{Command, Stdio};
-
-use ottla_client::{ErrorCode, TopicPartition};
+use ottla_client::{ErrorCode, OffsetSpec, TopicPartition, relay::produce_once};
+use ottla_records::{BatchBuilder, ProducerEpoch, ProducerId, RecordDraft, WallMs};
 use ottla_test_wait as wait;
 
 use crate::{
     failures::saved,
+    interrupted::spawn,
     side::{Side, TOPIC, builder, pair},
 };
 
@@ -99,6 +99,19 @@ fn no_producer_of_the_target_shares_an_id_with_one_of_the_source() {
         (1 << 46..1 << 48).contains(&ids[0]) && ids[1] == (1 << 62) + old,
         "{ids:?}"
     );
+    let mut batch = BatchBuilder::new().producer(ProducerId(old), ProducerEpoch(0), 0);
+    batch.append(&RecordDraft::new(WallMs(1), Some(b"old"), Some(b"1")));
+    target.admin(async |admin| {
+        let id = admin.describe_all_partitions().await.unwrap().topics[TOPIC].id;
+        let (connection, limit) = (
+            admin.cluster().node(1).await.unwrap(),
+            admin.cluster().config().api_timeout,
+        );
+        produce_once(&connection, TOPIC, id, 0, &batch.build().unwrap(), limit)
+            .await
+            .unwrap();
+    });
+    assert_eq!(target.read(TOPIC), "0:a=1 1:b=1 2:old=1");
 }
 
 #[test]
@@ -158,7 +171,7 @@ fn a_reverse_after_a_promote_continues_in_place() {
     b.link(&a, "");
     b.catch_up(&a, TOPIC);
     b.mirrors("--promote --execute");
-    assert!(a.link(&b, "").contains("a promote has sealed it"));
+    assert!(a.link(&b, "").contains("it is sealed"));
     for (round, (old, new)) in [(&a, &b), (&b, &a), (&a, &b)].into_iter().enumerate() {
         new.begin("x", &format!("r={round}")).end(true);
         assert!(old.mirrors("--reverse").contains("ends at the fork"));
@@ -196,6 +209,79 @@ fn a_reverse_after_a_stop_saves_the_records_that_only_the_old_source_has() {
     assert_eq!(a.read(TOPIC), "0:a=1 3:new=1");
 }
 
+#[test]
+fn a_promote_refuses_a_namesake_a_mistyped_name_and_missing_schemas() {
+    let source = Side::of(builder().topic(TOPIC, 1).topic("pay", 1));
+    let target = Side::of(builder().topic("pay", 1));
+    source.tool("topics --create --topic _schemas --config cleanup.policy=compact");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.catch_up(&source, "_schemas");
+    target.refuses("--promote --execute", "pay: The link has no copy");
+    target.refuses(
+        "--promote --topics t,typo --execute",
+        "no topic that matches",
+    );
+    target.mirrors("--pause --topics _schemas");
+    target.refuses("--promote --topics t", "schemas may be missing");
+    target.mirrors("--resume");
+    target.mirrors("--promote --topics t --execute");
+}
+
+#[test]
+fn a_chain_keeps_producers_apart_and_is_promoted_from_its_start() {
+    let ((a, b), c) = (pair(), Side::of(builder()));
+    a.begin("x", "a=1").end(true);
+    b.link(&a, "");
+    c.link(&b, "");
+    b.catch_up(&a, TOPIC);
+    c.assert_equal(&a, TOPIC);
+    c.refuses("--promote --execute", "a copy itself");
+    b.mirrors("--promote --execute");
+    b.begin("x", "b=1").end(false);
+    c.assert_equal(&b, TOPIC);
+    assert_eq!(producer_ids(&c).len(), 2);
+}
+
+#[test]
+fn a_transaction_before_the_log_start_holds_up_a_promote_and_is_aborted_by_a_stop() {
+    let (source, target) = pair();
+    target.link(&source, "");
+    let _open = source.begin("x", "a=1");
+    target.catch_up(&source, TOPIC);
+    source.delete_before(1).unwrap();
+    wait::until("the start has moved", || {
+        target.offsets(TOPIC, OffsetSpec::Earliest) == [1]
+    });
+    target.refuses("--promote --execute --timeout 2", "Nothing was promoted");
+    assert!(
+        target
+            .mirrors("--stop --execute")
+            .contains("aborts the open")
+    );
+    target.write("b=1");
+    assert_eq!(target.read(TOPIC), "2:b=1");
+}
+
+#[test]
+fn a_stop_names_the_partitions_and_topics_that_were_never_copied() {
+    let mut source = Side::of(builder().topic(TOPIC, 1).topic("large", 2));
+    let target = Side::of(builder().set("ottla.topic.policy.partitions", "1..1"));
+    target.link(&source, "request.timeout.ms=1000");
+    target.catch_up(&source, TOPIC);
+    source.tool("topics --alter --topic t --partitions 2");
+    target.wait_for_text("lacks new partitions");
+    assert!(target.status(TOPIC)["lag"].is_null());
+    target.refuses("--promote --topics t", "lacks new partitions");
+    source.kafka.kill_node(1).unwrap();
+    target.wait_for_text("Cannot reach the source");
+    let plan = target.mirrors("--stop");
+    assert!(
+        plan.contains("unknown how many") && plan.contains("large cannot be created"),
+        "{plan}"
+    );
+}
+
 /// The command is killed after each of its changes in turn, which the source or the target shows.
 #[test]
 fn a_killed_switch_is_finished_by_repeating_it() {
@@ -211,20 +297,7 @@ fn a_killed_switch_is_finished_by_repeating_it() {
         source.write("a=1");
         let _open = (action == "--stop").then(|| source.begin("x", "open=1"));
         target.catch_up(&source, TOPIC);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
-        command.args([
-            "cluster-mirrors",
-            "--mirror",
-            "dr",
-            action,
-            "--execute",
-            "--bootstrap-server",
-        ]);
-        let mut process = command
-            .arg(target.kafka.bootstrap_servers())
-            .stdout(Stdio::null())
-            .spawn()
-            .unwrap();
+        let mut process = spawn(&target, action);
         // The command may also finish before its step is seen.
         while process.try_wait().unwrap().is_none() {
             if [&source, &target]

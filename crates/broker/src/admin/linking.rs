@@ -14,8 +14,9 @@ use std::{
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_linking::{Service, Subject};
+use ottla_metadata::{ConfigKind, Image};
 use ottla_node::{MirrorReporter, Resource};
-use ottla_types::cluster_mirror::STATE_TOPIC;
+use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
 use tokio::time::sleep;
 use tracing::error;
 
@@ -75,8 +76,17 @@ impl Drop for Thread {
 
 fn run(shared: &Arc<Shared>, service: &Service, stopping: &Receiver<()>) {
     let is_stopped = |wait| stopping.recv_timeout(wait) != Err(RecvTimeoutError::Timeout);
-    let is_needed = || {
-        (shared.serving_node()).is_some_and(|it| it.image().topics().by_name(STATE_TOPIC).is_some())
+    let mut without_links = Weak::new();
+    let mut is_needed = || {
+        let image = shared.serving_node().map(|it| it.image());
+        let Some(image) = image.filter(|it| Arc::as_ptr(it) != without_links.as_ptr()) else {
+            return false;
+        };
+        let is_needed = has_links(&image);
+        if !is_needed {
+            without_links = Arc::downgrade(&image);
+        }
+        is_needed
     };
     let mut pause = IDLE_INTERVAL;
     while !is_stopped(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
@@ -108,6 +118,15 @@ fn run(shared: &Arc<Shared>, service: &Service, stopping: &Receiver<()>) {
             pause = CHECK_INTERVAL;
         }
     }
+}
+
+/// Whether the cluster has the state of links, or a copy that has lost it and is being stopped.
+fn has_links(image: &Image) -> bool {
+    let stopping = Some(MirrorState::Stopping.name());
+    image.topics().iter().any(|it| {
+        &*it.name == STATE_TOPIC
+            || image.configs().value(ConfigKind::TOPIC, &it.name, STATE) == stopping
+    })
 }
 
 /// Runs the links until the node's certificates change.

@@ -40,7 +40,7 @@ const OF_TOPICS: [&str; 9] = [
     bin_name = "ottla cluster-mirrors",
     group = ArgGroup::new("of_topics").args(OF_TOPICS),
     group = ArgGroup::new("planned").args(["promote", "stop", "reverse", "recover"]),
-    group = ArgGroup::new("of_source").args(["promote", "start", "reverse", "recover", "verify"]),
+    group = ArgGroup::new("of_source").args(["promote", "start", "resume", "reverse", "recover", "verify"]),
     group = ArgGroup::new("configured").args(["create", "alter"]).requires("mirror_config"),
     group = ArgGroup::new("shown").args(["list", "describe"]),
     after_help = "Exit codes: 0 success or a plan without obstacles, 1 refused, failed or different, 2 wrong arguments."
@@ -104,7 +104,7 @@ struct Action {
     /// Pause copying
     #[arg(long)]
     pause: bool,
-    /// Resume copying
+    /// Resume copying, and undo an interrupted --promote
     #[arg(long)]
     resume: bool,
     /// Open copies for producers, with all records and group offsets of the source, or refuse

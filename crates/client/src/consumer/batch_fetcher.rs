@@ -105,6 +105,16 @@ impl BatchFetcher {
         self.cluster.refresh(topics, false, deadline).await
     }
 
+    /// The identity of the connection to `broker`. The broker has not restarted while it stays the same.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn connection_to(&self, broker: i32) -> Option<std::sync::Weak<crate::Connection>> {
+        self.cluster
+            .open_connection(broker)
+            .as_ref()
+            .map(Arc::downgrade)
+    }
+
     /// Accepts the next metadata even if its leader epochs are lower than the known ones, as after a cluster's rollback.
     #[doc(hidden)]
     pub fn forget_epochs(&self) {

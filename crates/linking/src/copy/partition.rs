@@ -1,9 +1,12 @@
 //! The copy of one partition: what to fetch, and what a response means.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use ottla_client::{
-    ClientError, ClusterMetadata, Decompressor, ErrorCode, LeaderEpoch, TopicPartition,
+    ClientError, ClusterMetadata, Connection, Decompressor, ErrorCode, LeaderEpoch, TopicPartition,
     relay::{FetchOutcome, FetchPosition, exact::filler},
 };
 use ottla_types::{Saturate, cluster_mirror::MirrorState};
@@ -17,6 +20,8 @@ use crate::{
 
 /// The pause after an error.
 const BACKOFF: Duration = Duration::from_millis(200);
+/// The time after which a lower leader epoch of the source is no longer taken for outdated metadata.
+const ROLLBACK_TIME: Duration = Duration::from_secs(10);
 /// The most epochs of a partition that are stored.
 const MAX_EPOCHS: usize = 32;
 /// The bounds of the time between two records of [`Fact::CaughtUp`].
@@ -49,6 +54,12 @@ pub(super) struct Partition {
     pub(super) epoch: i32,
     /// Whether the source is known to have the copy's last batch (L2).
     pub(super) is_checked: bool,
+    /// The connection of the last answer. The source may have been restored from older files since it was closed.
+    connection: Weak<Connection>,
+    /// The time since which the source's leader epoch is lower than `last_epoch`.
+    older_since: Option<Instant>,
+    /// Whether the last answer had a gap, so that the next one needs the source's `delete.retention.ms`.
+    pub(super) expects_gaps: bool,
     /// Whether the source seems to end before the unchecked copy. A fetch at the copy's end tells whether it does.
     asks_for_end: bool,
     /// The source's leader epoch of the copy's last batch.
@@ -77,6 +88,9 @@ impl Partition {
         let known = records.epochs(run, index, at.end - 1).next_back();
         Self {
             is_checked: at.end == 0,
+            connection: Weak::new(),
+            older_since: None,
+            expects_gaps: false,
             asks_for_end: false,
             last_epoch: known.map(|it| it.epoch).filter(|it| *it >= 0),
             caught_up_ms: records.caught_up(run, index),
@@ -107,7 +121,8 @@ impl Partition {
     }
 
     /// The source's leader, if that has the bound topic (L2).
-    pub(super) fn leader(&self, metadata: &ClusterMetadata) -> Result<i32, Problem> {
+    pub(super) fn leader(&mut self, metadata: &ClusterMetadata) -> Result<i32, Problem> {
+        let older_since = self.older_since.take();
         let (binding, name) = (&self.binding, &self.name);
         let cluster = metadata.cluster_id.as_deref();
         let cluster = cluster.ok_or_else(|| Problem::passing("The source names no cluster id."))?;
@@ -138,6 +153,12 @@ impl Partition {
                 Err(Problem::passing("The source's partition has no leader."))
             }
             Some(it) if it.leader_epoch >= 0 && Some(it.leader_epoch) < self.last_epoch => {
+                let since = *self
+                    .older_since
+                    .insert(older_since.unwrap_or_else(Instant::now));
+                if since.elapsed() > ROLLBACK_TIME {
+                    return Err(self.diverged(0));
+                }
                 Err(Problem::passing(format!(
                     "The source's leader epoch {} is older than that of the copy's last record. Its metadata is outdated, or \
                      it was rolled back.",
@@ -167,11 +188,18 @@ impl Partition {
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
         let has_asked_for_end = std::mem::take(&mut self.asks_for_end);
+        let is_same_connection = round
+            .connection
+            .is_some_and(|it| std::mem::replace(&mut self.connection, it.clone()).ptr_eq(it));
         let outcome = match answer {
             Answer::Failed(error) => {
                 // A source that was restored from older files may return with the same epochs.
                 self.is_checked = at.end == 0;
                 return Err(source_error(error));
+            }
+            _ if self.is_checked && at.end > 0 && !is_same_connection => {
+                self.is_checked = false;
+                return Ok(None);
             }
             Answer::OutOfRange(_, end)
                 if end < at.end && !self.is_checked && !has_asked_for_end =>
@@ -202,11 +230,16 @@ impl Partition {
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
         let prepared = prepare_all(fetched, &(at.start..at.end), round.decompressor);
         let prepared = prepared.map_err(Problem::passing)?;
+        self.expects_gaps = prepared.has_gap;
         if at.start == at.end && self.replica.open_transactions().is_empty() {
             // Such a copy has nothing whose tombstone or marker it could miss.
             self.caught_up_ms = Some(round.began_ms);
         } else if prepared.has_gap {
-            self.check_deletions(at, round.now_ms)?;
+            // The copy's own setting follows the source's too late for this check.
+            let Some(retention_ms) = round.delete_retention_ms.cloned().transpose()? else {
+                return Ok(None);
+            };
+            self.check_deletions(at, retention_ms.min(at.delete_retention_ms), round.now_ms)?;
         }
         let end = prepared.epochs.last().map_or(at.end, |it| it.1.end);
         self.note_time(at, (end, source_end), round);
@@ -340,16 +373,16 @@ impl Partition {
     }
 
     /// Fails if the source may have removed a tombstone or a marker that was written since the copy was last up to date.
-    fn check_deletions(&self, at: Position, now_ms: i64) -> Result<(), Problem> {
+    fn check_deletions(&self, at: Position, retention_ms: i64, now_ms: i64) -> Result<(), Problem> {
         let behind_ms = self.caught_up_ms.map_or(0, |it| now_ms.saturating_sub(it));
-        if behind_ms <= at.delete_retention_ms {
+        if behind_ms <= retention_ms {
             return Ok(());
         }
         let text = format!(
             "The source has compacted records of {} after offset {}, while the copy was {behind_ms} ms behind. That is more \
-             than delete.retention.ms ({}), so deleted keys and aborted records could stay in the copy. --recover copies \
-             the topic again.",
-            self.name, at.end, at.delete_retention_ms
+             than delete.retention.ms ({retention_ms}), so deleted keys and aborted records could stay in the copy. --recover copies \
+             the topic again, and must also end within that time; raise the setting at the source if necessary.",
+            self.name, at.end
         );
         Err(Problem::new(Cause::MissedDeletions, text))
     }
@@ -400,6 +433,10 @@ pub(super) struct Round<'a> {
     pub(super) records: &'a Records,
     pub(super) decompressor: &'a mut Decompressor,
     pub(super) changes: &'a mut Vec<Change>,
+    /// The connection on which it has arrived, if that is still open.
+    pub(super) connection: Option<&'a Weak<Connection>>,
+    /// The source's `delete.retention.ms` of this topic, if it was read after the response.
+    pub(super) delete_retention_ms: Option<&'a Result<i64, Problem>>,
     /// The times of the request and of the response.
     pub(super) began_ms: i64,
     pub(super) now_ms: i64,

@@ -18,10 +18,12 @@ pub(crate) enum Key {
     Link(String),
     /// By the topic's name.
     Binding(String),
-    /// An ACL that the named link has created.
+    /// An ACL that the named link has copied.
     Acl(String, StoredAcl),
     /// By the run.
     Run(String, Fact),
+    /// By the topic's name.
+    Claim(String),
 }
 
 /// The key of a fact about one copy. The first number is the partition.
@@ -36,7 +38,7 @@ pub(crate) enum Fact {
     Epoch(i32, i64),
     /// The offsets from this one on, which the source had deleted before they were copied.
     Lost(i32, i64),
-    /// The source's offsets of a group that need no further commit.
+    /// The copied offsets of a group.
     Group(String),
 }
 
@@ -44,7 +46,8 @@ pub(crate) enum Fact {
 pub(crate) enum Value {
     Link(Link),
     Binding(Binding),
-    Acl,
+    Acl(AclOwner),
+    Claim(Claim),
     Fork(Fork),
     Failure(Problem),
     CaughtUp(i64),
@@ -52,7 +55,65 @@ pub(crate) enum Value {
     Epoch(i32, i64),
     /// The offset after them.
     Lost(i64),
-    Group(BTreeMap<i32, i64>),
+    Group(BTreeMap<i32, CopiedOffset>),
+}
+
+/// The creator of an ACL that both clusters have had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum AclOwner {
+    Link,
+    Target,
+}
+
+/// The offset of a group in one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CopiedOffset {
+    /// The source's last value.
+    pub(crate) source: i64,
+    /// The last value that the link has committed here.
+    pub(crate) written: Option<i64>,
+    /// Whether the group's members, or the copy's end, have held back the source's value.
+    pub(crate) is_due: bool,
+}
+
+/// A command that has begun to switch a topic (L6).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Claim {
+    pub(crate) link: String,
+    pub(crate) action: Action,
+    /// A random number that identifies one run of the command.
+    pub(crate) id: u64,
+    /// Set once the topic may be deleted. The link then finishes the command.
+    pub(crate) replacement: Option<Replacement>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Action {
+    Promote,
+    Stop,
+    Reverse,
+    Recover,
+}
+
+impl Action {
+    pub(crate) const fn option(self) -> &'static str {
+        match self {
+            Self::Promote => "--promote",
+            Self::Stop => "--stop",
+            Self::Reverse => "--reverse",
+            Self::Recover => "--recover",
+        }
+    }
+}
+
+/// The properties that a new copy inherits from the topic that it replaces.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Replacement {
+    /// The topic's own settings that the link does not follow.
+    pub(crate) settings: BTreeMap<String, String>,
+    pub(crate) replication_factor: i16,
+    /// The value of [`Binding::reverses`].
+    pub(crate) reverses: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,6 +133,8 @@ pub(crate) struct Binding {
     pub(crate) id: String,
     /// The name under which its facts are filed.
     pub(crate) run: String,
+    /// After a reverse, the run of the other cluster's former copy. The fork of that run no longer applies.
+    pub(crate) reverses: Option<String>,
 }
 
 /// The place at which a copy has stopped following its source (L4).
@@ -175,8 +238,59 @@ impl Records {
         })
     }
 
-    /// The ACLs that each link has created.
-    pub(crate) fn acls(&self) -> impl Iterator<Item = (&str, Acl)> {
+    pub(crate) fn claim(&self, topic: &str) -> Option<&Claim> {
+        match self.all.get(&Key::Claim(topic.to_owned()))? {
+            Value::Claim(claim) => Some(claim),
+            _ => None,
+        }
+    }
+
+    /// The claims of one link, by topic.
+    pub(crate) fn claims<'a>(
+        &'a self,
+        link: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a Claim)> {
+        let from = self.all.range(Key::Claim(String::new())..);
+        from.filter_map(move |record| match record {
+            (Key::Claim(topic), Value::Claim(claim)) if claim.link == link => {
+                Some((&**topic, claim))
+            }
+            _ => None,
+        })
+    }
+
+    /// The changes that delete a topic's binding with its facts, since a later binding may have the same run.
+    pub(crate) fn unbind(&self, topic: &str) -> Vec<Change> {
+        let facts = self
+            .binding(topic)
+            .into_iter()
+            .flat_map(|it| self.facts_from(&it.run, Fact::Fork));
+        let keys = std::iter::once(Key::Binding(topic.to_owned())).chain(facts.cloned());
+        keys.map(|it| (it, None)).collect()
+    }
+
+    fn facts_from<'a>(&'a self, run: &'a str, first: Fact) -> impl Iterator<Item = &'a Key> {
+        let from = self.all.range(Key::Run(run.to_owned(), first)..);
+        from.map(|it| it.0)
+            .take_while(move |key| matches!(key, Key::Run(of, _) if of == run))
+    }
+
+    /// The groups that have copied offsets in a run.
+    pub(crate) fn groups<'a>(&'a self, run: &'a str) -> impl Iterator<Item = &'a str> {
+        self.facts_from(run, Fact::Group(String::new()))
+            .filter_map(|key| match key {
+                Key::Run(_, Fact::Group(id)) => Some(&**id),
+                _ => None,
+            })
+    }
+
+    /// The fork of a topic's binding.
+    pub(crate) fn fork_of(&self, topic: &str) -> Option<&Fork> {
+        self.fork(&self.binding(topic)?.run)
+    }
+
+    /// The ACLs that each link has copied.
+    pub(crate) fn acls(&self) -> impl Iterator<Item = (&str, Acl, AclOwner)> {
         let first = StoredAcl(
             i8::MIN,
             String::new(),
@@ -187,8 +301,8 @@ impl Records {
             0,
         );
         let from = self.all.range(Key::Acl(String::new(), first)..);
-        from.map_while(|(key, _)| match key {
-            Key::Acl(link, acl) => Some((&**link, acl.into())),
+        from.map_while(|record| match record {
+            (Key::Acl(link, acl), Value::Acl(owner)) => Some((&**link, acl.into(), *owner)),
             _ => None,
         })
     }
@@ -272,7 +386,7 @@ impl Records {
         ranges.collect()
     }
 
-    pub(crate) fn group(&self, run: &str, group: &str) -> Option<&BTreeMap<i32, i64>> {
+    pub(crate) fn group(&self, run: &str, group: &str) -> Option<&BTreeMap<i32, CopiedOffset>> {
         match self.fact(run, Fact::Group(group.to_owned()))? {
             Value::Group(offsets) => Some(offsets),
             _ => None,
@@ -309,11 +423,15 @@ mod tests {
             ),
             (
                 r#"[1,{"Binding":"t"}]"#,
-                r#"{"Binding":{"link":"dr","cluster":"c","source_id":"s","id":"i","run":"r"}}"#,
+                r#"{"Binding":{"link":"dr","cluster":"c","source_id":"s","id":"i","run":"r","reverses":null}}"#,
             ),
             (
                 r#"[1,{"Acl":["dr",[2,"t",3,"User:a","*",3,3]]}]"#,
-                r#""Acl""#,
+                r#"{"Acl":"Link"}"#,
+            ),
+            (
+                r#"[1,{"Claim":"t"}]"#,
+                r#"{"Claim":{"link":"dr","action":"Reverse","id":7,"replacement":{"settings":{},"replication_factor":3,"reverses":"r"}}}"#,
             ),
             (
                 r#"[1,{"Run":["r","Fork"]}]"#,
@@ -326,7 +444,10 @@ mod tests {
             (r#"[1,{"Run":["r",{"CaughtUp":0}]}]"#, r#"{"CaughtUp":17}"#),
             (r#"[1,{"Run":["r",{"Epoch":[0,9]}]}]"#, r#"{"Epoch":[2,7]}"#),
             (r#"[1,{"Run":["r",{"Lost":[0,9]}]}]"#, r#"{"Lost":12}"#),
-            (r#"[1,{"Run":["r",{"Group":"g"}]}]"#, r#"{"Group":{"0":4}}"#),
+            (
+                r#"[1,{"Run":["r",{"Group":"g"}]}]"#,
+                r#"{"Group":{"0":{"source":4,"written":2,"is_due":true}}}"#,
+            ),
         ] {
             let change = decode(key.as_bytes(), Some(value.as_bytes())).unwrap();
             assert_eq!(encode(&change).unwrap(), (key.into(), Some(value.into())));

@@ -4,6 +4,7 @@
 //! G2  each value of the source is committed once, also if it is a rewind; so a group that has moved to the target keeps its
 //!     own progress until it commits at the source again
 //! G3  a value that is refused because the group has members here is committed once they have left, unless they have reached it
+//! G4  only an offset that the link has committed is renewed, or deleted after the source's
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +24,7 @@ use ottla_config::patterns::Filter;
 use super::explain;
 use crate::{
     Context as _, Failure, Remark, Subject,
-    store::{Binding, Change, Fact, Store, Value},
+    store::{Binding, Change, CopiedOffset, Fact, Store, Value},
 };
 
 /// The number of groups whose offsets are in memory at a time.
@@ -35,15 +36,49 @@ pub(crate) struct Sides<'a> {
     pub(crate) target: &'a Admin,
     pub(crate) store: &'a Store,
     pub(crate) now_ms: i64,
-    /// Whether no sync follows. A group then fails while a transaction has yet to end that commits one of its offsets.
-    pub(crate) is_last: bool,
+    pub(crate) pass: Pass,
 }
 
-/// The stored form of a value that the group's members have held back (G3). It is negative, unlike any offset.
-const fn held_back(offset: i64) -> i64 {
-    !offset
+/// The extent of one sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pass {
+    Changes,
+    /// Unchanged offsets are committed too, since they expire by the time of their commit.
+    Renewal,
+    /// The renewal of a promote. It waits for offsets in transactions, raises groups that are behind, and follows deletions.
+    Last,
 }
 
+/// The step for the offset of a group in one partition.
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    Keep,
+    Commit,
+    /// The group has committed another offset here, which stays (G2).
+    KeepOwn,
+}
+
+/// `own` is the group's offset in this cluster.
+fn decide(source: i64, own: Option<i64>, copied: Option<CopiedOffset>, pass: Pass) -> Step {
+    let Some((own, copied)) = own.zip(copied).filter(|it| it.1.source == source) else {
+        return Step::Commit;
+    };
+    match copied.written == Some(own) {
+        true if copied.is_due || pass != Pass::Changes => Step::Commit,
+        true => Step::Keep,
+        false if own < source && (copied.is_due || pass == Pass::Last) => Step::Commit,
+        false => Step::KeepOwn,
+    }
+}
+
+/// The work for one group.
+struct Plan {
+    commits: Offsets,
+    deletions: Vec<TopicPartition>,
+    copied: Copied,
+}
+
+type Copied = BTreeMap<TopicPartition, CopiedOffset>;
 type Offsets = BTreeMap<TopicPartition, CommittedOffset>;
 type Topics = BTreeMap<Arc<str>, Binding>;
 
@@ -76,24 +111,37 @@ pub(crate) async fn sync(
         let text = format!("The progress of the share group {id} is not copied.");
         Remark::note(Subject::Group(id), text)
     }));
-    let groups = Vec::from_iter(groups.into_iter().map(|it| it.1));
+    let mut groups = BTreeMap::from_iter(groups.into_iter().map(|it| (it.1, Vec::new())));
+    {
+        // A group that the source no longer lists is deleted, or hidden from the link.
+        let records = sides.store.read();
+        for (topic, binding) in topics {
+            for id in records.groups(&binding.run).filter(|it| filter.accepts(it)) {
+                groups
+                    .entry(id.to_owned())
+                    .or_default()
+                    .push(Arc::clone(topic));
+            }
+        }
+    }
+    let groups = Vec::from_iter(groups);
     for groups in groups.chunks(GROUPS_PER_STEP) {
         step(sides, groups, topics, &mut remarks).await?;
     }
     Ok(remarks)
 }
 
-fn failure(group: &str, error: &ClientError) -> Remark {
+pub(crate) fn failure(group: &str, error: &ClientError) -> Remark {
     let reason = explain(error, "Describe on the group");
     let text = format!("The offsets of the group {group} are not copied: {reason}");
     Remark::problem(Subject::Group(group.to_owned()), text)
 }
 
-/// The offsets of each group in `topics`. See [`Sides::is_last`] for `is_last`.
-pub(crate) async fn read(
+/// The offsets of each group in `topics`. With `is_last`, a group fails while a transaction commits one of them.
+pub(crate) async fn read<T>(
     admin: &Admin,
     groups: &[String],
-    topics: &Topics,
+    topics: &BTreeMap<Arc<str>, T>,
     is_last: bool,
 ) -> BTreeMap<String, Result<Offsets, ClientError>> {
     let is_wanted = |topic: &str| topics.contains_key(topic);
@@ -114,67 +162,91 @@ pub(crate) async fn read(
         .collect()
 }
 
+/// Copies the offsets of some groups. Each comes with the topics in which it has copied offsets.
 async fn step(
     sides: &Sides<'_>,
-    groups: &[String],
+    groups: &[(String, Vec<Arc<str>>)],
     topics: &Topics,
     remarks: &mut Vec<Remark>,
 ) -> Result<(), Failure> {
-    let (of_source, mut of_target) = tokio::join!(
-        read(sides.source, groups, topics, sides.is_last),
-        read(sides.target, groups, topics, false)
+    let ids = Vec::from_iter(groups.iter().map(|it| it.0.clone()));
+    let (mut of_source, mut of_target) = tokio::join!(
+        read(sides.source, &ids, topics, sides.pass == Pass::Last),
+        read(sides.target, &ids, topics, false)
     );
-    let mut due = BTreeMap::new();
-    for (group, offsets) in of_source {
-        let current = of_target
-            .remove(&group)
-            .unwrap_or_else(|| Ok(Offsets::new()));
-        let (mut offsets, current) = match (offsets, current) {
-            (Ok(offsets), _) if offsets.is_empty() => continue,
-            (Ok(offsets), Ok(current)) => (offsets, current),
-            (Err(error), _) | (_, Err(error)) => {
-                remarks.push(failure(&group, &error));
-                continue;
+    let mut plans = Vec::new();
+    for (group, known) in groups {
+        let [theirs, ours] = [&mut of_source, &mut of_target]
+            .map(|it| it.remove(group).unwrap_or(Err(ClientError::Disconnected)));
+        match (theirs, ours) {
+            (Ok(theirs), _) if theirs.is_empty() && known.is_empty() => {}
+            (Ok(theirs), Ok(ours)) => {
+                let copied = stored(sides.store, (group, known), topics);
+                let (plan, note) = plan(group, (theirs, &ours), copied, sides.pass);
+                remarks.extend(note);
+                plans.push((group, known, plan));
             }
-        };
-        let (records, mut reached) = (sides.store.read(), Vec::new());
-        offsets.retain(|partition, &mut CommittedOffset { offset, .. }| {
-            let stored = topics
-                .get(&partition.topic)
-                .and_then(|it| records.group(&it.run, &group)?.get(&partition.partition.0));
-            match stored.zip(current.get(partition)) {
-                Some((&stored, own)) if stored == held_back(offset) && own.offset >= offset => {
-                    reached.push((partition.clone(), offset));
-                    false
-                }
-                Some((&stored, _)) => stored != offset,
-                None => true,
-            }
-        });
-        if !offsets.is_empty() || !reached.is_empty() {
-            due.insert(group, (offsets, reached));
+            (Err(error), _) | (_, Err(error)) => remarks.push(failure(group, &error)),
         }
     }
-    if due.is_empty() {
-        return Ok(());
-    }
-    let ranges = ranges(
-        sides,
-        due.values().flat_map(|it| it.0.keys()).collect(),
-        topics,
-    )
-    .await?;
-    let commits = due
+    let due = plans
         .iter()
-        .map(|(group, (offsets, _))| commit(sides.target, group, offsets, &ranges));
-    let mut changes = Vec::new();
-    for ((group, (_, reached)), (mut settled, remark)) in due.iter().zip(join_all(commits).await) {
-        settled.extend_from_slice(reached);
-        settled.sort();
-        remarks.extend(remark);
-        changes.extend(settle(sides.store, group, &settled, topics));
-    }
-    sides.store.write(&changes, sides.now_ms).await
+        .flat_map(|it| it.2.commits.keys().chain(&it.2.deletions));
+    let ranges = ranges(sides, due.collect(), topics).await?;
+    let applied = plans.iter_mut().map(async |(group, _, plan)| {
+        [
+            commit(sides.target, group, plan, &ranges).await,
+            delete(sides.target, group, plan, &ranges).await,
+        ]
+    });
+    remarks.extend(join_all(applied).await.into_iter().flatten().flatten());
+    let changes = plans.iter().flat_map(|(group, known, plan)| {
+        changes(sides.store, (group, known), &plan.copied, topics)
+    });
+    sides
+        .store
+        .write(&Vec::from_iter(changes), sides.now_ms)
+        .await
+}
+
+/// The work for one group, and a note if it keeps offsets of its own.
+fn plan(
+    group: &str,
+    (mut theirs, ours): (Offsets, &Offsets),
+    mut copied: Copied,
+    pass: Pass,
+) -> (Plan, Option<Remark>) {
+    let own = |partition: &TopicPartition| ours.get(partition).map(|it| it.offset);
+    let (mut deletions, mut note) = (Vec::new(), None);
+    copied.retain(|partition, it| {
+        let is_left_over =
+            !theirs.contains_key(partition) && it.written.is_some() && own(partition) == it.written;
+        deletions.extend((is_left_over && pass == Pass::Last).then(|| partition.clone()));
+        is_left_over || theirs.contains_key(partition)
+    });
+    theirs.retain(|partition, it| {
+        let step = decide(it.offset, own(partition), copied.get(partition).copied(), pass);
+        if step == Step::KeepOwn {
+            copied.entry(partition.clone()).and_modify(|it| it.is_due = false);
+            if note.is_none() && own(partition) != Some(it.offset) {
+                note = Some(format!(
+                    "The group {group} has committed offsets in this cluster, and continues from those, not from the source's \
+                     ({} in {partition}). If that was a trial, delete the group here.",
+                    it.offset
+                ));
+            }
+        }
+        step == Step::Commit
+    });
+    let note = note.map(|it| Remark::note(Subject::Group(group.to_owned()), it));
+    (
+        Plan {
+            commits: theirs,
+            deletions,
+            copied,
+        },
+        note,
+    )
 }
 
 type Ranges = BTreeMap<TopicPartition, Result<(i64, i64), ClientError>>;
@@ -185,6 +257,9 @@ async fn ranges(
     partitions: BTreeSet<&TopicPartition>,
     topics: &Topics,
 ) -> Result<Ranges, Failure> {
+    if partitions.is_empty() {
+        return Ok(Ranges::new());
+    }
     let names = BTreeSet::from_iter(partitions.iter().map(|it| Arc::clone(&it.topic)));
     let names = Vec::from_iter(names);
     let (at_source, at_target) = tokio::join!(
@@ -232,15 +307,10 @@ async fn ranges(
     Ok(ranges.collect())
 }
 
-/// Commits the offsets of one group (G1). Returns the source's values that need no further commit, or are held back.
-async fn commit(
-    target: &Admin,
-    group: &str,
-    offsets: &Offsets,
-    ranges: &Ranges,
-) -> (Vec<(TopicPartition, i64)>, Option<Remark>) {
-    let (mut wanted, mut settled, mut remark) = (Offsets::new(), Vec::new(), None);
-    for (partition, offset) in offsets {
+/// Commits the offsets of one group (G1), and notes the results in its plan.
+async fn commit(target: &Admin, group: &str, plan: &mut Plan, ranges: &Ranges) -> Option<Remark> {
+    let (mut wanted, mut remark) = (Offsets::new(), None);
+    for (partition, offset) in &plan.commits {
         match ranges.get(partition) {
             Some(Ok((start, end))) => {
                 let mut clamped = CommittedOffset::new(offset.offset.min(*end).max(*start));
@@ -252,56 +322,120 @@ async fn commit(
         }
     }
     if wanted.is_empty() {
-        return (settled, remark);
+        return remark;
     }
     let results = match target.alter_group_offsets(group, &wanted).await {
         Ok(results) => results,
-        Err(error) => return (settled, Some(failure(group, &error))),
+        Err(error) => return Some(failure(group, &error)),
     };
     for (partition, result) in results {
-        let Some((source, committed)) = offsets.get(&partition).zip(wanted.get(&partition)) else {
+        let Some((source, committed)) = plan.commits.get(&partition).zip(wanted.get(&partition))
+        else {
             continue;
         };
-        match result {
-            // The group is ahead of the copy, and is moved on in later rounds.
-            Ok(()) if committed.offset < source.offset => {}
-            Ok(()) => settled.push((partition, source.offset)),
+        let (source, earlier) = (source.offset, plan.copied.get(&partition));
+        let (written, is_due) = match result {
+            // A group that is ahead of the copy is moved on in later rounds.
+            Ok(()) => (Some(committed.offset), committed.offset < source),
             // The coordinator refuses the commit while the group has members, so no check before it can be outdated.
             Err(error) if error.code() == Some(ErrorCode::UNKNOWN_MEMBER_ID) => {
-                let text = format!(
-                    "The group {group} has members in this cluster, so its offsets at the source are not copied."
-                );
-                remark =
-                    remark.or_else(|| Some(Remark::note(Subject::Group(group.to_owned()), text)));
-                settled.push((partition, held_back(source.offset)));
+                let is_due = earlier.is_none_or(|it| it.is_due || it.source != source);
+                remark = remark.or_else(|| is_due.then(|| has_members(group)));
+                (earlier.and_then(|it| it.written), is_due)
             }
-            Err(error) => remark = Some(failure(group, &error)),
-        }
+            Err(error) => {
+                remark = Some(failure(group, &error));
+                continue;
+            }
+        };
+        plan.copied.insert(
+            partition,
+            CopiedOffset {
+                source,
+                written,
+                is_due,
+            },
+        );
     }
-    (settled, remark)
+    remark
 }
 
-/// The records that add `settled` to the stored values of a group (G2).
-fn settle(
+fn has_members(group: &str) -> Remark {
+    let text = format!(
+        "The group {group} has members in this cluster, so its offsets at the source are not copied."
+    );
+    Remark::note(Subject::Group(group.to_owned()), text)
+}
+
+/// Deletes the offsets that the source no longer has (G4).
+async fn delete(target: &Admin, group: &str, plan: &mut Plan, ranges: &Ranges) -> Option<Remark> {
+    plan.deletions.retain(|it| ranges.contains_key(it));
+    plan.deletions.first()?;
+    let results = target.delete_group_offsets(group, &plan.deletions).await;
+    let error = results
+        .and_then(|it| it.into_values().collect::<Result<(), _>>())
+        .err()?;
+    Some(match error.code() {
+        Some(ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC | ErrorCode::NON_EMPTY_GROUP) => {
+            has_members(group)
+        }
+        _ => failure(group, &error),
+    })
+}
+
+/// The copied offsets of a group in the topics `known`.
+fn stored(store: &Store, (group, known): (&str, &[Arc<str>]), topics: &Topics) -> Copied {
+    let (records, mut copied) = (store.read(), Copied::new());
+    for (name, binding) in known.iter().filter_map(|it| topics.get_key_value(it)) {
+        for (&index, &offset) in records.group(&binding.run, group).into_iter().flatten() {
+            copied.insert(TopicPartition::new(Arc::clone(name), index), offset);
+        }
+    }
+    copied
+}
+
+/// The records that replace the stored offsets of a group by `copied`.
+fn changes(
     store: &Store,
-    group: &str,
-    settled: &[(TopicPartition, i64)],
+    (group, known): (&str, &[Arc<str>]),
+    copied: &Copied,
     topics: &Topics,
 ) -> Vec<Change> {
+    let mut by_topic = BTreeMap::from_iter(known.iter().map(|it| (it, BTreeMap::new())));
+    for (partition, offset) in copied {
+        by_topic
+            .entry(&partition.topic)
+            .or_default()
+            .insert(partition.partition.0, *offset);
+    }
     let records = store.read();
-    let of_topics = settled
-        .chunk_by(|a, b| a.0.topic == b.0.topic)
-        .filter_map(|offsets| {
-            let binding = topics.get(&offsets.first()?.0.topic)?;
-            let stored = records.group(&binding.run, group);
-            let mut all = stored.cloned().unwrap_or_default();
-            all.extend(
-                offsets
-                    .iter()
-                    .map(|(partition, offset)| (partition.partition.0, *offset)),
-            );
-            (stored != Some(&all))
-                .then(|| binding.fact(Fact::Group(group.to_owned()), Some(Value::Group(all))))
+    let changes = by_topic.into_iter().filter_map(|(topic, offsets)| {
+        let (binding, offsets) = (
+            topics.get(topic)?,
+            Some(offsets).filter(|it| !it.is_empty()),
+        );
+        (records.group(&binding.run, group) != offsets.as_ref())
+            .then(|| binding.fact(Fact::Group(group.to_owned()), offsets.map(Value::Group)))
+    });
+    changes.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_links_own_commits_are_renewed() {
+        let copied = Some(CopiedOffset {
+            source: 4,
+            written: Some(4),
+            is_due: false,
         });
-    of_topics.collect()
+        let steps = |own| {
+            [Pass::Changes, Pass::Renewal, Pass::Last].map(|it| decide(4, Some(own), copied, it))
+        };
+        assert_eq!(steps(4), [Step::Keep, Step::Commit, Step::Commit]);
+        assert_eq!(steps(6), [Step::KeepOwn, Step::KeepOwn, Step::KeepOwn]);
+        assert_eq!(steps(0), [Step::KeepOwn, Step::KeepOwn, Step::Commit]);
+    }
 }

@@ -2,11 +2,20 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
+use ottla_client::{
+    Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode, NewTopic,
+};
 use ottla_config::Scope;
-use ottla_types::system_topics::OwnSetting;
+use ottla_types::{
+    cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
+    system_topics::OwnSetting,
+};
 
-use crate::{Remark, Settings, Subject, service::Context, store::Binding};
+use crate::{
+    Remark, Settings, Subject,
+    service::Context,
+    store::{Binding, Replacement},
+};
 
 /// The number of topics in one request. Each can change some 40 metadata records, of which a request may have 10,000.
 pub(crate) const TOPICS_PER_REQUEST: usize = 200;
@@ -21,15 +30,37 @@ const RETENTION: [&str; 4] = [
 
 /// Whether the link sets and removes `key` on its copies.
 fn is_followed(settings: &Settings, key: &str) -> bool {
-    let is_portable = OwnSetting::of(key)
-        .is_none_or(|it| matches!(it, OwnSetting::Portable | OwnSetting::Validation));
-    is_portable && !settings.excluded_configs.iter().any(|it| it.matches(key))
+    let is_retention = ["retention.ms", "retention.bytes"].contains(&key);
+    is_copied(settings, key) && (settings.follows_start || !is_retention)
+}
+
+fn is_copied(settings: &Settings, key: &str) -> bool {
+    is_portable(key) && !settings.excluded_configs.iter().any(|it| it.matches(key))
+}
+
+fn is_portable(key: &str) -> bool {
+    OwnSetting::of(key).is_none_or(|it| matches!(it, OwnSetting::Portable | OwnSetting::Validation))
+}
+
+/// The settings of a topic that are left to its own cluster, apart from the throttles of its present replicas.
+pub(crate) fn not_followed(
+    settings: &Settings,
+    topic: &ConfigResource,
+    entries: Vec<ConfigEntry>,
+) -> BTreeMap<String, String> {
+    let own = entries.into_iter().filter(|it| {
+        it.is_set_on(topic)
+            && is_portable(&it.name)
+            && !is_followed(settings, &it.name)
+            && !it.name.ends_with("throttled.replicas")
+    });
+    own.filter_map(|it| Some((it.name, it.value?))).collect()
 }
 
 /// The values that a copy is to have, including those of keys that Ottla lacks.
 fn wanted<'a>(settings: &Settings, source: &'a [ConfigEntry]) -> BTreeMap<&'a str, &'a str> {
     let applies = |it: &&ConfigEntry| {
-        (!it.is_default() || RETENTION.contains(&&*it.name)) && is_followed(settings, &it.name)
+        (!it.is_default() || RETENTION.contains(&&*it.name)) && is_copied(settings, &it.name)
     };
     let entries = source.iter().filter(applies);
     entries
@@ -37,14 +68,29 @@ fn wanted<'a>(settings: &Settings, source: &'a [ConfigEntry]) -> BTreeMap<&'a st
         .collect()
 }
 
-/// The settings of a new copy. The others follow in [`sync`], which goes on without those that are refused.
-pub(super) fn at_creation(context: &Context<'_>, source: &[ConfigEntry]) -> Vec<(String, String)> {
-    let wanted = wanted(&context.settings, source).into_iter();
-    let first =
-        wanted.filter(|it| RETENTION.contains(&it.0) || it.0.ends_with("compaction.lag.ms"));
+/// A new copy of a topic that has the settings `source`. Most of them follow in [`sync`], which goes on without those that
+/// are refused.
+pub(crate) fn new_copy(
+    settings: &Settings,
+    (name, copy_of): (&str, &CopyOf),
+    source: &[ConfigEntry],
+    own: &Replacement,
+) -> NewTopic {
+    let mut first = wanted(settings, source);
+    first.retain(|key, _| RETENTION.contains(key) || key.ends_with("compaction.lag.ms"));
+    first.extend(own.settings.iter().map(|(key, value)| (&**key, &**value)));
+    let topic = NewTopic::new(name)
+        .partitions(copy_of.partitions)
+        .replication_factor(
+            settings
+                .replication_factor
+                .unwrap_or(own.replication_factor),
+        )
+        .config(STATE, MirrorState::Copy.name())
+        .config(LINK, copy_of.to_string());
     first
-        .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .collect()
+        .into_iter()
+        .fold(topic, |topic, (key, value)| topic.config(key, value))
 }
 
 /// The changes of a copy that has `current`, and the source's own settings that Ottla lacks.
@@ -55,6 +101,7 @@ fn changes(
 ) -> (Vec<AlterConfig>, Vec<String>) {
     let (wanted, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) = (wanted(settings, source)
         .into_iter())
+    .filter(|it| is_followed(settings, it.0))
     .partition(|it| ottla_config::find(Scope::Topic, it.0).is_some());
     let own = current
         .iter()

@@ -6,13 +6,13 @@ use std::{
 };
 
 use ottla_client::{
-    Admin, AlterConfig, ClientError, ClusterMetadata, ConfigResource, NewPartitions, NewTopic,
-    TopicMetadata,
+    Admin, AlterConfig, ClientError, ClusterMetadata, ConfigEntry, ConfigResource, NewPartitions,
+    NewTopic, TopicMetadata,
 };
 use ottla_types::{
     Saturate,
     cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
-    system_topics::SystemTopic,
+    system_topics::{DEFAULT_REGISTRY_TOPIC, OWNER, REGISTRY},
 };
 use tracing::info;
 
@@ -23,7 +23,7 @@ use super::{
 use crate::{
     Context as _, Failure, Remark, Subject, View,
     service::Context,
-    store::{Binding, Key, Value},
+    store::{Binding, Key, Replacement, Value},
 };
 
 /// The most partitions that one request creates.
@@ -34,8 +34,10 @@ pub(super) struct Topics<'a> {
     context: &'a Context<'a>,
     pub(super) view: &'a View,
     /// The copies that are not stopped.
-    pub(super) bound: BTreeMap<Arc<str>, Binding>,
-    pub(super) stopped: BTreeSet<Arc<str>>,
+    bound: BTreeMap<Arc<str>, Binding>,
+    stopped: BTreeSet<Arc<str>>,
+    /// The copies whose source topic is deleted or replaced.
+    pub(super) orphaned: BTreeSet<Arc<str>>,
     /// The copies that follow their source topic now.
     pub(super) following: BTreeMap<Arc<str>, Binding>,
     /// The source's topics that are to get a copy or a binding.
@@ -67,13 +69,48 @@ impl<'a> Topics<'a> {
             view,
             bound,
             stopped,
+            orphaned: BTreeSet::new(),
             following: BTreeMap::new(),
             new: BTreeSet::new(),
         }
     }
 
+    pub(super) fn are_none_copied(&self) -> bool {
+        self.bound.is_empty() && self.new.is_empty()
+    }
+
     pub(super) fn are_all_stopped(&self) -> bool {
         self.bound.is_empty() && !self.stopped.is_empty()
+    }
+
+    /// Deletes the bindings of deleted topics whose source topic is deleted too, or is no longer selected.
+    pub(super) async fn forget_retired(
+        &mut self,
+        metadata: &ClusterMetadata,
+    ) -> Result<(), Failure> {
+        let (context, view, mut changes) = (self.context, self.view, Vec::new());
+        {
+            let records = context.store.read();
+            for (name, binding) in records.bindings().filter(|it| it.1.link == context.name) {
+                let has_source = (metadata.topics.get(name)).is_some_and(|it| {
+                    !it.error.is_none() || it.id.to_string() == binding.source_id
+                });
+                let is_wanted = has_source && context.settings.selects(name, &view.registry_topic);
+                if !is_wanted
+                    && view
+                        .ids
+                        .get(name)
+                        .is_none_or(|it| it.to_string() != binding.id)
+                {
+                    changes.extend(records.unbind(name));
+                    self.bound.remove(name);
+                    self.stopped.remove(name);
+                } else if !has_source && self.bound.contains_key(name) {
+                    self.orphaned.insert(name.into());
+                }
+            }
+        }
+        context.store.write(&changes, context.now_ms()).await
     }
 
     /// Finds the copies that follow their source, and the source's topics that need one.
@@ -97,20 +134,29 @@ impl<'a> Topics<'a> {
                 {
                     self.following.insert(Arc::clone(name), binding.clone());
                 }
-            } else if !self.stopped.contains(name)
-                && !topic.is_internal
-                && context.settings.selects(name, &view.registry_topic)
-            {
+            } else if self.stopped.contains(name) {
+                let text = "is not copied: its copy was stopped and deleted. --start copies it again. Otherwise add it to topics.exclude.";
+                remarks.extend((!view.ids.contains_key(name)).then(|| problem(name, text)));
+            } else if !topic.is_internal && context.settings.selects(name, &view.registry_topic) {
                 let other = records
                     .binding(name)
                     .filter(|it| records.fork(&it.run).is_none());
                 unbound.push((name, topic, other.map(|it| it.link.clone())));
             }
         }
+        if self.bound.contains_key(DEFAULT_REGISTRY_TOPIC)
+            && view.registry_topic != DEFAULT_REGISTRY_TOPIC
+        {
+            let text = format!(
+                "This cluster's registry reads {}, so it does not serve the copied schemas.",
+                view.registry_topic
+            );
+            remarks.push(Remark::note(Subject::Link, text));
+        }
         for batch in unbound.chunks(TOPICS_PER_REQUEST) {
             let resources = Vec::from_iter(batch.iter().map(|it| ConfigResource::topic(&**it.0)));
             let described = source
-                .describe_config_keys(&resources, &[STATE, LINK])
+                .describe_config_keys(&resources, &[STATE, LINK, OWNER])
                 .await;
             for ((name, topic, other_link), entries) in batch.iter().zip(described) {
                 let entries = entries.map_err(|it| unreadable(&it));
@@ -121,6 +167,12 @@ impl<'a> Topics<'a> {
                     if origin.is_some_and(|it| it.source == view.cluster_id) {
                         // It would come back to the cluster that it was copied from.
                         return Ok(());
+                    }
+                    if value(OWNER) == Some(REGISTRY) && ***name != view.registry_topic {
+                        return Err(format!(
+                            "it has the source's schemas, but this cluster's registry reads {}. Give both registries the same topic, or add it to topics.exclude.",
+                            view.registry_topic
+                        ));
                     }
                     self.obstacle(name, topic, other_link.as_deref())?;
                     self.new.insert(Arc::clone(name));
@@ -155,13 +207,16 @@ impl<'a> Topics<'a> {
             return Ok(());
         }
         if (self.view.closed.get(name)).is_some_and(|it| it.state == MirrorState::Sealed) {
-            return Err(
-                "a promote has sealed it in this cluster. --reverse makes it a copy.".to_owned(),
-            );
+            return Err("it is sealed in this cluster. --reverse makes it a copy.".to_owned());
         }
-        Err("this cluster has a topic of that name. --start takes over an empty one, and --reverse a former source. Otherwise \
-             delete it, or add it to topics.exclude."
-            .to_owned())
+        let risk = match name == self.view.registry_topic {
+            true => " Copied records then have schema ids that mean other schemas here.",
+            false => "",
+        };
+        Err(format!(
+            "this cluster has a topic of that name. --reverse takes over a former source, and --start an empty topic. To keep it, \
+             add it to topics.exclude.{risk}"
+        ))
     }
 
     /// Whether the topic was created for this link.
@@ -170,19 +225,6 @@ impl<'a> Topics<'a> {
         local.and_then(|it| it.copy_of.as_ref()).is_some_and(|it| {
             it.link == self.context.name && Some(&it.source) == self.context.link.cluster.as_ref()
         })
-    }
-
-    /// The topics of this cluster that the link does not serve.
-    pub(super) fn foreign(&self) -> BTreeSet<Arc<str>> {
-        let is_ours = |name: &str| {
-            self.bound.contains_key(name) || self.stopped.contains(name) || self.new.contains(name)
-        };
-        let names = self
-            .view
-            .ids
-            .keys()
-            .filter(|it| !is_ours(it) && SystemTopic::named(it).is_none());
-        names.cloned().collect()
     }
 
     fn copy_of(&self, topic: &TopicMetadata) -> CopyOf {
@@ -211,6 +253,8 @@ impl<'a> Topics<'a> {
                 missing.push((&**name, topic));
                 continue;
             };
+            let claim = self.context.store.read().claim(name).cloned();
+            bindings.extend(claim.as_ref().map(|_| (Key::Claim(name.to_string()), None)));
             let binding = Binding {
                 link: self.context.name.clone(),
                 cluster: self.copy_of(topic).source,
@@ -218,6 +262,7 @@ impl<'a> Topics<'a> {
                 id: id.to_string(),
                 // Two brokers that bind a topic at once agree on this name.
                 run: format!("{}.{id}", topic.id),
+                reverses: claim.and_then(|it| it.replacement?.reverses),
             };
             bindings.push((
                 Key::Binding(name.to_string()),
@@ -235,11 +280,7 @@ impl<'a> Topics<'a> {
             let (mut topics, mut partitions) = (Vec::new(), 0);
             for (&(name, topic), entries) in batch.iter().zip(described) {
                 match entries {
-                    Ok(entries) => topics.push(self.new_topic(
-                        name,
-                        topic,
-                        settings::at_creation(self.context, &entries),
-                    )),
+                    Ok(entries) => topics.push(self.new_topic(name, topic, &entries)),
                     Err(error) => remarks.push(problem(
                         name,
                         format_args!("is not copied: {}", unreadable(&error)),
@@ -258,12 +299,7 @@ impl<'a> Topics<'a> {
         Ok(has_changed)
     }
 
-    fn new_topic(
-        &self,
-        name: &str,
-        topic: &TopicMetadata,
-        settings: Vec<(String, String)>,
-    ) -> NewTopic {
+    fn new_topic(&self, name: &str, topic: &TopicMetadata, entries: &[ConfigEntry]) -> NewTopic {
         let of_source = topic
             .partitions
             .iter()
@@ -271,16 +307,20 @@ impl<'a> Topics<'a> {
             .min()
             .unwrap_or(1);
         let of_source: i16 = of_source.min(self.view.brokers).saturate();
-        let factor = (self.context.settings.replication_factor)
-            .unwrap_or_else(|| of_source.max(self.view.replication_factor));
-        let new = NewTopic::new(name)
-            .partitions(topic.partitions.len().saturate())
-            .replication_factor(factor);
-        let new = settings
-            .into_iter()
-            .fold(new, |topic, (key, value)| topic.config(key, value));
-        new.config(STATE, MirrorState::Copy.name())
-            .config(LINK, self.copy_of(topic).to_string())
+        let claim = self.context.store.read().claim(name).cloned();
+        let own = claim
+            .and_then(|it| it.replacement)
+            .unwrap_or_else(|| Replacement {
+                settings: BTreeMap::new(),
+                replication_factor: of_source.max(self.view.replication_factor),
+                reverses: None,
+            });
+        settings::new_copy(
+            &self.context.settings,
+            (name, &self.copy_of(topic)),
+            entries,
+            &own,
+        )
     }
 
     async fn create_all(

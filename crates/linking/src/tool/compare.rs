@@ -30,6 +30,15 @@ pub(super) struct Reader<'a> {
     partition: TopicPartition,
     metadata: Option<Arc<ottla_client::ClusterMetadata>>,
     offsets: Range<i64>,
+    /// The log start to which the reader has skipped; `None` if deleted records are an error.
+    floor: Option<i64>,
+}
+
+/// The treatment of records that are deleted during a comparison.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Deleted {
+    Fail,
+    Skip,
 }
 
 /// A fetcher for [`Reader`].
@@ -53,26 +62,30 @@ impl<'a> Reader<'a> {
             partition,
             metadata: None,
             offsets,
+            floor: None,
         }
     }
 
     /// The next batches; `None` at the end.
     pub(super) async fn next(&mut self) -> Result<Option<PartitionBatches>, Failure> {
-        if self.offsets.is_empty() {
-            return Ok(None);
+        while !self.offsets.is_empty() {
+            let action = format!("read {} at offset {}", self.partition, self.offsets.start);
+            // Waiting does not bring back deleted records, so that error is not retried.
+            let attempt = async || match self.fetch().await {
+                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                    Ok(Err(error))
+                }
+                result => result.map(Ok),
+            };
+            if let Some(batches) = retry(attempt).await.context(&action)?.context(&action)? {
+                return Ok(Some(batches));
+            }
         }
-        let action = format!("read {} at offset {}", self.partition, self.offsets.start);
-        // Waiting does not bring back deleted records, so that error is not retried.
-        let attempt = async || match self.fetch().await {
-            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => Ok(Err(error)),
-            result => result.map(Ok),
-        };
-        Ok(Some(
-            retry(attempt).await.context(&action)?.context(&action)?,
-        ))
+        Ok(None)
     }
 
-    async fn fetch(&mut self) -> Result<PartitionBatches, ClientError> {
+    /// `None` after skipping deleted records.
+    async fn fetch(&mut self) -> Result<Option<PartitionBatches>, ClientError> {
         let TopicPartition { topic, partition } = &self.partition;
         let metadata = match self.metadata.take() {
             Some(metadata) => metadata,
@@ -93,6 +106,24 @@ impl<'a> Reader<'a> {
             .fetch(&metadata, leader, &position, i32::MAX)
             .await?
             .pop();
+        let is_outside = matches!(&outcome, Some(Err(error)) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE));
+        if is_outside && self.floor.is_some() {
+            let wanted = [&self.partition];
+            let starts = self.fetcher.offsets(
+                leader,
+                &wanted,
+                OffsetSpec::Earliest,
+                Isolation::ReadUncommitted,
+            );
+            if let Some(start) = starts
+                .await?
+                .into_values()
+                .find(|it| *it > self.offsets.start)
+            {
+                (self.offsets.start, self.floor) = (start, Some(start));
+                return Ok(None);
+            }
+        }
         let unavailable = || ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
         let batches = outcome
             .ok_or_else(unavailable)??
@@ -108,7 +139,7 @@ impl<'a> Reader<'a> {
             .ok_or_else(unavailable)?
             + 1;
         self.metadata = Some(metadata);
-        Ok(batches)
+        Ok(Some(batches))
     }
 }
 
@@ -247,11 +278,13 @@ pub(super) async fn compare(
     sides: [(&BatchFetcher, TopicPartition); 2],
     offsets: Range<i64>,
     later: Option<[i64; 2]>,
+    deleted: Deleted,
 ) -> Result<Result<u64, Difference>, Failure> {
     let mut ends = later.unwrap_or([offsets.end; 2]).into_iter();
     let [mut source, mut copy] = sides.map(|(fetcher, partition)| {
         let offsets = offsets.start..ends.next().unwrap_or(offsets.end);
-        let reader = Reader::new(fetcher, partition, offsets.clone());
+        let mut reader = Reader::new(fetcher, partition, offsets.clone());
+        reader.floor = (deleted == Deleted::Skip).then_some(0);
         Digests {
             reader,
             offsets,
@@ -271,7 +304,9 @@ pub(super) async fn compare(
             source.ready.pop_front_if(|it| it.offset == offset),
             copy.ready.pop_front_if(|it| it.offset == offset),
         );
-        if offset < offsets.end {
+        if Some(offset) < source.reader.floor.max(copy.reader.floor) {
+            judge.pending.clear();
+        } else if offset < offsets.end {
             if let Some(mut difference) = judge.take(a, b) {
                 let earlier = judge.finish().map(|it| it.offset);
                 difference.offset = earlier.unwrap_or(difference.offset);
@@ -326,12 +361,14 @@ async fn is_compacted(cluster: &Admin, topic: &str) -> Result<bool, Failure> {
 impl Tool<'_> {
     /// Lowers the offset of each partition of `topic` in `shared` to the first record that `source` is not seen to have.
     ///
-    /// Leader epochs cannot tell this, since a cluster that was restored from older files uses its epochs again.
+    /// Leader epochs cannot tell this, since a cluster that was restored from older files uses its epochs again. Records
+    /// before the log start of the source count as shared only if the link follows that.
     pub(super) async fn confirm_shared(
         &self,
         source: &Admin,
         topic: &str,
         mut shared: Vec<i64>,
+        follows_start: bool,
     ) -> Result<Vec<i64>, Failure> {
         let claimed = (0..).zip(&shared).filter(|it| *it.1 > 0);
         let partitions = Vec::from_iter(claimed.map(|it| TopicPartition::new(topic, it.0)));
@@ -344,10 +381,20 @@ impl Tool<'_> {
         let pairs = theirs.into_values().zip(ours);
         for (end, (theirs, (partition, ours))) in shared.iter_mut().filter(|it| **it > 0).zip(pairs)
         {
+            if !follows_start && theirs.start > ours.start {
+                *end = 0;
+            }
+            let deleted = if follows_start {
+                Deleted::Skip
+            } else {
+                Deleted::Fail
+            };
             *end = (*end).min(theirs.end).min(ours.end);
             let sides = [0, 1].map(|side| (&fetchers[side], partition.clone()));
             let later = is_compacted.then_some([theirs.end, ours.end]);
-            if let Err(first) = compare(sides, theirs.start.max(ours.start)..*end, later).await? {
+            if let Err(first) =
+                compare(sides, theirs.start.max(ours.start)..*end, later, deleted).await?
+            {
                 *end = first.offset;
             }
         }
@@ -448,6 +495,7 @@ impl Tool<'_> {
                     sides,
                     offsets.clone(),
                     is_compacted.then_some([theirs.end, ours.end]),
+                    Deleted::Skip,
                 )
                 .await?;
                 let offset = ends.get(&partition).copied().unwrap_or(theirs.end);
@@ -476,9 +524,10 @@ impl Tool<'_> {
                 }
             }
         }
+        let part = if is_stopped { " before the switch" } else { "" };
         match totals {
-            (0, equal, 0) => self.say(format_args!("{name}: {equal} record(s) are equal.")),
-            (0, equal, unread) => self.say(format_args!("{name}: {equal} record(s) are equal. {unread} offset(s) of the source are outside the copy, and were not compared.")),
+            (0, equal, 0) => self.say(format_args!("{name}: {equal} record(s){part} are equal.")),
+            (0, equal, unread) => self.say(format_args!("{name}: {equal} record(s){part} are equal. {unread} offset(s) of the source are outside the copy, and were not compared.")),
             _ => {}
         }
         Ok(totals.0)

@@ -33,12 +33,11 @@ impl Tool<'_> {
             ));
         }
         self.load().await?;
-        let reports = self.reports().await.map_err(|it| {
+        self.reports().await.map_err(|it| {
             Failure(format!(
                 "The link was not created, since every broker of this cluster must take part in it. {it}"
             ))
-        });
-        let brokers = reports?.len();
+        })?;
         let (existing, count) = {
             let records = self.store.read();
             (records.link(&self.name).cloned(), records.links().count())
@@ -60,7 +59,7 @@ impl Tool<'_> {
             None if count >= MAX_LINKS => {
                 return Err(Failure(format!("A cluster has at most {MAX_LINKS} links.")));
             }
-            None => self.create_state_topic(brokers).await?,
+            None => self.create_state_topic().await?,
         }
         let mut link = Link {
             settings: settings.given.clone(),
@@ -125,10 +124,18 @@ impl Tool<'_> {
         Ok(cluster)
     }
 
-    async fn create_state_topic(&self, brokers: usize) -> Result<(), Failure> {
+    async fn create_state_topic(&self) -> Result<(), Failure> {
         if self.store.read().offset > 0 {
             return Ok(());
         }
+        // A stop needs this topic, so brokers that are down now count too.
+        let brokers = self
+            .target
+            .describe_cluster(true)
+            .await
+            .context("list the brokers")?
+            .nodes
+            .len();
         let topic = NewTopic::new(STATE_TOPIC)
             .partitions(1)
             .replication_factor(brokers.min(3).saturate());
@@ -142,6 +149,14 @@ impl Tool<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Shows a round without its remarks on topics that are not selected.
+    pub(super) fn show_of(&self, mut round: Round, options: &Switch) {
+        round
+            .remarks
+            .retain(|it| !matches!(&it.subject, Subject::Topic(name) if !options.selects(name)));
+        self.show(&round);
     }
 
     pub(super) fn show(&self, round: &Round) {
@@ -173,15 +188,21 @@ impl Tool<'_> {
             ));
             return Ok(());
         }
-        let round = self.store_and_await_round(&link).await?;
-        if round.cluster != link.cluster {
-            self.write(&[(Key::Link(self.name.clone()), Some(Value::Link(earlier)))])
-                .await?;
-            return Err(Failure(format!(
-                "The link keeps its earlier settings. {}",
-                first_problem(&round)
-            )));
-        }
+        let round = match self.store_and_await_round(&link).await {
+            Ok(round) if round.cluster == link.cluster => round,
+            failed => {
+                let cause = failed.map_or_else(|it| it, |round| first_problem(&round));
+                let restored = self
+                    .write(&[(Key::Link(self.name.clone()), Some(Value::Link(earlier)))])
+                    .await;
+                return Err(Failure(match restored {
+                    Ok(()) => format!("The link keeps its earlier settings. {cause}"),
+                    Err(second) => format!(
+                        "The link may have the new settings, which have failed. {cause}\n{second}"
+                    ),
+                }));
+            }
+        };
         self.say(format_args!("Changed the link {}.", self.name));
         self.show(&round);
         Ok(())
@@ -213,6 +234,20 @@ impl Tool<'_> {
         let mut changes = vec![(Key::Link(self.name.clone()), None)];
         {
             let records = self.store.read();
+            let shown = std::collections::BTreeSet::from_iter(names_of(&topics));
+            let mut hidden = records
+                .bindings()
+                .filter(|it| it.1.link == self.name && !shown.contains(it.0));
+            if hidden.any(|it| records.fork(&it.1.run).is_none()) {
+                return Err(Failure(
+                    "The link still has copies that the user may not describe.".to_owned(),
+                ));
+            }
+            changes.extend(
+                records
+                    .claims(&self.name)
+                    .map(|it| (Key::Claim(it.0.to_owned()), None)),
+            );
             // The forks of the topics that exist stay, for a reverse.
             let kept = std::collections::BTreeSet::from_iter(names_of(
                 topics.iter().filter(|it| !is_gone(it)),
@@ -220,7 +255,7 @@ impl Tool<'_> {
             let unused = records
                 .bindings()
                 .filter(|it| it.1.link == self.name && !kept.contains(it.0));
-            changes.extend(unused.map(|it| (Key::Binding(it.0.to_owned()), None)));
+            changes.extend(unused.flat_map(|it| records.unbind(it.0)));
             let acls = records.acls().filter(|it| it.0 == self.name);
             changes.extend(acls.map(|it| (Key::Acl(self.name.clone(), (&it.1).into()), None)));
         }
@@ -262,6 +297,10 @@ impl Tool<'_> {
             true => (MirrorState::Paused, "Paused"),
             false => (MirrorState::Copy, "Resumed"),
         };
+        if !is_paused {
+            self.give_up_promote(&topics, options).await?;
+            self.write(&self.releases(&topics)).await?;
+        }
         set_state(&self.target, &topics, state).await?;
         self.applied(&self.target, &topics, state).await?;
         self.say(format_args!(
@@ -285,7 +324,7 @@ impl Tool<'_> {
             .describe_all_partitions()
             .await
             .context("list the topics")?;
-        let (mut changes, mut empty, mut obstacles) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut started, mut empty, mut obstacles) = (Vec::new(), Vec::new(), Vec::new());
         for (name, topic) in at_source
             .topics
             .iter()
@@ -307,23 +346,43 @@ impl Tool<'_> {
                 }
                 (Some(local), _) => empty.push((&**name, local.partitions.len())),
             }
-            changes.push((Key::Binding(name.to_string()), None));
+            started.push(&**name);
         }
         obstacles.extend(self.used(&empty).await?);
         refuse("started", &obstacles)?;
-        if changes.is_empty() {
+        if started.is_empty() {
             return Err(Failure("No topic of the source matches --topics and needs --start. The link copies new topics by itself.".to_owned()));
         }
+        self.take_over(&empty, &started, (&link, &settings)).await?;
+        self.say(format_args!("Started {} topic(s).", started.len()));
+        if !link.is_paused {
+            let mut round = self.store_and_await_round(&link).await?;
+            round
+                .remarks
+                .retain(|it| matches!(&it.subject, Subject::Topic(name) if options.selects(name)));
+            self.show(&round);
+        }
+        Ok(())
+    }
+
+    /// Turns topics without records, with their numbers of partitions, into copies, and deletes the bindings of `unbound`.
+    pub(super) async fn take_over(
+        &self,
+        empty: &[(&str, usize)],
+        unbound: &[&str],
+        (link, settings): (&Link, &Settings),
+    ) -> Result<(), Failure> {
         // A producer may write between the look and the change, so the topics are closed and looked at again.
         let names = Vec::from_iter(empty.iter().map(|it| it.0));
         set_state(&self.target, &names, MirrorState::Sealed).await?;
         self.settle(&self.target, (&names, MirrorState::Sealed), |_, _| Ok(()))
             .await?;
-        let obstacles = self.used(&empty).await?;
+        let obstacles = self.used(empty).await?;
         if !obstacles.is_empty() {
             set_state(&self.target, &names, MirrorState::Open).await?;
         }
         refuse("started", &obstacles)?;
+        let changes = Vec::from_iter(unbound.iter().flat_map(|it| self.store.read().unbind(it)));
         self.write(&changes).await?;
         let source = link.cluster.as_deref().unwrap_or_default();
         let copies = empty.iter().map(|(name, count)| {
@@ -338,17 +397,7 @@ impl Tool<'_> {
             )
         });
         alter(&self.target, copies).await?;
-        self.applied(&self.target, &names, MirrorState::Copy)
-            .await?;
-        self.say(format_args!("Started {} topic(s).", changes.len()));
-        if !link.is_paused {
-            let mut round = self.store_and_await_round(&link).await?;
-            round
-                .remarks
-                .retain(|it| matches!(&it.subject, Subject::Topic(name) if options.selects(name)));
-            self.show(&round);
-        }
-        Ok(())
+        self.applied(&self.target, &names, MirrorState::Copy).await
     }
 
     /// A sentence for each of the topics, with their numbers of partitions, that has ever had a record.
@@ -373,7 +422,7 @@ impl Tool<'_> {
         Ok(used
             .iter()
             .map(|name| {
-                format!("{name} has had records in this cluster. Delete it, or use --reverse.")
+                format!("{name} has had records in this cluster. To give them up, delete it and use --start. A former source takes --reverse.")
             })
             .collect())
     }

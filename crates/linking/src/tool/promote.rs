@@ -3,28 +3,25 @@
 //! An Ottla source is sealed first. Another source must stand still, and is checked again before and after the opening.
 
 mod active_groups;
+mod plan;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_client::{
-    Admin, ClusterMetadata, ConfigResource, ErrorCode, Isolation, OffsetSpec, TopicPartition,
-};
-use ottla_types::cluster_mirror::{MirrorState, STATE};
+use ottla_client::{Admin, ErrorCode, Isolation, OffsetSpec, TopicPartition};
+use ottla_types::cluster_mirror::MirrorState;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Switch, Tool, listed, names_of, refuse, set_state,
+    Switch, Tool,
+    claim::Claimed,
+    listed, names_of, refuse, set_state,
     wait::{Pending, Settled, all_reports},
 };
 use crate::{
-    Context as _, Failure, Problem, Settings, State, Subject, TopicStatus,
+    Context as _, Failure, Problem, Report, Settings, State, TopicStatus,
     report::{self, PartitionReport},
     status::merge,
-    store::Binding,
+    store::{Action, Binding, Link},
     sync::groups,
 };
 
@@ -39,7 +36,16 @@ struct Promotion<'a> {
     settings: Settings,
     topics: BTreeMap<Arc<str>, Binding>,
     names: Vec<&'a str>,
-    can_seal: bool,
+    /// The copy of the schemas, if it is not among `topics`. It must have all that their records refer to.
+    schemas: BTreeMap<Arc<str>, Binding>,
+    /// The reports of the source's brokers, or the reason why it gives none and cannot be sealed.
+    reports: Result<Vec<Report>, Problem>,
+}
+
+impl Promotion<'_> {
+    const fn can_seal(&self) -> bool {
+        self.reports.is_ok()
+    }
 }
 
 impl Tool<'_> {
@@ -56,30 +62,30 @@ impl Tool<'_> {
             of_state(&[State::Mirroring, State::Paused, State::Failed]),
             of_state(&[State::Stopping]),
         );
-        let (source, metadata) = self.source(options).await?;
+        let (source, metadata) = self
+            .source(options)
+            .await
+            .map_err(|it| Failure(format!("{it}\nIf the source is lost, use --stop.")))?;
         let (link, settings) = self.link().await?;
-        let (states, topics) = (
-            source_states(&source, &new).await?,
-            self.bindings(new.iter().copied()),
-        );
-        let promotion = Promotion {
-            can_seal: self.can_seal(&source).await?,
+        let mut promotion = Promotion {
+            reports: self.source_reports(&source).await?,
             source,
             settings,
-            topics,
+            topics: self.bindings(new.iter().copied()),
             names: names_of(new.iter().copied()),
+            schemas: BTreeMap::new(),
         };
-        let mut obstacles = self.obstacles(&promotion, (&new, &begun), (&metadata, &states));
-        obstacles.extend(
-            link.is_paused
-                .then(|| "The link is paused. Resume it first.".to_owned()),
-        );
+        let mut obstacles = self.begun_stops(&begun);
         if !new.is_empty() {
-            let left_out = self.left_out(&promotion.settings, (&selected, &metadata), options);
-            obstacles.extend(left_out.await?);
+            obstacles.extend(
+                link.is_paused
+                    .then(|| "The link is paused. Resume it first.".to_owned()),
+            );
+            obstacles.extend(
+                self.plan(&mut promotion, (&new, &metadata), options)
+                    .await?,
+            );
         }
-        obstacles.extend(active_groups::obstacles(&promotion, &self.target, options).await?);
-        self.show_plan(&promotion, &new);
         refuse("promoted", &obstacles)?;
         if new.is_empty() && begun.is_empty() {
             self.say("All selected topics are stopped.");
@@ -88,24 +94,29 @@ impl Tool<'_> {
         }
         let mut paused_at = None;
         if !new.is_empty() {
-            set_state(&self.target, &promotion.names, MirrorState::Copy).await?;
-            self.applied(&self.target, &promotion.names, MirrorState::Copy)
-                .await?;
-            self.last_round(&promotion, &link).await?;
-            let ends = ends(
-                &promotion.source,
-                &promotion.topics,
-                Isolation::ReadUncommitted,
-            )
-            .await?;
-            self.catch_up(&promotion, &ends).await?;
-            paused_at = Some(Instant::now());
-            match self.close(&promotion, options).await {
+            let claimed = self.claim(&promotion.names, Action::Promote).await?;
+            let closed = async {
+                self.approach(&promotion, claimed, &link).await?;
+                paused_at = Some(Instant::now());
+                self.close(&promotion, claimed, options).await
+            };
+            match closed.await {
                 Ok(settled) => self
                     .store_forks(&settled, true)
                     .await
                     .map_err(|it| Failure(format!("{it} Repeat the command.")))?,
-                Err(failure) => return Err(self.undo(&promotion, &failure).await),
+                Err(cause) => {
+                    let sealed = promotion.can_seal().then_some(&promotion.source);
+                    return Err(Failure(
+                        match self.undo(claimed, &promotion.names, sealed).await {
+                            Ok(()) => format!("Nothing was promoted. {cause}"),
+                            Err(second) => format!(
+                                "Nothing was promoted. {cause}\nBoth clusters may refuse producers. Repeat the command, undo it with \
+                             --resume, or use --stop if the source is lost. {second}"
+                            ),
+                        },
+                    ));
+                }
             }
         }
         let all = names_of(new.iter().chain(&begun).copied());
@@ -113,7 +124,7 @@ impl Tool<'_> {
             .await
             .map_err(|it| Failure(format!("{it} Repeat the command.")))?;
         if !all.is_empty() {
-            let pause = paused_at.filter(|_| promotion.can_seal);
+            let pause = paused_at.filter(|_| promotion.can_seal());
             let pause = pause.map(|it| {
                 format!(
                     " Neither side accepted writes for {:.1} s.",
@@ -126,143 +137,71 @@ impl Tool<'_> {
                 pause.unwrap_or_default()
             ));
         }
-        self.check_afterwards(&promotion.source, &selected).await
+        self.check_afterwards(&promotion, &selected).await
     }
 
-    /// Whether all brokers of the source refuse the producers of a sealed topic, and report on it.
-    async fn can_seal(&self, source: &Admin) -> Result<bool, Failure> {
+    /// The value of [`Promotion::reports`].
+    async fn source_reports(
+        &self,
+        source: &Admin,
+    ) -> Result<Result<Vec<Report>, Problem>, Failure> {
         self.until(async || {
-            let answers = report::collect(source).await?;
-            let problems = answers.into_iter().filter_map(Result::err);
-            match problems.max_by_key(Problem::is_failure) {
-                None => Ok(true),
-                Some(problem) if problem.is_failure() => Ok(false),
-                Some(problem) => Err(Pending::Retry(format!("The source: {}", problem.text))),
+            let mut answers = report::collect(source).await?;
+            answers.sort_by_key(|it| !it.as_ref().is_err_and(Problem::is_failure));
+            match answers.into_iter().collect::<Result<_, _>>() {
+                Err(problem) if !problem.is_failure() => {
+                    Err(Pending::Retry(format!("The source: {}", problem.text)))
+                }
+                reports => Ok(reports),
             }
         })
         .await
     }
 
-    fn obstacles(
+    /// Copies the present partitions, settings, ACLs and records, while the source still accepts producers.
+    async fn approach(
         &self,
         promotion: &Promotion<'_>,
-        (new, begun): (&[&TopicStatus], &[&TopicStatus]),
-        (metadata, states): (&ClusterMetadata, &BTreeMap<String, MirrorState>),
-    ) -> Vec<String> {
-        let mut obstacles = Vec::new();
-        for topic in new {
-            let name = &*topic.name;
-            let (at_source, binding) = (metadata.topics.get(name), promotion.topics.get(name));
-            let reason = match (&topic.problem, binding) {
-                (Some(problem), _) if problem.is_failure() => &*problem.text,
-                (_, None) => "The link has not begun to copy it.",
-                (_, Some(it))
-                    if at_source.is_none_or(|topic| topic.id.to_string() != it.source_id) =>
-                {
-                    "The source does not have the topic that it is a copy of."
-                }
-                _ if states.get(name).is_some_and(|it| it.is_copy()) => {
-                    "The source's topic is a copy itself. Promote or stop that one first."
-                }
-                _ => continue,
-            };
-            obstacles.push(format!("{name}: {reason}"));
-        }
-        let records = self.store.read();
-        let is_promoted = |name: &&str| {
-            records
-                .binding(name)
-                .and_then(|it| records.fork(&it.run))
-                .is_some_and(|it| it.is_promoted)
-        };
-        let stopping = names_of(begun.iter().copied())
-            .into_iter()
-            .filter(|it| !is_promoted(it));
-        obstacles.extend(stopping.map(|name| format!("{name}: A --stop has begun. Repeat that.")));
-        obstacles
-    }
-
-    /// A sentence for each selected topic of the source that this cluster lacks. Its clients would find nothing here.
-    async fn left_out(
-        &self,
-        settings: &Settings,
-        (known, source): (&[TopicStatus], &ClusterMetadata),
-        options: &Switch,
-    ) -> Result<Vec<String>, Failure> {
-        let known = BTreeSet::from_iter(names_of(known));
-        let unknown = source.topics.iter().filter(|(name, topic)| {
-            !topic.is_internal
-                && !known.contains(&***name)
-                && settings.selects(name, "")
-                && options.selects(name)
-        });
-        let unknown = Vec::from_iter(unknown.map(|it| Arc::clone(it.0)));
-        let here = self.target.describe_partitions(&unknown).await;
-        let here = here.context("list the topics")?;
-        let is_missing = |name: &&Arc<str>| {
-            (here.topics.get(*name))
-                .is_none_or(|it| it.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
-        };
-        let text = |name| {
-            format!(
-                "{name}: The link has no copy of it yet. --describe shows any problem, and --topics can leave it out."
-            )
-        };
-        Ok(unknown.iter().filter(is_missing).map(text).collect())
-    }
-
-    fn show_plan(&self, promotion: &Promotion<'_>, topics: &[&TopicStatus]) {
-        for topic in topics {
-            let lag = topic
-                .lag
-                .map_or_else(|| "unknown".to_owned(), |it| it.to_string());
-            self.say(format_args!(
-                "{}: {} partition(s), lag {lag}",
-                topic.name,
-                topic.partitions.len()
-            ));
-            topic
-                .partitions
-                .iter()
-                .for_each(|it| self.show_lost(&topic.name, it));
-        }
-        match (topics, promotion.can_seal) {
-            ([], _) => {}
-            (_, true) => self.say("The source seals these topics, and refuses their producers from then on. The copies open when they are equal."),
-            (_, false) => self.say("This source cannot be sealed, so its producers must be stopped, and stay stopped. The copies open when they are equal."),
-        }
-    }
-
-    /// Waits for a round that has copied the present partitions, settings and ACLs.
-    async fn last_round(
-        &self,
-        promotion: &Promotion<'_>,
-        link: &crate::store::Link,
+        claimed: Claimed,
+        link: &Link,
     ) -> Result<(), Failure> {
-        let mut round = self.store_and_await_round(link).await?;
-        round.remarks.retain(|it| match &it.subject {
-            Subject::Topic(name) => promotion.topics.contains_key(&**name),
-            Subject::Group(_) => false,
-            _ => true,
-        });
-        let problems = Vec::from_iter(
-            round
-                .remarks
-                .iter()
-                .filter(|it| it.is_problem)
-                .map(|it| it.text.clone()),
-        );
-        refuse("promoted", &problems)?;
-        self.show(&round);
-        Ok(())
+        self.confirm(claimed, &promotion.names).await?;
+        set_state(&self.target, &promotion.names, MirrorState::Copy).await?;
+        self.applied(&self.target, &promotion.names, MirrorState::Copy)
+            .await?;
+        let problems = self.problems_of(promotion, self.store_and_await_round(link).await?, false);
+        if !problems.is_empty() {
+            return Err(Failure(problems.join("\n")));
+        }
+        let ends = ends(
+            &promotion.source,
+            &promotion.topics,
+            Isolation::ReadUncommitted,
+        )
+        .await?;
+        self.catch_up(promotion, claimed, &ends).await
     }
 
     /// Waits until each partition of the copies has been compared with its source, and has reached its offset in `ends`.
-    async fn catch_up(&self, promotion: &Promotion<'_>, ends: &Ends) -> Result<(), Failure> {
+    async fn catch_up(
+        &self,
+        promotion: &Promotion<'_>,
+        claimed: Claimed,
+        wanted: &Ends,
+    ) -> Result<(), Failure> {
+        let of_schemas = ends(
+            &promotion.source,
+            &promotion.schemas,
+            Isolation::ReadUncommitted,
+        )
+        .await?;
         self.until(async || {
+            self.confirm(claimed, &promotion.names)
+                .await
+                .map_err(|it| Pending::Refused(it.0))?;
             let reports = all_reports(&self.target).await?;
             let merged = merge(&reports);
-            for (partition, end) in ends {
+            for (partition, end) in wanted.iter().chain(&of_schemas) {
                 let report = merged
                     .get(&*partition.topic)
                     .and_then(|it| it.partitions.get(&partition.partition.0));
@@ -297,15 +236,21 @@ impl Tool<'_> {
     }
 
     /// Brings both sides to rest at equal ends, with the groups' last offsets on the target.
-    async fn close(&self, promotion: &Promotion<'_>, options: &Switch) -> Result<Settled, Failure> {
-        let last = match promotion.can_seal {
+    async fn close(
+        &self,
+        promotion: &Promotion<'_>,
+        claimed: Claimed,
+        options: &Switch,
+    ) -> Result<Settled, Failure> {
+        self.confirm(claimed, &promotion.names).await?;
+        let last = match promotion.can_seal() {
             true => self
                 .seal(&promotion.source, &promotion.names)
                 .await
                 .map(|it| ends_of(&it))?,
             false => self.stand_still(promotion).await?,
         };
-        self.catch_up(promotion, &last).await?;
+        self.catch_up(promotion, claimed, &last).await?;
         set_state(&self.target, &promotion.names, MirrorState::Paused).await?;
         let settled = self
             .settle(
@@ -314,7 +259,7 @@ impl Tool<'_> {
                 has_no_open_transaction,
             )
             .await?;
-        if let Some(obstacle) = active_groups::obstacles(promotion, &self.target, options)
+        if let Some(obstacle) = active_groups::obstacles(promotion, self, options)
             .await?
             .pop()
         {
@@ -325,10 +270,12 @@ impl Tool<'_> {
             target: &self.target,
             store: &self.store,
             now_ms: (self.clock)(),
-            is_last: true,
+            pass: groups::Pass::Last,
         };
         let notes = self.until(async || {
-            self.store.refresh().await?;
+            self.confirm(claimed, &promotion.names)
+                .await
+                .map_err(|it| Pending::Refused(it.0))?;
             let remarks =
                 groups::sync(&sides, &promotion.settings.groups, &promotion.topics).await?;
             match remarks.iter().find(|it| it.is_problem) {
@@ -350,7 +297,10 @@ impl Tool<'_> {
             Some(partition) => Err(Failure(format!(
                 "The source and the copy of {partition} end at different offsets. Stop the source's producers."
             ))),
-            None => Ok(settled),
+            None => self
+                .confirm(claimed, &promotion.names)
+                .await
+                .map(|()| settled),
         }
     }
 
@@ -390,38 +340,69 @@ impl Tool<'_> {
         }
     }
 
-    /// Returns both sides to their state before the promote.
-    async fn undo(&self, promotion: &Promotion<'_>, cause: &Failure) -> Failure {
-        let mut undone = set_state(&self.target, &promotion.names, MirrorState::Copy).await;
-        if promotion.can_seal {
-            let opened = async {
-                // Another run of this command may have passed the point of no return.
-                self.store.refresh().await?;
-                let is_new = |name: &&str| {
-                    promotion
-                        .topics
-                        .get(*name)
-                        .is_some_and(|it| self.store.read().fork(&it.run).is_none())
-                };
-                let names = Vec::from_iter(promotion.names.iter().copied().filter(is_new));
-                set_state(&promotion.source, &names, MirrorState::Open).await
-            };
-            undone = opened.await.and(undone);
+    /// Returns both sides to their state before a promote, apart from the topics that another command has taken over.
+    async fn undo(
+        &self,
+        claimed: Claimed,
+        topics: &[&str],
+        sealed: Option<&Admin>,
+    ) -> Result<(), Failure> {
+        let topics = self.still_claimed(claimed, topics).await?;
+        let resumed = set_state(&self.target, &topics, MirrorState::Copy).await;
+        if let Some(source) = sealed {
+            let states = source_states(source, &topics).await?;
+            let is_sealed = |it: &&str| states.get(it) == Some(&MirrorState::Sealed);
+            let sealed = self
+                .still_claimed(
+                    claimed,
+                    &Vec::from_iter(topics.iter().copied().filter(is_sealed)),
+                )
+                .await?;
+            set_state(source, &sealed, MirrorState::Open).await?;
+            self.applied(source, &sealed, MirrorState::Open).await?;
         }
-        Failure(match undone {
-            Ok(()) => format!("Nothing was promoted. {cause}"),
-            Err(second) => format!(
-                "Nothing was promoted. {cause}\nThe topics may still be paused here and sealed at the source; repeat the command. {second}"
-            ),
-        })
+        resumed?;
+        self.write(&self.releases(&self.still_claimed(claimed, &topics).await?))
+            .await
+    }
+
+    /// Undoes the promote that has begun for any of `topics`.
+    pub(super) async fn give_up_promote(
+        &self,
+        topics: &[&str],
+        options: &Switch,
+    ) -> Result<(), Failure> {
+        let begun = Vec::from_iter(
+            topics
+                .iter()
+                .copied()
+                .filter(|it| self.has_begun(it, Action::Promote)),
+        );
+        if begun.is_empty() {
+            return Ok(());
+        }
+        let undone = async {
+            let (source, _) = self.source(options).await?;
+            let claimed = self.claim(&begun, Action::Promote).await?;
+            self.undo(claimed, &begun, Some(&source)).await
+        };
+        undone
+            .await
+            .context(format_args!("undo the promote of {}", listed(&begun)))?;
+        self.say(format_args!(
+            "Undid the promote of {}. The source accepts producers.",
+            listed(&begun)
+        ));
+        Ok(())
     }
 
     /// Fails if the source has records beyond the fork of a stopped topic.
     async fn check_afterwards(
         &self,
-        source: &Admin,
+        promotion: &Promotion<'_>,
         topics: &[TopicStatus],
     ) -> Result<(), Failure> {
+        let source = &promotion.source;
         let unchecked = |it| {
             Failure(format!(
                 "The topics are open, but it is unknown whether the source has received more records. {it}"
@@ -437,11 +418,17 @@ impl Tool<'_> {
                 .iter()
                 .filter(|it| metadata.topics.contains_key(&*it.name)),
         );
-        let states = source_states(source, &resources).await.map_err(unchecked)?;
+        let states = source_states(source, &names_of(resources.iter().copied()))
+            .await
+            .map_err(unchecked)?;
+        let reported = promotion.reports.iter().flatten().flat_map(|it| &it.topics);
+        let reversed =
+            std::collections::BTreeSet::from_iter(reported.filter_map(|it| it.reverses.as_ref()));
         let mut bindings = self.bindings(resources);
         bindings.retain(|name, it| {
             // After a reverse, the source follows this cluster.
             !states.get(&**name).is_some_and(|it| it.is_copy())
+                && !reversed.contains(&it.run)
                 && metadata
                     .topics
                     .get(name)
@@ -471,11 +458,12 @@ impl Tool<'_> {
 }
 
 fn has_no_open_transaction(topic: &str, partition: &PartitionReport) -> Result<(), Pending> {
-    match partition.stable >= partition.end {
+    match partition.stable >= partition.end && partition.open.is_empty() {
         true => Ok(()),
         false => Err(Pending::Retry(format!(
             "{topic}-{} has an open transaction from offset {}.",
-            partition.index, partition.stable
+            partition.index,
+            partition.open.first().unwrap_or(&partition.stable)
         ))),
     }
 }
@@ -499,6 +487,9 @@ async fn ends(
     topics: &BTreeMap<Arc<str>, Binding>,
     isolation: Isolation,
 ) -> Result<Ends, Failure> {
+    if topics.is_empty() {
+        return Ok(Ends::new());
+    }
     let action = "read the ends of the source's topics";
     let metadata = source
         .describe_partitions(&Vec::from_iter(topics.keys().cloned()))
@@ -528,33 +519,23 @@ async fn ends(
         .context(action)
 }
 
-/// `ottla.mirror.state` of topics at the source.
-async fn source_states(
+/// `ottla.mirror.state` of the `topics` that the source has.
+pub(super) async fn source_states<'t>(
     source: &Admin,
-    topics: &[&TopicStatus],
-) -> Result<BTreeMap<String, MirrorState>, Failure> {
-    let resources = Vec::from_iter(
-        topics
-            .iter()
-            .filter(|it| it.state != State::Failed)
-            .map(|it| ConfigResource::topic(&it.name)),
-    );
+    topics: &[&'t str],
+) -> Result<BTreeMap<&'t str, MirrorState>, Failure> {
     let mut states = BTreeMap::new();
-    for batch in resources.chunks(1000) {
-        for (topic, entries) in batch
-            .iter()
-            .zip(source.describe_config_keys(batch, &[STATE]).await)
-        {
-            let entries =
-                entries.context(format_args!("read the source's settings of {}", topic.name))?;
-            let value = entries
-                .into_iter()
-                .find(|it| it.name == STATE)
-                .and_then(|it| it.value);
-            let state = value
-                .as_deref()
-                .map_or(MirrorState::Open, MirrorState::named);
-            states.insert(topic.name.clone(), state);
+    for batch in topics.chunks(1000) {
+        for (&topic, state) in batch.iter().zip(source.mirror_states(batch).await) {
+            if !state
+                .as_ref()
+                .is_err_and(|it| it.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
+            {
+                states.insert(
+                    topic,
+                    state.context(format_args!("read the source's settings of {topic}"))?,
+                );
+            }
         }
     }
     Ok(states)

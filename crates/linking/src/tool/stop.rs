@@ -12,7 +12,7 @@ use super::{
 use crate::{
     Cause, Failure, PartitionStatus, State, TopicStatus,
     status::merge,
-    store::{Fact, Fork, Value},
+    store::{Action, Fact, Fork, Value},
 };
 
 impl Tool<'_> {
@@ -22,15 +22,22 @@ impl Tool<'_> {
     /// When a topic cannot be opened in time. The others are opened all the same.
     pub async fn stop(&self, options: &Switch) -> Result<(), Failure> {
         let mut topics = self.select(options).await?;
-        topics.retain(|it| {
-            it.state != State::Stopped
-                && it
-                    .problem
-                    .as_ref()
-                    .is_none_or(|it| it.cause != Cause::Deleted)
-        });
+        topics.retain(|it| it.state != State::Stopped);
+        let is_deleted = |it: &mut TopicStatus| {
+            it.problem
+                .as_ref()
+                .is_some_and(|it| it.cause == Cause::Deleted)
+        };
+        for topic in topics.extract_if(.., is_deleted) {
+            self.say(format_args!(
+                "{}: the copy was deleted, so it cannot be opened.",
+                topic.name
+            ));
+        }
+        // Topics, groups or users may be missing as a whole.
+        self.show_of(self.present_round().await?, options);
         if topics.is_empty() {
-            self.say("All selected topics are stopped.");
+            self.say("No selected topic is left to stop.");
             return Ok(());
         }
         if !options.executes {
@@ -44,17 +51,21 @@ impl Tool<'_> {
         }
         let (begun, new): (Vec<_>, Vec<_>) =
             topics.iter().partition(|it| it.state == State::Stopping);
-        set_state(
-            &self.target,
-            &names_of(new.iter().copied()),
-            MirrorState::Paused,
-        )
-        .await?;
-        let (paused, failure) = self.settle_each(&names_of(new), MirrorState::Paused).await;
+        let new = names_of(new);
+        // A copy without a binding may have lost the topic in which claims are stored.
+        let bound = Vec::from_iter(new.iter().copied().filter(|it| {
+            let records = self.store.read();
+            records.binding(it).is_some() && records.fork_of(it).is_none()
+        }));
+        let claimed = self.claim(&bound, Action::Stop).await?;
+        self.confirm(claimed, &bound).await?;
+        set_state(&self.target, &new, MirrorState::Paused).await?;
+        let (paused, failure) = self.settle_each(&new, MirrorState::Paused).await;
         let mut ready = names_of(begun);
         ready.extend(paused.keys().map(String::as_str));
         // The ends stand still now, so these figures are final.
         let last = self.select(options).await?;
+        self.confirm(claimed, &bound).await?;
         self.store_forks(&paused, false).await?;
         last.iter()
             .filter(|it| ready.contains(&&*it.name))
@@ -110,7 +121,7 @@ impl Tool<'_> {
             .iter()
             .map(behind)
             .try_fold((0, 0), |(sum, age), it| Some((sum + it?.0, it?.1.max(age))));
-        match known.filter(|_| !topic.partitions.is_empty()) {
+        match known.filter(|_| !topic.partitions.is_empty() && topic.missing_partitions == 0) {
             Some((lag, age)) => self.say(format_args!(
                 "{name}: lacks {lag} offset(s) of those that the source had {:.1} s ago, and all that was written since.",
                 std::time::Duration::from_millis(age).as_secs_f64()
@@ -156,9 +167,12 @@ impl Tool<'_> {
                 Some(Cause::Diverged(offset)) => offset.min(it.stable),
                 // The source has records or deletions that the copy has missed, anywhere.
                 Some(Cause::MissedDeletions) => 0,
-                _ => it.stable,
+                _ => it
+                    .open
+                    .first()
+                    .map_or(it.stable, |first| it.stable.min(*first)),
             };
-        let changes = Vec::from_iter(topics.iter().filter_map(|(name, partitions)| {
+        let mut changes = Vec::from_iter(topics.iter().filter_map(|(name, partitions)| {
             let fork = Fork {
                 ends: partitions.iter().map(|it| it.end).collect(),
                 shared: partitions.iter().map(shared).collect(),
@@ -172,16 +186,16 @@ impl Tool<'_> {
                     .fact(Fact::Fork, Some(Value::Fork(fork))),
             )
         }));
+        changes.extend(self.releases(&Vec::from_iter(topics.keys().map(String::as_str))));
         self.write(&changes).await
     }
 
     /// Aborts the open transactions of topics that have their fork, and opens them.
     pub(super) async fn finish(&self, topics: &[&str]) -> Result<(), Failure> {
         let is_promoted = |name: &&str| {
-            let records = self.store.read();
-            records
-                .binding(name)
-                .and_then(|it| records.fork(&it.run))
+            self.store
+                .read()
+                .fork_of(name)
                 .is_some_and(|it| it.is_promoted)
         };
         let stopped = Vec::from_iter(topics.iter().copied().filter(|it| !is_promoted(it)));

@@ -130,6 +130,9 @@ impl Tool<'_> {
         topics: &[&str],
         state: MirrorState,
     ) -> Result<(), Failure> {
+        if topics.is_empty() {
+            return Ok(());
+        }
         let topics = std::collections::BTreeSet::from_iter(topics.iter().copied());
         self.until(async || {
             let reports = all_reports(cluster).await?;
@@ -146,6 +149,15 @@ impl Tool<'_> {
             }
         })
         .await
+    }
+
+    /// The link's last round, which is empty while the link is paused.
+    pub(super) async fn present_round(&self) -> Result<Round, Failure> {
+        let links = self.reports().await?.into_iter().flat_map(|it| it.links);
+        let rounds = links
+            .filter(|it| it.name == self.name)
+            .filter_map(|it| it.round);
+        Ok(rounds.max_by_key(|it| it.offset).unwrap_or_default())
     }
 
     /// Stores the link, and waits for a round that begins afterwards.
@@ -165,7 +177,7 @@ impl Tool<'_> {
                 .filter(|it| it.name == self.name)
                 .filter_map(|it| it.round);
             let round = rounds.find(|it| it.offset >= offset);
-            round.ok_or_else(|| Pending::Retry("No broker has tried the source yet.".to_owned()))
+            round.ok_or_else(|| Pending::Retry("No broker has finished comparing both clusters. Check their health, and repeat the command.".to_owned()))
         })
         .await
     }

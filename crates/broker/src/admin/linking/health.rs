@@ -30,7 +30,7 @@ impl HealthSource for Reporter {
         }
         for topic in status.sealed.iter().filter(|_| is_first) {
             let text = format!(
-                "The topic {topic} refuses producers, since a promote has moved it to another cluster. Reverse it, or delete it."
+                "The topic {topic} is sealed for a switch, and refuses producers. Check that the other cluster shows it as STOPPED before you reverse or delete it."
             );
             problems
                 .push(Problem::new(Severity::Notice, "topics are sealed", text).of_topic(topic));

@@ -61,6 +61,7 @@ impl NodeHost {
         .map(|it| it.id.0);
         view.replication_factor =
             i16::try_from(config.topics.default_replication_factor).unwrap_or(1);
+        view.allows_without_acls = config.allows_without_acls() == Ok(true);
         view.registry_topic.clone_from(&config.admin.registry_topic);
         for topic in image.topics().iter() {
             view.ids.insert(Arc::clone(&topic.name), topic.id);
@@ -195,8 +196,9 @@ impl Replica for Led {
 
     fn open_transactions(&self) -> Vec<OpenTransaction> {
         let producers = self.partition.log().producers().into_iter();
+        let is_copy = self.partition.config().mirror_state().is_copy();
         let open = producers
-            .filter(|it| it.0.0 >= FIRST_RESTORED_PRODUCER)
+            .filter(|it| !is_copy || it.0.0 >= FIRST_RESTORED_PRODUCER)
             .filter_map(|(id, state)| {
                 let mut open = OpenTransaction::default();
                 open.first_offset = state.current_txn_first_offset?.0;

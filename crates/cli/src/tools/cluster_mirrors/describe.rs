@@ -54,7 +54,7 @@ pub(super) async fn run(
     }
     if !status.sealed.is_empty() && name.is_none() {
         io.out.line(format_args!(
-            "Sealed by a promote: {}",
+            "Sealed for a switch: {}",
             joined(&status.sealed)
         ));
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use ottla_client::{
-    Admin,
+    TopicPartition,
     admin::groups::{GroupFilter, GroupKind, GroupListing},
 };
 
 use super::Promotion;
-use crate::{Context as _, Failure, Switch, sync::groups};
+use crate::{Context as _, Failure, Switch, Tool, sync::groups};
 
 const GROUP_ADVICE: &str = "Stop its members, or add --allow-active-groups. One that stops without leaving, as Kafka Streams \
                             does, counts until its session times out.";
@@ -16,7 +16,7 @@ const GROUP_ADVICE: &str = "Stop its members, or add --allow-active-groups. One 
 /// A sentence for each such group, unless `options` allow them.
 pub(super) async fn obstacles(
     promotion: &Promotion<'_>,
-    target: &Admin,
+    tool: &Tool<'_>,
     options: &Switch,
 ) -> Result<Vec<String>, Failure> {
     if options.allows_active_groups || promotion.topics.is_empty() {
@@ -25,7 +25,7 @@ pub(super) async fn obstacles(
     let groups = groups::list(&promotion.source, &promotion.settings.groups).await?;
     let (at_source, here) = tokio::try_join!(
         active_groups(promotion, &groups),
-        held_back_groups(promotion, &groups, target)
+        held_back_groups(promotion, &groups, tool)
     )?;
     Ok([at_source, here].concat())
 }
@@ -38,8 +38,9 @@ fn has_members(group: &&GroupListing) -> bool {
 async fn held_back_groups(
     promotion: &Promotion<'_>,
     groups: &[GroupListing],
-    target: &Admin,
+    tool: &Tool<'_>,
 ) -> Result<Vec<String>, Failure> {
+    let target = &tool.target;
     let here = target.list_groups(&GroupFilter::default()).await;
     let here = here.context("list the groups")?;
     let here = BTreeSet::from_iter(here.iter().filter(has_members).map(|it| &it.id));
@@ -56,12 +57,28 @@ async fn held_back_groups(
     for ((id, theirs), ours) in theirs.into_iter().zip(ours.into_values()) {
         let action = format!("read the offsets of the group {id}");
         let (theirs, ours) = (theirs.context(&action)?, ours.context(&action)?);
-        if (theirs.iter())
-            .any(|(partition, it)| ours.get(partition).is_none_or(|own| own.offset < it.offset))
-        {
+        let records = tool.store.read();
+        let written = |partition: &TopicPartition| {
+            let offsets = records.group(&promotion.topics.get(&partition.topic)?.run, &id)?;
+            offsets
+                .get(&partition.partition.0)
+                .and_then(|it| Some((it.written?, it.source, it.is_due)))
+        };
+        // A higher offset that the link has committed itself means a rewind at the source.
+        let differs = |partition, own: i64, source: i64| {
+            own < source
+                || own > source
+                    && written(partition).is_some_and(|(written, copied, is_due)| {
+                        written == own && (is_due || copied != source)
+                    })
+        };
+        if (theirs.iter()).any(|(partition, it)| {
+            ours.get(partition)
+                .is_none_or(|own| differs(partition, own.offset, it.offset))
+        }) {
             behind.push(format!(
-                "The group {id} has members in this cluster, so it cannot get its later offsets of the source, and would \
-                 repeat records. {GROUP_ADVICE}"
+                "The group {id} has members in this cluster, so it cannot get its last offsets of the source, and would \
+                 repeat or skip records. {GROUP_ADVICE}"
             ));
         }
     }

@@ -1,0 +1,125 @@
+//! Topics that are deleted, and copied anew.
+
+use ottla_broker::Topic;
+use ottla_test_wait as wait;
+
+use crate::{
+    access::with_acls,
+    failures::saved,
+    groups::commit,
+    side::{Side, TOPIC, builder, pair},
+};
+
+/// Stops the copy in `b` after two records, and writes a third one to `a`.
+fn fork(a: &Side, b: &Side) {
+    b.link(a, "");
+    a.write("a=1 b=1");
+    b.catch_up(a, TOPIC);
+    b.mirrors("--stop --execute");
+    a.write("late=1");
+}
+
+#[test]
+fn an_earlier_fork_does_not_reverse_the_side_that_was_opened_last() {
+    let (a, b) = pair();
+    b.link(&a, "");
+    b.catch_up(&a, TOPIC);
+    b.mirrors("--promote --execute");
+    b.write("b=1");
+    a.link(&b, "");
+    a.mirrors("--reverse --execute");
+    a.catch_up(&b, TOPIC);
+    a.mirrors("--stop --execute");
+    assert!(
+        a.mirrors("--reverse --execute")
+            .contains("No selected topic needs")
+    );
+    a.write("a=1");
+    b.mirrors("--promote --execute");
+    b.mirrors("--reverse --execute");
+    b.assert_equal(&a, TOPIC);
+}
+
+#[test]
+fn a_replaced_topic_keeps_its_own_settings_history_and_readers() {
+    let topic = Topic::new(TOPIC, 1).set("unclean.leader.election.enable", true);
+    let (a, b) = (
+        Side::of(with_acls().topic_with(topic)),
+        Side::of(with_acls()),
+    );
+    a.tool("acls --add --allow-principal User:eve --operation Read --topic *");
+    a.tool("acls --add --deny-principal User:eve --operation Read --topic t");
+    fork(&a, &b);
+    commit(&a, "local", 1);
+    b.delete_before(1).unwrap();
+    a.link(&b, "follow.log.start=false");
+    assert!(
+        a.mirrors("--reverse")
+            .contains("the group local loses its offset 1")
+    );
+    a.mirrors("--reverse --execute");
+    assert_eq!(saved(&a), "0:a=1 1:b=1 2:late=1");
+    assert!(
+        a.tool("configs --describe --topic t")
+            .contains("unclean.leader.election.enable=true")
+    );
+    let acls = a.tool("acls --list");
+    assert!(
+        acls.contains("name=t.saved-") && acls.matches("DENY").count() == 2,
+        "{acls}"
+    );
+    a.tool("configs --alter --topic t --add-config retention.ms=-1");
+    b.tool("configs --alter --topic t --add-config max.message.bytes=12345");
+    let settings = wait::for_value("the settings have followed", || {
+        Some(a.tool("configs --describe --topic t")).filter(|it| it.contains("12345"))
+    });
+    assert!(settings.contains(" retention.ms=-1 "), "{settings}");
+    assert!(!b.tool("topics --list").contains("saved"));
+}
+
+#[test]
+fn a_reverse_that_cannot_save_records_seals_nothing() {
+    let policy = builder().set("ottla.topic.policy.name.pattern", "[a-z]+");
+    let (a, b) = (Side::of(policy.topic(TOPIC, 1)), Side::of(builder()));
+    fork(&a, &b);
+    a.link(&b, "");
+    a.refuses("--reverse --execute", "exempt.pattern");
+    a.write("open=1");
+}
+
+#[test]
+fn a_topic_that_is_deleted_on_both_sides_is_forgotten() {
+    for is_stopped in [false, true] {
+        let (source, target) = pair();
+        target.link(&source, "");
+        target.catch_up(&source, TOPIC);
+        if is_stopped {
+            target.mirrors("--stop --execute");
+        }
+        target.tool("topics --delete --topic t");
+        target.wait_for_text(if is_stopped { "--start" } else { "--recover" });
+        source.tool("topics --delete --topic t");
+        wait::until("the problem is gone", || {
+            !target.mirrors("--describe").contains("Problem")
+        });
+        source.kafka.create_topic(Topic::new(TOPIC, 1)).unwrap();
+        source.write("a=1");
+        target.assert_equal(&source, TOPIC);
+    }
+}
+
+#[test]
+fn a_drill_is_undone_by_a_start() {
+    let (source, target) = pair();
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    for has_records in [false, true] {
+        target.mirrors("--stop --execute");
+        if has_records {
+            target.tool("topics --delete --topic t");
+        }
+        target.mirrors("--start --topics t");
+        source.write("a=1");
+        target.assert_equal(&source, TOPIC);
+    }
+}

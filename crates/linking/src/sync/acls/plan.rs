@@ -1,0 +1,353 @@
+//! The decisions about ACLs. No I/O.
+//!
+//! A1  the link deletes only ACLs that it has created, or taken over with a reversed topic
+//! A2  a prefix or a wildcard is copied only while it covers none of the target's own topics or groups, and the link would
+//!     select new ones below it; otherwise it is narrowed to the copied names
+//! A3  the source no longer changes the rights on a stopped topic, and revokes none of its users' other rights
+//! A4  a copied ALLOW comes with each DENY that limits it
+//! A5  the link does not undo the target's deletion of its own ACL on a group or a transactional id, since the source's may be
+//!     a copy of that one
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound,
+    sync::Arc,
+};
+
+use ottla_client::admin::acls::{Acl, AclOperation, PatternType, Permission, ResourceType};
+
+use crate::{Settings, listed, store::AclOwner};
+
+const EVERYBODY: &str = "User:*";
+
+type Names = BTreeSet<Arc<str>>;
+
+/// Topics or groups.
+#[derive(Default)]
+pub(super) struct Resources {
+    /// The names that the link copies.
+    pub(super) active: Names,
+    /// The target's own names.
+    pub(super) foreign: Names,
+}
+
+/// The facts from which the changes follow.
+#[derive(Default)]
+pub(super) struct Facts {
+    pub(super) source: BTreeSet<Acl>,
+    /// The target's ACLs.
+    pub(super) present: BTreeSet<Acl>,
+    pub(super) owners: BTreeMap<Acl, AclOwner>,
+    pub(super) of_other_links: BTreeSet<Acl>,
+    pub(super) topics: Resources,
+    /// Empty if the link selects all groups.
+    pub(super) groups: Resources,
+    pub(super) stopped: Names,
+    /// The active topics whose source topic is deleted or replaced. They get no further readers.
+    pub(super) orphaned: Names,
+    /// The active topics that were the source before a reverse.
+    pub(super) reversed: Names,
+    /// Set if the target opens topics without ACLs to everybody: the principal of a DENY that only prevents this.
+    pub(super) closer: Option<String>,
+}
+
+/// The changes of one round, in their order.
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) wanted: BTreeSet<Acl>,
+    pub(super) stored_before: Vec<(Acl, Option<AclOwner>)>,
+    pub(super) creations: BTreeSet<Acl>,
+    pub(super) deletions: BTreeSet<Acl>,
+    pub(super) stored_after: Vec<(Acl, Option<AclOwner>)>,
+    pub(super) notes: Vec<String>,
+}
+
+/// The start of the names that a prefixed or wildcard ACL covers.
+fn prefix(acl: &Acl) -> Option<&str> {
+    match acl.pattern_type {
+        PatternType::PREFIXED => Some(&acl.resource_name),
+        _ => (acl.resource_name == "*").then_some(""),
+    }
+}
+
+fn covered<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = &'a Arc<str>> {
+    let start = prefix(acl).unwrap_or(&acl.resource_name);
+    let from = names.range::<str, _>((Bound::Included(start), Bound::Unbounded));
+    from.take_while(move |it| &***it == start || prefix(acl).is_some() && it.starts_with(start))
+}
+
+fn covers(acl: &Acl, names: &Names) -> bool {
+    covered(acl, names).next().is_some()
+}
+
+fn covers_topic(acl: &Acl, topics: &Names) -> bool {
+    is_on_topic(acl) && covers(acl, topics)
+}
+
+fn is_on_topic(acl: &Acl) -> bool {
+    acl.resource_type == ResourceType::TOPIC
+}
+
+fn allows(acl: &Acl) -> bool {
+    acl.permission == Permission::ALLOW
+}
+
+fn with_resource(acl: &Acl, name: &str, pattern: PatternType) -> Acl {
+    Acl::new(
+        (acl.resource_type, name, pattern),
+        (&acl.principal, &acl.host),
+        acl.operation,
+        acl.permission,
+    )
+}
+
+/// A literal ACL for each of `names` that `acl` covers.
+fn narrowed<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = Acl> {
+    covered(acl, names).map(|it| with_resource(acl, it, PatternType::LITERAL))
+}
+
+/// The part of `deny` that limits `allow`.
+fn limit(allow: &Acl, deny: &Acl) -> Option<Acl> {
+    let contains = |outer, inner: &Acl| {
+        prefix(outer).is_some_and(|it| {
+            prefix(inner)
+                .unwrap_or(&inner.resource_name)
+                .starts_with(it)
+        })
+    };
+    let principals = [&*allow.principal, &*deny.principal];
+    if allow.resource_type != deny.resource_type
+        || allow.principal != deny.principal && !principals.contains(&EVERYBODY)
+    {
+        return None;
+    }
+    let inner = contains(allow, deny)
+        .then_some(deny)
+        .or(contains(deny, allow).then_some(allow))?;
+    Some(with_resource(
+        deny,
+        &inner.resource_name,
+        inner.pattern_type,
+    ))
+}
+
+/// Whether the ACL applies to one of `users`.
+fn applies_to(acl: &Acl, users: &BTreeSet<&str>) -> bool {
+    users.contains(&*acl.principal)
+        || users.contains(EVERYBODY)
+        || acl.principal == EVERYBODY && !users.is_empty()
+}
+
+impl Plan {
+    fn note<'a>(&mut self, text: &str, acls: impl IntoIterator<Item = &'a Acl>) {
+        let brief = |acl: &Acl| {
+            let kind = match acl.resource_type {
+                ResourceType::TOPIC => "topic",
+                ResourceType::GROUP => "group",
+                _ => "transactional id",
+            };
+            let name = prefix(acl).map_or_else(|| acl.resource_name.clone(), |it| format!("{it}*"));
+            format!("{} on {kind} {name}", acl.principal)
+        };
+        let acls = Vec::from_iter(BTreeSet::from_iter(acls.into_iter().map(brief)));
+        self.notes
+            .extend((!acls.is_empty()).then(|| format!("{text}: {}.", listed(&acls))));
+    }
+}
+
+impl Facts {
+    fn is_created(&self, acl: &Acl) -> bool {
+        self.owners.get(acl) == Some(&AclOwner::Link)
+    }
+
+    /// Whether the target has the ACL, and no link has created it.
+    fn is_targets(&self, acl: &Acl) -> bool {
+        self.present.contains(acl) && !self.is_created(acl) && !self.of_other_links.contains(acl)
+    }
+
+    /// Whether the ACL may be copied as it is (A2).
+    fn fits(&self, acl: &Acl, settings: &Settings) -> bool {
+        let Some(new_name) = prefix(acl)
+            .filter(|_| !self.is_targets(acl))
+            .map(|it| format!("{it}new-name"))
+        else {
+            return true;
+        };
+        match acl.resource_type {
+            ResourceType::TOPIC if covers(acl, &self.stopped) => {
+                self.is_created(acl) && self.present.contains(acl)
+            }
+            ResourceType::TOPIC => {
+                settings.selects(&new_name, "")
+                    && !covers(acl, &self.topics.foreign)
+                    && (self.is_created(acl) || !covers(acl, &self.orphaned))
+            }
+            ResourceType::GROUP => {
+                settings.groups.accepts(&new_name) && !covers(acl, &self.groups.foreign)
+            }
+            _ => true,
+        }
+    }
+
+    /// Finds the ACLs that the target is to have.
+    fn select(&self, settings: &Settings, plan: &mut Plan) {
+        // A DENY is copied for any principal, since it may limit what a wildcard allows.
+        let included = || {
+            self.source
+                .iter()
+                .filter(|it| !allows(it) || settings.principals.matches(&it.principal))
+        };
+        let on_topics =
+            Vec::from_iter(included().filter(|it| covers_topic(it, &self.topics.active)));
+        let users = BTreeSet::from_iter(on_topics.iter().map(|it| &*it.principal));
+        let others = included().filter(|acl| {
+            let is_selected = match acl.resource_type {
+                ResourceType::GROUP => {
+                    prefix(acl).is_some() || settings.groups.accepts(&acl.resource_name)
+                }
+                kind => kind == ResourceType::TRANSACTIONAL_ID,
+            };
+            is_selected && (applies_to(acl, &users) || self.is_created(acl))
+        });
+        let (whole, wide): (Vec<_>, Vec<_>) = on_topics
+            .iter()
+            .copied()
+            .chain(others)
+            .partition(|it| self.fits(it, settings));
+        plan.wanted.extend(whole.iter().copied().cloned());
+        for acl in &wide {
+            let resources = if is_on_topic(acl) {
+                &self.topics
+            } else {
+                &self.groups
+            };
+            plan.wanted.extend(narrowed(acl, &resources.active));
+        }
+        let opens_orphan =
+            |it: &Acl| allows(it) && !self.present.contains(it) && covers_topic(it, &self.orphaned);
+        plan.wanted.retain(|it| !opens_orphan(it));
+        // A4
+        let grants = plan.wanted.iter().filter(|it| {
+            allows(it) && !self.is_targets(it) && (prefix(it).is_some() || !is_on_topic(it))
+        });
+        let denials = Vec::from_iter(
+            self.source
+                .iter()
+                .filter(|it| !allows(it) && !plan.wanted.contains(it)),
+        );
+        let limits = grants.flat_map(|allow| denials.iter().filter_map(|deny| limit(allow, deny)));
+        let limits = Vec::from_iter(limits.filter(|it| {
+            !covers_topic(it, &self.stopped) && !covers_topic(it, &self.topics.foreign)
+        }));
+        plan.wanted.extend(limits);
+        plan.note("These ACLs reach beyond the link, and are copied only for its present topics and groups", wide);
+        let wildcards = whole
+            .into_iter()
+            .filter(|it| allows(it) && prefix(it) == Some("") && !self.is_targets(it));
+        plan.note(
+            "These wildcards are copied as they are, so they apply to this whole cluster",
+            wildcards,
+        );
+    }
+
+    /// Adds an ACL for each copy that would be open to everybody without one.
+    fn close(&self, principal: &str, plan: &mut Plan) {
+        let all = plan
+            .wanted
+            .iter()
+            .chain(self.present.iter().filter(|it| !self.is_created(it)));
+        let guarded = BTreeSet::from_iter(
+            all.filter(|it| is_on_topic(it))
+                .flat_map(|it| covered(it, &self.topics.active)),
+        );
+        let open = self.topics.active.iter().filter(|it| !guarded.contains(it));
+        let closing = Vec::from_iter(open.map(|name| {
+            let resource = (ResourceType::TOPIC, &**name, PatternType::LITERAL);
+            Acl::new(
+                resource,
+                (principal, "*"),
+                AclOperation::ALL,
+                Permission::DENY,
+            )
+        }));
+        plan.note("Topics without an ACL are open to everybody in this cluster, so these Deny ACLs close copies to all but super users", &closing);
+        plan.wanted.extend(closing);
+    }
+
+    pub(super) fn plan(&self, settings: &Settings) -> Plan {
+        let mut plan = Plan::default();
+        self.select(settings, &mut plan);
+        self.closer.iter().for_each(|it| self.close(it, &mut plan));
+        let moved = self
+            .present
+            .iter()
+            .filter(|it| allows(it) && covers_topic(it, &self.stopped));
+        let moved = BTreeSet::from_iter(moved.map(|it| &*it.principal));
+        let has_moved = |acl: &Acl| !is_on_topic(acl) && applies_to(acl, &moved);
+        for acl in &plan.wanted {
+            let (owner, own) = (self.owners.get(acl), (acl.clone(), Some(AclOwner::Link)));
+            match owner {
+                None if prefix(acl).is_none() && covers_topic(acl, &self.reversed) => {
+                    plan.stored_before.push(own)
+                }
+                None if self.is_targets(acl) && is_on_topic(acl) => {}
+                None if self.is_targets(acl) => plan
+                    .stored_before
+                    .push((acl.clone(), Some(AclOwner::Target))),
+                // Such an ACL is created only once, so it must exist before it is stored.
+                None if has_moved(acl) => plan.stored_after.push(own),
+                None => plan.stored_before.push(own),
+                Some(AclOwner::Link) if !has_moved(acl) => {}
+                Some(_) => continue,
+            }
+            plan.creations
+                .extend((!self.present.contains(acl)).then(|| acl.clone()));
+        }
+        let mut kept = Vec::new();
+        for (acl, owner) in self.owners.iter().filter(|it| !plan.wanted.contains(it.0)) {
+            let is_copied = covers_topic(acl, &self.topics.active);
+            let is_others = *owner == AclOwner::Target
+                || self.of_other_links.contains(acl)
+                || prefix(acl).is_none() && covers_topic(acl, &self.topics.foreign);
+            if self.present.contains(acl) && !is_others {
+                if has_moved(acl) {
+                    kept.push(acl);
+                    continue;
+                }
+                if !is_copied && covers_topic(acl, &self.stopped)
+                    || !allows(acl) && covers_topic(acl, &self.orphaned)
+                {
+                    continue;
+                }
+                if is_copied {
+                    plan.creations.extend(narrowed(acl, &self.stopped));
+                }
+                plan.deletions.insert(acl.clone());
+            }
+            plan.stored_after.push((acl.clone(), None));
+        }
+        kept.extend(self.present.iter().filter(|it| {
+            self.is_targets(it)
+                && covers_topic(it, &self.topics.active)
+                && !plan.wanted.contains(it)
+        }));
+        kept.retain(|it| allows(it) && !self.source.contains(it));
+        plan.note(
+            "This cluster has rights that the source lacks, and the link does not revoke them",
+            kept,
+        );
+        let absent = plan
+            .wanted
+            .iter()
+            .filter(|it| !self.present.contains(it) && !plan.creations.contains(it));
+        let absent = Vec::from_iter(absent.cloned());
+        plan.note(
+            "These ACLs of the source were deleted in this cluster, and are not copied again",
+            &absent,
+        );
+        plan
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,131 @@
+//! `--recover`: replaces copies that have failed.
+
+use ottla_types::cluster_mirror::MirrorState;
+
+use super::{
+    Switch, Tool, refuse,
+    replace::{Origin, Replaced},
+    set_state,
+};
+use crate::{Cause, Context as _, Failure, State, TopicStatus, store::Action};
+
+impl Tool<'_> {
+    /// Copies the selected topics anew whose copy has failed.
+    ///
+    /// # Errors
+    /// When the source lacks such a topic, or its records cannot be saved. It is not deleted then.
+    pub async fn recover(&self, options: &Switch) -> Result<(), Failure> {
+        let (link, settings) = self.link().await?;
+        let selected = self.select(options).await?;
+        let (source, there) = self.source(options).await?;
+        let here = self
+            .target
+            .describe_all_partitions()
+            .await
+            .context("list the topics")?;
+        let (mut topics, mut obstacles) = (Vec::new(), Vec::new());
+        for topic in selected
+            .iter()
+            .filter(|it| !matches!(it.state, State::Stopping | State::Stopped))
+        {
+            let name = &*topic.name;
+            let source_id = self
+                .store
+                .read()
+                .binding(name)
+                .map(|it| it.source_id.clone());
+            let is_recreated = there
+                .topics
+                .get(name)
+                .zip(source_id)
+                .is_some_and(|(topic, id)| topic.id.to_string() != id);
+            match topic.problem.as_ref().map(|it| it.cause) {
+                // A paused copy no longer reports a failure that is not stored.
+                None | Some(Cause::Passing)
+                    if !is_recreated && !self.has_begun(name, Action::Recover) => {}
+                Some(Cause::Detached) => {
+                    obstacles.push(format!("{name} may have records of its own. Use --stop."))
+                }
+                _ if !there.topics.contains_key(name) => obstacles.push(format!(
+                    "The source has no topic {name}, so its copy stays. --stop opens it."
+                )),
+                _ if !settings.selects(name, "") || link.is_paused => {
+                    obstacles.push(format!("{name} would not be copied: the link is paused, or its topics.include or topics.exclude leave it out."));
+                }
+                _ => topics.push((topic, is_recreated)),
+            }
+        }
+        refuse("recovered", &obstacles)?;
+        if topics.is_empty() {
+            self.say("No selected topic has failed.");
+            return Ok(());
+        }
+        let (mut replaced, mut deleted) = (Vec::new(), Vec::new());
+        for (topic, is_recreated) in topics {
+            let (name, shared) = (&*topic.name, first_own_offsets(topic, is_recreated));
+            match here.topics.get(name).zip(there.topics.get(name)) {
+                Some((here, there)) => replaced.push(Replaced {
+                    name,
+                    here,
+                    there,
+                    shared,
+                    reverses: None,
+                }),
+                None => deleted.push(name),
+            }
+        }
+        deleted
+            .iter()
+            .for_each(|name| self.say(format_args!("{name}: is copied anew.")));
+        let origin = Origin {
+            link: &link,
+            settings: &settings,
+            source: &source,
+        };
+        refuse(
+            "recovered",
+            &self.plan_replacements(&origin, &replaced, options).await?,
+        )?;
+        match self.proceeds(options) {
+            true => self.copy_anew(&origin, (&replaced, deleted), options).await,
+            false => Ok(()),
+        }
+    }
+
+    async fn copy_anew(
+        &self,
+        origin: &Origin<'_>,
+        (replaced, deleted): (&[Replaced<'_>], Vec<&str>),
+        options: &Switch,
+    ) -> Result<(), Failure> {
+        let changes = Vec::from_iter(deleted.iter().flat_map(|it| self.store.read().unbind(it)));
+        self.write(&changes).await?;
+        for topic in replaced {
+            let name = [topic.name];
+            let claimed = self.claim(&name, Action::Recover).await?;
+            self.confirm(claimed, &name).await?;
+            set_state(&self.target, &name, MirrorState::Paused).await?;
+            self.settle(&self.target, (&name, MirrorState::Paused), |_, _| Ok(()))
+                .await?;
+            self.replace(origin, topic, claimed).await?;
+        }
+        let names = Vec::from_iter(deleted.into_iter().chain(replaced.iter().map(|it| it.name)));
+        self.await_copies(origin.link, &names, options).await?;
+        self.say(format_args!("{} topic(s) are copied anew.", names.len()));
+        Ok(())
+    }
+}
+
+/// The offset of each partition from which a failed copy may have records that its source lacks. With `is_whole`, any may.
+fn first_own_offsets(topic: &TopicStatus, is_whole: bool) -> Vec<i64> {
+    let first =
+        |partition: &crate::PartitionStatus| match partition.problem.as_ref().map(|it| it.cause) {
+            _ if is_whole => 0,
+            Some(Cause::Diverged(offset)) => offset,
+            Some(Cause::MissedDeletions) => i64::MAX,
+            None if partition.lag.is_some() => i64::MAX,
+            // The partition has not been compared, or the source has deleted its records.
+            _ => 0,
+        };
+    topic.partitions.iter().map(first).collect()
+}

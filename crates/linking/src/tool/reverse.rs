@@ -1,0 +1,253 @@
+//! `--reverse`: turns former sources into copies of the cluster that has taken over from them.
+
+use std::sync::Arc;
+
+use ottla_client::{ClusterMetadata, TopicMetadata};
+use ottla_types::{
+    Saturate,
+    cluster_mirror::{CopyOf, MirrorState},
+};
+
+use super::{
+    Switch, Tool, alter,
+    link::as_copy,
+    load, refuse,
+    replace::{Origin, Replaced},
+};
+use crate::{
+    Context as _, Failure, State,
+    store::{self, Action, Binding, Fact, Fork, Key, Link, Store, Value},
+};
+
+/// A former source, and the place at which the other cluster has left it.
+struct Former<'a> {
+    name: &'a Arc<str>,
+    here: &'a TopicMetadata,
+    there: &'a TopicMetadata,
+    fork: Fork,
+    /// The run of the other cluster's copy.
+    run: String,
+}
+
+impl Former<'_> {
+    /// Whether the topic has exactly the records that both sides share, if it has these ends.
+    fn is_at_fork(&self, ends: &[i64]) -> bool {
+        self.fork.ends == ends && self.fork.shared == ends
+    }
+
+    fn replaced(&self) -> Replaced<'_> {
+        Replaced {
+            name: self.name,
+            here: self.here,
+            there: self.there,
+            shared: self.fork.shared.clone(),
+            reverses: Some(self.run.clone()),
+        }
+    }
+}
+
+impl Tool<'_> {
+    /// Makes the selected topics, from which the link's source once copied, copies of that cluster.
+    ///
+    /// # Errors
+    /// When no such topic is selected, or its records cannot be saved. It is not deleted then.
+    pub async fn reverse(&self, options: &Switch) -> Result<(), Failure> {
+        let ((link, settings), (source, there)) = (self.link().await?, self.source(options).await?);
+        let here = self
+            .target
+            .describe_all_partitions()
+            .await
+            .context("list the topics")?;
+        let theirs = Store::new(
+            source.cluster().connector().clone(),
+            store::Shared::default(),
+        );
+        load(&source, &theirs).await?;
+        let status = crate::describe(&source).await?;
+        let stopped = status
+            .links
+            .iter()
+            .flat_map(|it| &it.topics)
+            .filter(|it| it.state != State::Stopped);
+        let closed = std::collections::BTreeSet::from_iter(
+            stopped
+                .map(|it| &*it.name)
+                .chain(status.sealed.iter().map(String::as_str)),
+        );
+        let (mut topics, mut obstacles) = (formers(&theirs, (&here, &there), options), Vec::new());
+        options.check_matches(
+            &self.name,
+            &Vec::from_iter(there.topics.keys().map(|it| &**it)),
+        )?;
+        let sealed = crate::describe(&self.target).await?.sealed;
+        let sealed = std::collections::BTreeSet::from_iter(sealed);
+        topics.retain(|it| {
+            let records = self.store.read();
+            let binding = records
+                .binding(it.name)
+                .filter(|binding| binding.id == it.here.id.to_string());
+            !binding.is_some_and(|binding| match records.fork(&binding.run) {
+                None => !sealed.contains(&**it.name),
+                // This topic was reversed and opened again since the source's fork.
+                Some(_) => binding.reverses.as_ref() == Some(&it.run),
+            })
+        });
+        for name in topics.iter().map(|it| &**it.name) {
+            if closed.contains(name) {
+                obstacles.push(format!(
+                    "{name} is not open at the source. Finish its --promote or --stop there."
+                ));
+            } else if !settings.selects(name, "") || link.is_paused {
+                obstacles.push(format!("{name} would not be copied: the link is paused, or its topics.include or topics.exclude leave it out."));
+            }
+        }
+        refuse("reversed", &obstacles)?;
+        if topics.is_empty() {
+            self.say("No selected topic needs a reverse. That applies to a topic whose copy at the source was promoted or stopped last.");
+            return Ok(());
+        }
+        let (origin, mut forked) = (
+            Origin {
+                link: &link,
+                settings: &settings,
+                source: &source,
+            },
+            Vec::new(),
+        );
+        for topic in &topics {
+            if !topic.is_at_fork(&self.ends(topic.name, topic.here).await?) {
+                forked.push(topic.replaced());
+            } else if !options.executes {
+                self.say(format_args!(
+                    "{}: ends at the fork, and continues as a copy.",
+                    topic.name
+                ));
+            }
+        }
+        refuse(
+            "reversed",
+            &self.plan_replacements(&origin, &forked, options).await?,
+        )?;
+        if !options.executes {
+            self.say("These topics refuse producers from then on.");
+            self.proceeds(options);
+            return Ok(());
+        }
+        self.turn(&origin, &topics, options).await
+    }
+
+    /// Seals `topics`, and turns each into a copy.
+    async fn turn(
+        &self,
+        origin: &Origin<'_>,
+        topics: &[Former<'_>],
+        options: &Switch,
+    ) -> Result<(), Failure> {
+        let names = Vec::from_iter(topics.iter().map(|it| &**it.name));
+        let claimed = self.claim(&names, Action::Reverse).await?;
+        let sealed = self.seal(&self.target, &names).await;
+        let sealed = sealed.map_err(|it| {
+            Failure(format!(
+                "Nothing was reversed, and the topics may be sealed. Repeat the command. {it}"
+            ))
+        })?;
+        let mut kept = Vec::new();
+        for topic in topics {
+            let ends = Vec::from_iter(
+                sealed
+                    .get(&**topic.name)
+                    .into_iter()
+                    .flatten()
+                    .map(|it| it.end),
+            );
+            match topic.is_at_fork(&ends) {
+                true => kept.push(topic),
+                false => self.replace(origin, &topic.replaced(), claimed).await?,
+            }
+        }
+        self.confirm(claimed, &Vec::from_iter(kept.iter().map(|it| &**it.name)))
+            .await?;
+        self.adopt(&kept, origin.link, origin.settings.follows_start)
+            .await?;
+        self.await_copies(origin.link, &names, options).await?;
+        self.say(format_args!(
+            "Reversed {} topic(s): {} continue in place, and {} are copied anew.",
+            topics.len(),
+            kept.len(),
+            topics.len() - kept.len()
+        ));
+        Ok(())
+    }
+
+    /// Binds sealed topics that end at their fork.
+    async fn adopt(
+        &self,
+        topics: &[&Former<'_>],
+        link: &Link,
+        follows_start: bool,
+    ) -> Result<(), Failure> {
+        let (cluster, now) = (link.cluster.clone().unwrap_or_default(), (self.clock)());
+        let (mut changes, mut settings) = (Vec::new(), Vec::new());
+        for topic in topics {
+            let binding = Binding {
+                link: self.name.clone(),
+                cluster: cluster.clone(),
+                source_id: topic.there.id.to_string(),
+                id: topic.here.id.to_string(),
+                run: format!("{:016x}", getrandom::u64().context("read random numbers")?),
+                reverses: Some(topic.run.clone()),
+            };
+            changes.push((
+                Key::Binding(topic.name.to_string()),
+                Some(Value::Binding(binding.clone())),
+            ));
+            for (index, end) in (0..).zip(&topic.fork.ends) {
+                changes
+                    .push(binding.fact(Fact::Epoch(index, end - 1), Some(Value::Epoch(-1, *end))));
+                changes.push(binding.fact(
+                    Fact::CaughtUp(index),
+                    Some(Value::CaughtUp(topic.fork.time_ms.min(now))),
+                ));
+            }
+            let copy_of = CopyOf::new(
+                &self.name,
+                &cluster,
+                topic.fork.ends.len().saturate(),
+                follows_start,
+            );
+            settings.push((&**topic.name, as_copy(&copy_of)));
+        }
+        let names = Vec::from_iter(settings.iter().map(|it| it.0));
+        changes.extend(self.releases(&names));
+        self.write(&changes).await?;
+        alter(&self.target, settings).await?;
+        self.applied(&self.target, &names, MirrorState::Copy).await
+    }
+}
+
+/// The selected topics of this cluster whose copies at the link's source have a fork.
+fn formers<'a>(
+    theirs: &Store,
+    (here, there): (&'a ClusterMetadata, &'a ClusterMetadata),
+    options: &Switch,
+) -> Vec<Former<'a>> {
+    let records = theirs.read();
+    let former = |(name, topic): (&'a Arc<str>, &'a TopicMetadata)| {
+        let (binding, copy) = (records.binding(name)?, there.topics.get(name)?);
+        let is_pair = Some(&binding.cluster) == here.cluster_id.as_ref()
+            && binding.source_id == topic.id.to_string()
+            && binding.id == copy.id.to_string();
+        let fork = records
+            .fork(&binding.run)
+            .filter(|_| is_pair && options.selects(name))?
+            .clone();
+        Some(Former {
+            name,
+            here: topic,
+            there: copy,
+            fork,
+            run: binding.run.clone(),
+        })
+    };
+    here.topics.iter().filter_map(former).collect()
+}
