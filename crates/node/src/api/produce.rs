@@ -397,12 +397,10 @@ impl<'a> ProduceRequests<'a> {
             }
         };
         let to = destination(self.connection.facts.id, topic, data);
-        if !(self.node.partitions().postponed).admit(self.now.mono, to, batch.header(), &partition)
+        if let Err(code) =
+            (self.node.partitions().postponed).admit(self.now.mono, to, batch.header(), &partition)
         {
-            let refusal = ProduceRefusal::by_log(
-                ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
-                partition.log().log_start_offset(),
-            );
+            let refusal = ProduceRefusal::by_log(code, partition.log().log_start_offset());
             return Err(refused_by(&partition, refusal));
         }
         let verification = findings

@@ -22,6 +22,8 @@ const SHARDS: u64 = 32;
 const MAX_ENTRIES: usize = 4096;
 /// The time after a refusal in which a batch may have been in flight behind it. A later one follows a retry at another leader.
 const IN_FLIGHT_TIME: Duration = Duration::from_secs(30);
+/// The same after MESSAGE_TOO_LARGE. It is short, since clients that give up such a batch wait for it with their next one.
+const SPLIT_TIME: Duration = Duration::from_secs(1);
 
 /// A partition as a request of one connection names it.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +44,7 @@ struct Refused {
     next: i32,
     /// The time of the last refusal that asked for a retry.
     at: Mono,
+    is_too_large: bool,
 }
 
 /// The refused batches of each connection that has any, and the time of its last refusal.
@@ -97,11 +100,13 @@ impl Postponed {
             .remove(&key)
             .filter(|it| first <= it.next && now.since(it.at) < IN_FLIGHT_TIME);
         let next = known.map_or(next, |it| it.next.max(next));
-        let refused = match is_sent_again(header, code) {
+        let is_held_back = known.is_some_and(|it| it.is_too_large && it.first < first);
+        let refused = match is_sent_again(header, code) && !is_held_back {
             true => Some(Refused {
                 first: known.map_or(first, |it| it.first.min(first)),
                 next,
                 at: now,
+                is_too_large: code == ErrorCode::MESSAGE_TOO_LARGE,
             }),
             // A final error of the first batch leaves nothing to wait for.
             false => known
@@ -115,26 +120,30 @@ impl Postponed {
         *last = now;
     }
 
-    /// Whether a valid batch overtakes no refused one. If so, the log checks its producer's order from then on.
+    /// Refuses a valid batch that would overtake a refused one. Otherwise, the log checks its producer's order from then on.
     pub(crate) fn admit(
         &self,
         now: Mono,
         to: Destination<'_>,
         header: &BatchHeader,
         partition: &Partition,
-    ) -> bool {
+    ) -> Result<(), ErrorCode> {
         if !header.has_producer_id() {
-            return true;
+            return Ok(());
         }
         let Some(refused) = self.take(now, to, header) else {
-            return true;
+            return Ok(());
         };
         let (sequence, log) = (header.base_sequence(), partition.log());
         let expiration = Duration::from_millis(log.config().producer_id_expiration_ms.saturate());
+        let (time, code) = match refused.is_too_large {
+            true => (SPLIT_TIME, ErrorCode::NOT_ENOUGH_REPLICAS),
+            false => (IN_FLIGHT_TIME, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
+        };
         // A batch that does not follow the refused ones directly was sent after they had been written elsewhere.
         let is_in_order = sequence <= refused.first
             || sequence > refused.next
-            || now.since(refused.at) >= IN_FLIGHT_TIME.min(expiration)
+            || now.since(refused.at) >= time.min(expiration)
             || (log.producer(header.producer_id()))
                 .is_some_and(|it| it.epoch != ProducerEpoch::NONE);
         if !is_in_order
@@ -143,7 +152,7 @@ impl Postponed {
         {
             all.insert(to.key(header), refused);
         }
-        is_in_order
+        is_in_order.then_some(()).ok_or(code)
     }
 
     fn take(&self, now: Mono, to: Destination<'_>, header: &BatchHeader) -> Option<Refused> {

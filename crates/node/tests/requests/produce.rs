@@ -513,7 +513,7 @@ fn a_refused_first_batch_holds_back_later_ones_only_while_it_may_be_sent_again()
         );
         assert_eq!(
             send(&mut node, &["c"], second).0,
-            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+            ErrorCode::NOT_ENOUGH_REPLICAS
         );
         match ending {
             "split" => assert_eq!(send(&mut node, &["a", "b"], first).0, OK),
@@ -521,7 +521,7 @@ fn a_refused_first_batch_holds_back_later_ones_only_while_it_may_be_sent_again()
                 send(&mut node, &[&large], first).0,
                 ErrorCode::MESSAGE_TOO_LARGE
             ),
-            "time" => node.advance(std::time::Duration::from_secs(30)),
+            "time" => node.advance(std::time::Duration::from_secs(1)),
             _ => node
                 .node()
                 .connection_closed(node.connection(), &mut Vec::new()),
