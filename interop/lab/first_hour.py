@@ -31,7 +31,7 @@ STATES = ("ottla health", "ottla cluster status", "ottla backup list", "curl ")
 
 START_SERVER = """
 $ ottla server-start 2> server.log & server=$!
-$ until grep -q 'Listening on PLAINTEXT' server.log; do sleep 0.1; done
+$ until grep -qs 'Listening on PLAINTEXT' server.log; do sleep 0.1; done
 """
 STOP_SERVER = """
 $ kill $server; wait $server
@@ -148,7 +148,7 @@ $ ottla server-start --override log.dirs=sasl --override listeners=SASL_PLAINTEX
   --override sasl.enabled.mechanisms=PLAIN --override sasl.mechanism.inter.broker.protocol=PLAIN \\
   --override 'listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
   username="a" password="b" user_a="b";' 2> sasl.log & server=$!
-$ until grep -q 'Listening on SASL_PLAINTEXT' sasl.log; do sleep 0.1; done
+$ until grep -qs 'Listening on SASL_PLAINTEXT' sasl.log; do sleep 0.1; done
 $ timeout 4 ottla topics --list # exits with 1
 {TRIED} the server there needs TLS or a login...
 """ + STOP_SERVER

@@ -256,6 +256,10 @@ impl Service {
                 Cause::Deleted,
                 "The copy was deleted. --recover copies the topic again, and topics.exclude gives it up.",
             )),
+            // A reverse binds a sealed topic before it changes its state.
+            (Some(_), Some(_)) if state == MirrorState::Sealed && records.claim(name).is_some() => {
+                None
+            }
             (Some(_), Some(_)) if !state.is_copy() => Some(Problem::new(
                 Cause::Detached,
                 format!(
@@ -331,6 +335,9 @@ fn unfinished(view: &View, records: &Records, link: &str) -> Vec<Remark> {
         text += match claim.action {
             Action::Promote => {
                 ", or undo it with --resume. Until then, both clusters may refuse producers."
+            }
+            Action::Reverse => {
+                ". If the source is lost, set the topic's ottla.mirror.state to open."
             }
             _ => ".",
         };

@@ -24,6 +24,13 @@ const EXCLUDED_CONFIGS: &str = r"(leader|follower)\.replication\.throttled\.repl
 /// The name of a topic with saved records ends with this text, and this many letters and digits.
 pub(crate) const SAVED_SUFFIX: (&str, usize) = (".saved-", 8);
 
+/// The topic whose records were saved in `topic`, if that has such a name.
+pub(crate) fn original_of_saved(topic: &str) -> Option<&str> {
+    let (original, id) = topic.rsplit_once(SAVED_SUFFIX.0)?;
+    (id.len() == SAVED_SUFFIX.1 && id.bytes().all(|it| it.is_ascii_alphanumeric()))
+        .then_some(original)
+}
+
 /// The checked settings of a link.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -159,11 +166,8 @@ impl Settings {
     /// Whether the link copies `topic`. The schemas go with any selection of topics, unless they are excluded. Saved records
     /// are copied only by their full name.
     pub(crate) fn selects(&self, topic: &str, registry_topic: &str) -> bool {
-        let is_id = |id: &str| {
-            id.len() == SAVED_SUFFIX.1 && id.bytes().all(|it| it.is_ascii_alphanumeric())
-        };
-        let is_included = match topic.rsplit_once(SAVED_SUFFIX.0) {
-            Some((_, id)) if is_id(id) => self.topics.include.items.iter().any(|it| it == topic),
+        let is_included = match original_of_saved(topic) {
+            Some(_) => self.topics.include.items.iter().any(|it| it == topic),
             _ => {
                 [registry_topic, DEFAULT_REGISTRY_TOPIC].contains(&topic)
                     || self.topics.include.matches(topic)

@@ -243,6 +243,27 @@ async fn alter<'t>(
     Ok(())
 }
 
+/// `ottla.mirror.state` of the `topics` that exist.
+async fn states_of<'t>(
+    cluster: &Admin,
+    topics: &[&'t str],
+) -> Result<BTreeMap<&'t str, MirrorState>, Failure> {
+    let mut states = BTreeMap::new();
+    for batch in topics.chunks(1000) {
+        for (&topic, state) in batch.iter().zip(cluster.mirror_states(batch).await) {
+            if !state.as_ref().is_err_and(|it| {
+                it.code() == Some(ottla_client::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+            }) {
+                states.insert(
+                    topic,
+                    state.context(format_args!("read the settings of {topic}"))?,
+                );
+            }
+        }
+    }
+    Ok(states)
+}
+
 /// Sets `ottla.mirror.state` (L3).
 async fn set_state(admin: &Admin, topics: &[&str], state: MirrorState) -> Result<(), Failure> {
     let change = match state {

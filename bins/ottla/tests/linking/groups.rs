@@ -189,7 +189,7 @@ fn a_late_commit_of_the_link_is_refused_after_the_switch() {
 }
 
 #[test]
-fn a_promote_follows_deletions_raises_groups_and_names_those_that_are_ahead() {
+fn a_promote_raises_groups_and_names_those_that_differ_from_the_source() {
     let (source, target) = pair();
     source.write("a=1 b=1 c=1");
     target.link(&source, "");
@@ -208,7 +208,11 @@ fn a_promote_follows_deletions_raises_groups_and_names_those_that_are_ahead() {
     );
     let offsets =
         ["deleted", "behind", "ahead"].map(|group| committed(&target, group).map(|it| it.offset));
-    assert_eq!(offsets, [None, Some(2), Some(3)]);
+    assert!(
+        output.contains("The group deleted keeps offsets"),
+        "{output}"
+    );
+    assert_eq!(offsets, [Some(2), Some(2), Some(3)]);
 }
 
 #[test]

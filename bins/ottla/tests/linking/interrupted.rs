@@ -102,3 +102,23 @@ fn a_recover_does_not_delete_a_topic_that_was_opened_meanwhile() {
     assert_fails(recover, "t is kept");
     assert_eq!(target.read(TOPIC), "0:a=1 1:own=1");
 }
+
+#[test]
+fn a_promote_that_was_killed_before_its_seal_leaves_that_of_another_target() {
+    let ((source, first), second) = (pair(), Side::of(builder()));
+    source.write(&format!("a={} ", "x".repeat(900_000)).repeat(3));
+    first.link(&source, "max.bytes.per.second=1024");
+    second.link(&source, "");
+    second.catch_up(&source, TOPIC);
+    wait::until("a record is copied", || {
+        first.status(TOPIC)["partitions"][0]["end"] == 1
+    });
+    let mut promote = spawn(&first, "--promote");
+    first.wait_for_text("is not finished");
+    promote.kill().unwrap();
+    promote.wait().unwrap();
+    second.mirrors("--promote --execute");
+    first.refuses("--promote --execute", "sealed already");
+    first.mirrors("--resume");
+    assert!(source.try_write(TOPIC, "a=1").is_err());
+}

@@ -123,3 +123,15 @@ fn a_drill_is_undone_by_a_start() {
         target.assert_equal(&source, TOPIC);
     }
 }
+
+#[test]
+fn a_reverse_deletes_nothing_that_it_cannot_copy_again() {
+    let policy = builder().set("ottla.topic.policy.partitions", "1..1");
+    let (a, b) = (Side::of(policy.topic(TOPIC, 1)), Side::of(with_acls()));
+    fork(&a, &b);
+    b.tool("topics --alter --topic t --partitions 2");
+    a.link(&b, "");
+    a.refuses("--reverse --execute", "like the new copy of t");
+    a.refuses("--reverse --execute", "everybody could read it");
+    a.write("open=1");
+}

@@ -83,6 +83,8 @@ pub(crate) struct Claim {
     pub(crate) action: Action,
     /// A random number that identifies one run of the command.
     pub(crate) id: u64,
+    /// Whether a promote has found the source open, and may have sealed it since.
+    pub(crate) has_sealed: bool,
     /// Set once the topic may be deleted. The link then finishes the command.
     pub(crate) replacement: Option<Replacement>,
 }
@@ -431,7 +433,7 @@ mod tests {
             ),
             (
                 r#"[1,{"Claim":"t"}]"#,
-                r#"{"Claim":{"link":"dr","action":"Reverse","id":7,"replacement":{"settings":{},"replication_factor":3,"reverses":"r"}}}"#,
+                r#"{"Claim":{"link":"dr","action":"Reverse","id":7,"has_sealed":false,"replacement":{"settings":{},"replication_factor":3,"reverses":"r"}}}"#,
             ),
             (
                 r#"[1,{"Run":["r","Fork"]}]"#,

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use ottla_client::{
     Admin, ErrorCode,
     admin::{
-        acls::{Acl, AclFilter, Permission},
+        acls::{Acl, AclFilter, Permission, ResourceType},
         groups::GroupFilter,
     },
 };
@@ -17,11 +17,12 @@ use ottla_types::{
 };
 use tracing::info;
 
-use self::plan::Facts;
+use self::plan::{Facts, Resources};
 use super::{explain, groups, topics::Topics};
 use crate::{
     Context as _, Failure, Remark, Subject,
     service::Context,
+    settings::original_of_saved,
     store::{AclOwner, Key, Value},
 };
 
@@ -40,6 +41,41 @@ async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failur
     }
 }
 
+/// The ACLs of the source and of the target, if the source has an authorizer. The target must have one too then.
+pub(crate) async fn list_both(
+    source: &Admin,
+    target: &Admin,
+) -> Result<Option<(BTreeSet<Acl>, BTreeSet<Acl>)>, Failure> {
+    let Some(theirs) = list(source, "source").await? else {
+        return Ok(None);
+    };
+    let text = "The source has an authorizer and this cluster has none, so no new topic is copied: everybody could read it. \
+                An empty acls.include copies topics without ACLs.";
+    let ours = list(target, "target")
+        .await?
+        .ok_or_else(|| Failure(text.to_owned()))?;
+    Ok(Some((theirs, ours)))
+}
+
+/// The groups that the link copies, and those that only the target has.
+async fn list_groups(context: &Context<'_>, source: &Admin) -> Result<Resources, Failure> {
+    let selected = groups::list(source, &context.settings.groups).await?;
+    let active = BTreeSet::from_iter(selected.into_iter().map(|it| Arc::from(it.id)));
+    let here = context
+        .target
+        .list_groups(&GroupFilter::default())
+        .await
+        .context("list the groups")?;
+    let records = context.store.read();
+    let bindings = records.bindings().filter(|it| it.1.link == context.name);
+    let copied = BTreeSet::from_iter(bindings.flat_map(|it| records.groups(&it.1.run)));
+    let own = here
+        .into_iter()
+        .filter(|it| !active.contains(&*it.id) && !copied.contains(&*it.id));
+    let foreign = own.map(|it| it.id.into()).collect();
+    Ok(Resources { active, foreign })
+}
+
 /// An error means that a new topic might lack its ACLs.
 pub(super) async fn sync(
     context: &Context<'_>,
@@ -50,14 +86,9 @@ pub(super) async fn sync(
     if context.settings.principals.items.is_empty() || topics.are_none_copied() {
         return Ok(());
     }
-    let Some(source) = list(admin, "source").await? else {
+    let Some((source, present)) = list_both(admin, context.target).await? else {
         return Ok(());
     };
-    let present = list(context.target, "target").await?.ok_or_else(|| {
-        let text = "The source has an authorizer and this cluster has none, so no new topic is copied: everybody could read it. \
-                    An empty acls.include copies topics without ACLs.";
-        Failure(text.to_owned())
-    })?;
     // A change at the source that follows a switch must not reach the opened topics.
     context.store.refresh().await?;
     let mut facts = Facts {
@@ -65,16 +96,12 @@ pub(super) async fn sync(
         present,
         ..facts(context, topics)
     };
-    let filter = &context.settings.groups;
-    if *filter.include.items != [".*"] || !filter.exclude.items.is_empty() {
-        let selected = groups::list(admin, filter).await?.into_iter();
-        facts.groups.active.extend(selected.map(|it| it.id.into()));
-        let own = context.target.list_groups(&GroupFilter::default()).await;
-        let own = own
-            .context("list the groups")?
-            .into_iter()
-            .filter(|it| !filter.accepts(&it.id));
-        facts.groups.foreign.extend(own.map(|it| it.id.into()));
+    if facts
+        .source
+        .iter()
+        .any(|it| it.resource_type == ResourceType::GROUP && plan::prefix(it).is_some())
+    {
+        facts.groups = list_groups(context, admin).await?;
     }
     let plan = facts.plan(&context.settings);
     let store = async |owners: Vec<(Acl, Option<AclOwner>)>| {
@@ -143,11 +170,13 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
             .is_some_and(|it| it.link == context.name)
         {
             facts.stopped.insert(Arc::clone(name));
+        } else if original_of_saved(name).is_some_and(|it| facts.topics.active.contains(it)) {
+            facts.orphaned.insert(Arc::clone(name));
         } else if SystemTopic::named(name).is_none() {
             facts.topics.foreign.insert(Arc::clone(name));
         }
     }
-    facts.orphaned.clone_from(&topics.orphaned);
+    facts.orphaned.extend(topics.orphaned.iter().cloned());
     facts.closer = topics
         .view
         .allows_without_acls

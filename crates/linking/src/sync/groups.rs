@@ -4,7 +4,7 @@
 //! G2  each value of the source is committed once, also if it is a rewind; so a group that has moved to the target keeps its
 //!     own progress until it commits at the source again
 //! G3  a value that is refused because the group has members here is committed once they have left, unless they have reached it
-//! G4  only an offset that the link has committed is renewed, or deleted after the source's
+//! G4  no offset is deleted, since a group that has moved may have committed it too; one that the source lacks is left to expire
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -45,7 +45,7 @@ pub(crate) enum Pass {
     Changes,
     /// Unchanged offsets are committed too, since they expire by the time of their commit.
     Renewal,
-    /// The renewal of a promote. It waits for offsets in transactions, raises groups that are behind, and follows deletions.
+    /// The renewal of a promote. It waits for offsets in transactions, and raises groups that are behind.
     Last,
 }
 
@@ -74,7 +74,7 @@ fn decide(source: i64, own: Option<i64>, copied: Option<CopiedOffset>, pass: Pas
 /// The work for one group.
 struct Plan {
     commits: Offsets,
-    deletions: Vec<TopicPartition>,
+
     copied: Copied,
 }
 
@@ -189,17 +189,12 @@ async fn step(
             (Err(error), _) | (_, Err(error)) => remarks.push(failure(group, &error)),
         }
     }
-    let due = plans
-        .iter()
-        .flat_map(|it| it.2.commits.keys().chain(&it.2.deletions));
+    let due = plans.iter().flat_map(|it| it.2.commits.keys());
     let ranges = ranges(sides, due.collect(), topics).await?;
-    let applied = plans.iter_mut().map(async |(group, _, plan)| {
-        [
-            commit(sides.target, group, plan, &ranges).await,
-            delete(sides.target, group, plan, &ranges).await,
-        ]
-    });
-    remarks.extend(join_all(applied).await.into_iter().flatten().flatten());
+    let commits = plans
+        .iter_mut()
+        .map(|(group, _, plan)| commit(sides.target, group, plan, &ranges));
+    remarks.extend(join_all(commits).await.into_iter().flatten());
     let changes = plans.iter().flat_map(|(group, known, plan)| {
         changes(sides.store, (group, known), &plan.copied, topics)
     });
@@ -217,12 +212,14 @@ fn plan(
     pass: Pass,
 ) -> (Plan, Option<Remark>) {
     let own = |partition: &TopicPartition| ours.get(partition).map(|it| it.offset);
-    let (mut deletions, mut note) = (Vec::new(), None);
+    let mut note = None;
     copied.retain(|partition, it| {
         let is_left_over =
             !theirs.contains_key(partition) && it.written.is_some() && own(partition) == it.written;
-        deletions.extend((is_left_over && pass == Pass::Last).then(|| partition.clone()));
-        is_left_over || theirs.contains_key(partition)
+        if is_left_over && pass == Pass::Last {
+note = Some(format!("The group {group} keeps offsets that the source no longer has. If it is to start anew, delete it here."));
+}
+is_left_over || theirs.contains_key(partition)
     });
     theirs.retain(|partition, it| {
         let step = decide(it.offset, own(partition), copied.get(partition).copied(), pass);
@@ -242,7 +239,6 @@ fn plan(
     (
         Plan {
             commits: theirs,
-            deletions,
             copied,
         },
         note,
@@ -365,22 +361,6 @@ fn has_members(group: &str) -> Remark {
         "The group {group} has members in this cluster, so its offsets at the source are not copied."
     );
     Remark::note(Subject::Group(group.to_owned()), text)
-}
-
-/// Deletes the offsets that the source no longer has (G4).
-async fn delete(target: &Admin, group: &str, plan: &mut Plan, ranges: &Ranges) -> Option<Remark> {
-    plan.deletions.retain(|it| ranges.contains_key(it));
-    plan.deletions.first()?;
-    let results = target.delete_group_offsets(group, &plan.deletions).await;
-    let error = results
-        .and_then(|it| it.into_values().collect::<Result<(), _>>())
-        .err()?;
-    Some(match error.code() {
-        Some(ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC | ErrorCode::NON_EMPTY_GROUP) => {
-            has_members(group)
-        }
-        _ => failure(group, &error),
-    })
 }
 
 /// The copied offsets of a group in the topics `known`.

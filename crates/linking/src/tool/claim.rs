@@ -20,6 +20,7 @@ impl Tool<'_> {
                 link: self.name.clone(),
                 action,
                 id,
+                has_sealed: earlier.as_ref().is_some_and(|it| it.has_sealed),
                 replacement: earlier.and_then(|it| it.replacement),
             };
             (Key::Claim(topic.to_owned()), Some(Value::Claim(claim)))
@@ -62,6 +63,28 @@ impl Tool<'_> {
             .read()
             .claim(topic)
             .is_some_and(|it| it.action == action)
+    }
+
+    /// Whether a seal of the source's `topic` is that of this cluster's promote.
+    pub(super) fn has_sealed(&self, topic: &str) -> bool {
+        self.store
+            .read()
+            .claim(topic)
+            .is_some_and(|it| it.has_sealed)
+    }
+
+    /// The claims on `topics` after `change`.
+    pub(super) fn changed_claims(
+        &self,
+        topics: &[&str],
+        change: impl Fn(&mut Claim),
+    ) -> Vec<Change> {
+        let changed = topics.iter().filter_map(|&topic| {
+            let mut claim = self.store.read().claim(topic)?.clone();
+            change(&mut claim);
+            Some((Key::Claim(topic.to_owned()), Some(Value::Claim(claim))))
+        });
+        changed.collect()
     }
 
     /// The changes that delete the claims on `topics`.

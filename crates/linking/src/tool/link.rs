@@ -356,7 +356,7 @@ impl Tool<'_> {
         self.take_over(&empty, &started, (&link, &settings)).await?;
         self.say(format_args!("Started {} topic(s).", started.len()));
         if !link.is_paused {
-            let mut round = self.store_and_await_round(&link).await?;
+            let mut round = self.next_round().await?;
             round
                 .remarks
                 .retain(|it| matches!(&it.subject, Subject::Topic(name) if options.selects(name)));

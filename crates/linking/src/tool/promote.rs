@@ -7,21 +7,21 @@ mod plan;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_client::{Admin, ErrorCode, Isolation, OffsetSpec, TopicPartition};
+use ottla_client::{Admin, Isolation, OffsetSpec, TopicPartition};
 use ottla_types::cluster_mirror::MirrorState;
 use tokio::time::{Instant, sleep};
 
 use super::{
     Switch, Tool,
     claim::Claimed,
-    listed, names_of, refuse, set_state,
+    listed, names_of, refuse, set_state, states_of,
     wait::{Pending, Settled, all_reports},
 };
 use crate::{
     Context as _, Failure, Problem, Report, Settings, State, TopicStatus,
     report::{self, PartitionReport},
     status::merge,
-    store::{Action, Binding, Link},
+    store::{Action, Binding},
     sync::groups,
 };
 
@@ -96,7 +96,7 @@ impl Tool<'_> {
         if !new.is_empty() {
             let claimed = self.claim(&promotion.names, Action::Promote).await?;
             let closed = async {
-                self.approach(&promotion, claimed, &link).await?;
+                self.approach(&promotion, claimed).await?;
                 paused_at = Some(Instant::now());
                 self.close(&promotion, claimed, options).await
             };
@@ -106,9 +106,11 @@ impl Tool<'_> {
                     .await
                     .map_err(|it| Failure(format!("{it} Repeat the command.")))?,
                 Err(cause) => {
-                    let sealed = promotion.can_seal().then_some(&promotion.source);
                     return Err(Failure(
-                        match self.undo(claimed, &promotion.names, sealed).await {
+                        match self
+                            .undo(claimed, &promotion.names, &promotion.source)
+                            .await
+                        {
                             Ok(()) => format!("Nothing was promoted. {cause}"),
                             Err(second) => format!(
                                 "Nothing was promoted. {cause}\nBoth clusters may refuse producers. Repeat the command, undo it with \
@@ -159,17 +161,12 @@ impl Tool<'_> {
     }
 
     /// Copies the present partitions, settings, ACLs and records, while the source still accepts producers.
-    async fn approach(
-        &self,
-        promotion: &Promotion<'_>,
-        claimed: Claimed,
-        link: &Link,
-    ) -> Result<(), Failure> {
+    async fn approach(&self, promotion: &Promotion<'_>, claimed: Claimed) -> Result<(), Failure> {
         self.confirm(claimed, &promotion.names).await?;
         set_state(&self.target, &promotion.names, MirrorState::Copy).await?;
         self.applied(&self.target, &promotion.names, MirrorState::Copy)
             .await?;
-        let problems = self.problems_of(promotion, self.store_and_await_round(link).await?, false);
+        let problems = self.problems_of(promotion, self.next_round().await?, false);
         if !problems.is_empty() {
             return Err(Failure(problems.join("\n")));
         }
@@ -179,7 +176,21 @@ impl Tool<'_> {
             Isolation::ReadUncommitted,
         )
         .await?;
-        self.catch_up(promotion, claimed, &ends).await
+        self.catch_up(promotion, claimed, &ends).await?;
+        let states = states_of(&promotion.source, &promotion.names).await?;
+        if let Some((name, _)) = states
+            .iter()
+            .find(|it| *it.1 != MirrorState::Open && !self.has_sealed(it.0))
+        {
+            return Err(Failure(format!(
+                "Another switch has closed {name} at the source."
+            )));
+        }
+        self.confirm(claimed, &promotion.names).await?;
+        self.write(
+            &self.changed_claims(&promotion.names, |it| it.has_sealed |= promotion.can_seal()),
+        )
+        .await
     }
 
     /// Waits until each partition of the copies has been compared with its source, and has reached its offset in `ends`.
@@ -341,26 +352,17 @@ impl Tool<'_> {
     }
 
     /// Returns both sides to their state before a promote, apart from the topics that another command has taken over.
-    async fn undo(
-        &self,
-        claimed: Claimed,
-        topics: &[&str],
-        sealed: Option<&Admin>,
-    ) -> Result<(), Failure> {
+    async fn undo(&self, claimed: Claimed, topics: &[&str], source: &Admin) -> Result<(), Failure> {
         let topics = self.still_claimed(claimed, topics).await?;
         let resumed = set_state(&self.target, &topics, MirrorState::Copy).await;
-        if let Some(source) = sealed {
-            let states = source_states(source, &topics).await?;
-            let is_sealed = |it: &&str| states.get(it) == Some(&MirrorState::Sealed);
-            let sealed = self
-                .still_claimed(
-                    claimed,
-                    &Vec::from_iter(topics.iter().copied().filter(is_sealed)),
-                )
-                .await?;
-            set_state(source, &sealed, MirrorState::Open).await?;
-            self.applied(source, &sealed, MirrorState::Open).await?;
-        }
+        let sealed = Vec::from_iter(topics.iter().copied().filter(|it| self.has_sealed(it)));
+        let mut states = states_of(source, &sealed).await?;
+        states.retain(|_, it| *it == MirrorState::Sealed);
+        let sealed = self
+            .still_claimed(claimed, &Vec::from_iter(states.into_keys()))
+            .await?;
+        set_state(source, &sealed, MirrorState::Open).await?;
+        self.applied(source, &sealed, MirrorState::Open).await?;
         resumed?;
         self.write(&self.releases(&self.still_claimed(claimed, &topics).await?))
             .await
@@ -372,19 +374,14 @@ impl Tool<'_> {
         topics: &[&str],
         options: &Switch,
     ) -> Result<(), Failure> {
-        let begun = Vec::from_iter(
-            topics
-                .iter()
-                .copied()
-                .filter(|it| self.has_begun(it, Action::Promote)),
-        );
+        let begun = Vec::from_iter(topics.iter().copied().filter(|it| self.has_sealed(it)));
         if begun.is_empty() {
             return Ok(());
         }
         let undone = async {
             let (source, _) = self.source(options).await?;
             let claimed = self.claim(&begun, Action::Promote).await?;
-            self.undo(claimed, &begun, Some(&source)).await
+            self.undo(claimed, &begun, &source).await
         };
         undone
             .await
@@ -418,7 +415,7 @@ impl Tool<'_> {
                 .iter()
                 .filter(|it| metadata.topics.contains_key(&*it.name)),
         );
-        let states = source_states(source, &names_of(resources.iter().copied()))
+        let states = states_of(source, &names_of(resources.iter().copied()))
             .await
             .map_err(unchecked)?;
         let reported = promotion.reports.iter().flatten().flat_map(|it| &it.topics);
@@ -517,26 +514,4 @@ async fn ends(
         .list_offsets(&partitions, OffsetSpec::Latest, isolation)
         .await
         .context(action)
-}
-
-/// `ottla.mirror.state` of the `topics` that the source has.
-pub(super) async fn source_states<'t>(
-    source: &Admin,
-    topics: &[&'t str],
-) -> Result<BTreeMap<&'t str, MirrorState>, Failure> {
-    let mut states = BTreeMap::new();
-    for batch in topics.chunks(1000) {
-        for (&topic, state) in batch.iter().zip(source.mirror_states(batch).await) {
-            if !state
-                .as_ref()
-                .is_err_and(|it| it.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
-            {
-                states.insert(
-                    topic,
-                    state.context(format_args!("read the source's settings of {topic}"))?,
-                );
-            }
-        }
-    }
-    Ok(states)
 }

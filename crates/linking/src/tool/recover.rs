@@ -110,7 +110,7 @@ impl Tool<'_> {
             self.replace(origin, topic, claimed).await?;
         }
         let names = Vec::from_iter(deleted.into_iter().chain(replaced.iter().map(|it| it.name)));
-        self.await_copies(origin.link, &names, options).await?;
+        self.await_copies(&names, options).await?;
         self.say(format_args!("{} topic(s) are copied anew.", names.len()));
         Ok(())
     }

@@ -17,15 +17,15 @@ use super::{
     Switch, Tool, alter,
     claim::Claimed,
     listed,
-    promote::source_states,
     save::{replication_factor, saved_name},
+    states_of,
     wait::Pending,
 };
 use crate::{
     Context as _, Failure, Settings,
-    store::{Key, Link, Replacement, Value},
+    store::{Link, Replacement},
     sync::{
-        groups,
+        acls, groups,
         settings::{new_copy, not_followed},
     },
 };
@@ -104,7 +104,32 @@ impl Tool<'_> {
         options: &Switch,
     ) -> Result<Vec<String>, Failure> {
         let mut obstacles = Vec::new();
+        if !origin.settings.principals.items.is_empty() {
+            obstacles.extend(
+                acls::list_both(origin.source, &self.target)
+                    .await
+                    .err()
+                    .map(|it| it.0),
+            );
+        }
         for topic in topics {
+            // The controller checks nothing else of a topic whose name is taken.
+            let (copy, _) = self
+                .successor(origin, topic, &saved_name(topic.name, topic.here))
+                .await?;
+            let refusal = self
+                .target
+                .validate_topic(&copy)
+                .await
+                .err()
+                .filter(|it| it.code() != Some(ErrorCode::TOPIC_ALREADY_EXISTS));
+            obstacles.extend(refusal.map(|it| {
+                format!(
+                    "A topic like the new copy of {} cannot be created: {it}",
+                    topic.name
+                )
+            }));
+
             // A run compares the records later, when the topic stands still.
             let from = match options.executes {
                 true => topic.shared.clone(),
@@ -215,26 +240,23 @@ impl Tool<'_> {
         }
     }
 
-    /// Saves all that the deletion would lose, and checks that nothing has changed meanwhile. Returns the new copy.
-    async fn prepare_deletion(
+    /// The new copy under `name`, and the properties that it inherits.
+    async fn successor(
         &self,
         origin: &Origin<'_>,
         topic: &Replaced<'_>,
-        claimed: Claimed,
-    ) -> Result<NewTopic, Failure> {
-        let (name, resource) = (topic.name, ConfigResource::topic(topic.name));
-        let ends = self.ends(name, topic.here).await?;
-        self.save((name, topic.here), &self.first_saved(origin, topic).await?)
-            .await?;
+        name: &str,
+    ) -> Result<(NewTopic, Replacement), Failure> {
+        let resource = ConfigResource::topic(topic.name);
+        let (ours, theirs) = tokio::try_join!(
+            settings_of(&self.target, &resource),
+            settings_of(origin.source, &resource)
+        )?;
         let own = Replacement {
-            settings: not_followed(
-                origin.settings,
-                &resource,
-                settings_of(&self.target, &resource).await?,
-            ),
+            settings: not_followed(origin.settings, &resource, ours),
             replication_factor: replication_factor(topic.here),
             reverses: (topic.reverses.clone())
-                .or_else(|| self.store.read().binding(name)?.reverses.clone()),
+                .or_else(|| self.store.read().binding(topic.name)?.reverses.clone()),
         };
         let cluster = origin.link.cluster.as_deref().unwrap_or_default();
         let copy_of = CopyOf::new(
@@ -243,12 +265,24 @@ impl Tool<'_> {
             topic.there.partitions.len().saturate(),
             origin.settings.follows_start,
         );
-        let copy = new_copy(
-            origin.settings,
-            (name, &copy_of),
-            &settings_of(origin.source, &resource).await?,
-            &own,
-        );
+        Ok((
+            new_copy(origin.settings, (name, &copy_of), &theirs, &own),
+            own,
+        ))
+    }
+
+    /// Saves all that the deletion would lose, and checks that nothing has changed meanwhile. Returns the new copy.
+    async fn prepare_deletion(
+        &self,
+        origin: &Origin<'_>,
+        topic: &Replaced<'_>,
+        claimed: Claimed,
+    ) -> Result<NewTopic, Failure> {
+        let name = topic.name;
+        let ends = self.ends(name, topic.here).await?;
+        self.save((name, topic.here), &self.first_saved(origin, topic).await?)
+            .await?;
+        let (copy, own) = self.successor(origin, topic, name).await?;
         let (here, there) = (
             self.present(&self.target, name).await?,
             self.present(origin.source, name).await?,
@@ -265,11 +299,7 @@ impl Tool<'_> {
                 "It has changed here or at the source while its records were saved.".to_owned(),
             ));
         }
-        let mut claim = self.store.read().claim(name).cloned();
-        claim
-            .iter_mut()
-            .for_each(|it| it.replacement = Some(own.clone()));
-        let mut changes = vec![(Key::Claim(name.to_owned()), claim.map(Value::Claim))];
+        let mut changes = self.changed_claims(&[name], |it| it.replacement = Some(own.clone()));
         if topic.reverses.is_some() {
             // A binding from an earlier switch would keep the link from copying the topic.
             changes.extend(self.store.read().unbind(name));
@@ -302,7 +332,7 @@ impl Tool<'_> {
             .await
             .context(format_args!("describe {name}"))?;
         let topic = metadata.topics.remove(name).filter(|it| it.error.is_none());
-        Ok(topic.zip(source_states(cluster, &[name]).await?.remove(name)))
+        Ok(topic.zip(states_of(cluster, &[name]).await?.remove(name)))
     }
 
     /// Turns the topic that has taken the name of the deleted one into a copy, unless the link has created it.
@@ -349,13 +379,16 @@ impl Tool<'_> {
     /// Waits until the link has bound `topics`, and shows its findings.
     pub(super) async fn await_copies(
         &self,
-        link: &Link,
         topics: &[&str],
         options: &Switch,
     ) -> Result<(), Failure> {
         let mut last = None;
         let bound = self.until(async || {
-            last = Some(self.store_and_await_round(link).await?);
+            last = Some(
+                self.next_round()
+                    .await
+                    .map_err(|it| Pending::Refused(it.0))?,
+            );
             self.store.refresh().await?;
             let missing = Vec::from_iter(
                 topics

@@ -1,6 +1,6 @@
 //! `--reverse`: turns former sources into copies of the cluster that has taken over from them.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{ClusterMetadata, TopicMetadata};
 use ottla_types::{
@@ -13,6 +13,7 @@ use super::{
     link::as_copy,
     load, refuse,
     replace::{Origin, Replaced},
+    states_of,
 };
 use crate::{
     Context as _, Failure, State,
@@ -69,7 +70,7 @@ impl Tool<'_> {
             .iter()
             .flat_map(|it| &it.topics)
             .filter(|it| it.state != State::Stopped);
-        let closed = std::collections::BTreeSet::from_iter(
+        let closed = BTreeSet::from_iter(
             stopped
                 .map(|it| &*it.name)
                 .chain(status.sealed.iter().map(String::as_str)),
@@ -80,7 +81,7 @@ impl Tool<'_> {
             &Vec::from_iter(there.topics.keys().map(|it| &**it)),
         )?;
         let sealed = crate::describe(&self.target).await?.sealed;
-        let sealed = std::collections::BTreeSet::from_iter(sealed);
+        let sealed = BTreeSet::from_iter(sealed);
         topics.retain(|it| {
             let records = self.store.read();
             let binding = records
@@ -102,6 +103,9 @@ impl Tool<'_> {
             }
         }
         refuse("reversed", &obstacles)?;
+        if options.executes {
+            self.finish_claims(&sealed, options).await?;
+        }
         if topics.is_empty() {
             self.say("No selected topic needs a reverse. That applies to a topic whose copy at the source was promoted or stopped last.");
             return Ok(());
@@ -134,6 +138,41 @@ impl Tool<'_> {
             return Ok(());
         }
         self.turn(&origin, &topics, options).await
+    }
+
+    /// Waits for the copies of an earlier run that was interrupted after it had replaced or bound their topics.
+    async fn finish_claims(
+        &self,
+        sealed: &BTreeSet<String>,
+        options: &Switch,
+    ) -> Result<(), Failure> {
+        let begun = Vec::from_iter(
+            self.store
+                .read()
+                .claims(&self.name)
+                .filter(|(name, claim)| {
+                    claim.action == Action::Reverse
+                        && options.selects(name)
+                        && !sealed.contains(*name)
+                })
+                .map(|it| it.0.to_owned()),
+        );
+        let mut states = states_of(
+            &self.target,
+            &Vec::from_iter(begun.iter().map(String::as_str)),
+        )
+        .await?;
+        states.retain(|_, it| *it == MirrorState::Open);
+        let begun = Vec::from_iter(
+            begun
+                .iter()
+                .map(String::as_str)
+                .filter(|it| !states.contains_key(it)),
+        );
+        if !begun.is_empty() {
+            self.await_copies(&begun, options).await?;
+        }
+        self.write(&self.releases(&begun)).await
     }
 
     /// Seals `topics`, and turns each into a copy.
@@ -169,7 +208,7 @@ impl Tool<'_> {
             .await?;
         self.adopt(&kept, origin.link, origin.settings.follows_start)
             .await?;
-        self.await_copies(origin.link, &names, options).await?;
+        self.await_copies(&names, options).await?;
         self.say(format_args!(
             "Reversed {} topic(s): {} continue in place, and {} are copied anew.",
             topics.len(),
@@ -218,9 +257,10 @@ impl Tool<'_> {
             settings.push((&**topic.name, as_copy(&copy_of)));
         }
         let names = Vec::from_iter(settings.iter().map(|it| it.0));
-        changes.extend(self.releases(&names));
+
         self.write(&changes).await?;
         alter(&self.target, settings).await?;
+        self.write(&self.releases(&names)).await?;
         self.applied(&self.target, &names, MirrorState::Copy).await
     }
 }

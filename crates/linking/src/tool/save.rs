@@ -8,7 +8,7 @@ use std::{
 use ottla_client::{
     AlterConfig, ConfigResource, Decompressor, ErrorCode, Isolation, NewTopic, TopicMetadata,
     TopicPartition,
-    admin::acls::{Acl, AclFilter, renaming},
+    admin::acls::{Acl, AclFilter, PatternType, Permission, renaming},
     relay::{
         exact::prepare,
         writer::{self, Writer},
@@ -83,8 +83,21 @@ impl Tool<'_> {
             Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Vec::new(),
             result => result.context("list the ACLs")?,
         };
-        match renaming::for_new_name(&BTreeSet::from_iter(existing), name, &saved) {
-            (acls, None) => Ok(Vec::from_iter(acls)),
+        let existing = BTreeSet::from_iter(existing);
+        // A prefix that covers both topics now may be narrowed later.
+        let denials = existing
+            .iter()
+            .filter(|it| it.permission == Permission::DENY && renaming::covers(it, name));
+        let literal = denials.map(|it| {
+            Acl::new(
+                (it.resource_type, &saved, PatternType::LITERAL),
+                (&it.principal, &it.host),
+                it.operation,
+                it.permission,
+            )
+        });
+        match renaming::for_new_name(&existing, name, &saved) {
+            (acls, None) => Ok(Vec::from_iter(&acls | &literal.collect())),
             (_, Some(_)) => Err(Failure(format!(
                 "Existing ACLs let users read {saved} who may not read {name}. Deny them Read on {saved}."
             ))),

@@ -160,6 +160,14 @@ impl Tool<'_> {
         Ok(rounds.max_by_key(|it| it.offset).unwrap_or_default())
     }
 
+    /// Waits for a round that begins after this call, with the link's present settings.
+    pub(super) async fn next_round(&self) -> Result<Round, Failure> {
+        match self.link().await?.0 {
+            link if link.is_paused => Err(Failure("The link is paused.".to_owned())),
+            link => self.store_and_await_round(&link).await,
+        }
+    }
+
     /// Stores the link, and waits for a round that begins afterwards.
     pub(super) async fn store_and_await_round(&self, link: &Link) -> Result<Round, Failure> {
         self.write(&[(

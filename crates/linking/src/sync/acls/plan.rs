@@ -40,10 +40,10 @@ pub(super) struct Facts {
     pub(super) owners: BTreeMap<Acl, AclOwner>,
     pub(super) of_other_links: BTreeSet<Acl>,
     pub(super) topics: Resources,
-    /// Empty if the link selects all groups.
+    /// Empty unless the source has a prefix or a wildcard on groups.
     pub(super) groups: Resources,
     pub(super) stopped: Names,
-    /// The active topics whose source topic is deleted or replaced. They get no further readers.
+    /// The copies whose source topic is deleted or replaced, and the topics with saved records. They get no further readers.
     pub(super) orphaned: Names,
     /// The active topics that were the source before a reverse.
     pub(super) reversed: Names,
@@ -63,7 +63,7 @@ pub(super) struct Plan {
 }
 
 /// The start of the names that a prefixed or wildcard ACL covers.
-fn prefix(acl: &Acl) -> Option<&str> {
+pub(super) fn prefix(acl: &Acl) -> Option<&str> {
     match acl.pattern_type {
         PatternType::PREFIXED => Some(&acl.resource_name),
         _ => (acl.resource_name == "*").then_some(""),
@@ -108,12 +108,13 @@ fn narrowed<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = Acl> {
 
 /// The part of `deny` that limits `allow`.
 fn limit(allow: &Acl, deny: &Acl) -> Option<Acl> {
-    let contains = |outer, inner: &Acl| {
-        prefix(outer).is_some_and(|it| {
-            prefix(inner)
-                .unwrap_or(&inner.resource_name)
-                .starts_with(it)
-        })
+    let contains = |outer: &Acl, inner: &Acl| {
+        (&outer.resource_name, outer.pattern_type) == (&inner.resource_name, inner.pattern_type)
+            || prefix(outer).is_some_and(|it| {
+                prefix(inner)
+                    .unwrap_or(&inner.resource_name)
+                    .starts_with(it)
+            })
     };
     let principals = [&*allow.principal, &*deny.principal];
     if allow.resource_type != deny.resource_type
@@ -175,7 +176,9 @@ impl Facts {
         };
         match acl.resource_type {
             ResourceType::TOPIC if covers(acl, &self.stopped) => {
-                self.is_created(acl) && self.present.contains(acl)
+                // New topics below a prefix may belong to the moved application.
+                let is_too_wide = prefix(acl) == Some("") && covers(acl, &self.topics.foreign);
+                self.is_created(acl) && self.present.contains(acl) && !is_too_wide
             }
             ResourceType::TOPIC => {
                 settings.selects(&new_name, "")
@@ -274,19 +277,15 @@ impl Facts {
         plan.wanted.extend(closing);
     }
 
-    pub(super) fn plan(&self, settings: &Settings) -> Plan {
-        let mut plan = Plan::default();
-        self.select(settings, &mut plan);
-        self.closer.iter().for_each(|it| self.close(it, &mut plan));
-        let moved = self
-            .present
-            .iter()
-            .filter(|it| allows(it) && covers_topic(it, &self.stopped));
-        let moved = BTreeSet::from_iter(moved.map(|it| &*it.principal));
-        let has_moved = |acl: &Acl| !is_on_topic(acl) && applies_to(acl, &moved);
+    /// Plans the creations. `moved` has the users of stopped topics.
+    fn add(&self, moved: &BTreeSet<&str>, plan: &mut Plan) {
+        let has_moved = |acl: &Acl| !is_on_topic(acl) && applies_to(acl, moved);
+        let grants = Vec::from_iter(plan.wanted.iter().filter(|it| {
+            allows(it) && !self.present.contains(it) && !self.owners.contains_key(it)
+        }));
         for acl in &plan.wanted {
-            let (owner, own) = (self.owners.get(acl), (acl.clone(), Some(AclOwner::Link)));
-            match owner {
+            let own = (acl.clone(), Some(AclOwner::Link));
+            match self.owners.get(acl) {
                 None if prefix(acl).is_none() && covers_topic(acl, &self.reversed) => {
                     plan.stored_before.push(own)
                 }
@@ -294,28 +293,35 @@ impl Facts {
                 None if self.is_targets(acl) => plan
                     .stored_before
                     .push((acl.clone(), Some(AclOwner::Target))),
+                None if !has_moved(acl) => plan.stored_before.push(own),
                 // Such an ACL is created only once, so it must exist before it is stored.
-                None if has_moved(acl) => plan.stored_after.push(own),
-                None => plan.stored_before.push(own),
+                None if allows(acl) || grants.iter().any(|it| limit(it, acl).is_some()) => {
+                    plan.stored_after.push(own)
+                }
                 Some(AclOwner::Link) if !has_moved(acl) => {}
-                Some(_) => continue,
+                _ => continue,
             }
             plan.creations
                 .extend((!self.present.contains(acl)).then(|| acl.clone()));
         }
-        let mut kept = Vec::new();
-        for (acl, owner) in self.owners.iter().filter(|it| !plan.wanted.contains(it.0)) {
+    }
+
+    /// Plans the deletions.
+    fn remove(&self, moved: &BTreeSet<&str>, plan: &mut Plan) {
+        let mut surplus =
+            Vec::from_iter(self.owners.iter().filter(|it| !plan.wanted.contains(it.0)));
+        // The fate of a DENY depends on the ALLOW ACLs that stay.
+        surplus.sort_by_key(|it| !allows(it.0));
+        for (acl, owner) in surplus {
             let is_copied = covers_topic(acl, &self.topics.active);
             let is_others = *owner == AclOwner::Target
                 || self.of_other_links.contains(acl)
                 || prefix(acl).is_none() && covers_topic(acl, &self.topics.foreign);
             if self.present.contains(acl) && !is_others {
-                if has_moved(acl) {
-                    kept.push(acl);
-                    continue;
-                }
-                if !is_copied && covers_topic(acl, &self.stopped)
-                    || !allows(acl) && covers_topic(acl, &self.orphaned)
+                if !is_on_topic(acl) && applies_to(acl, moved)
+                    || !is_copied && covers_topic(acl, &self.stopped)
+                    || !allows(acl)
+                        && (covers_topic(acl, &self.orphaned) || self.is_last_limit(acl, plan))
                 {
                     continue;
                 }
@@ -326,14 +332,50 @@ impl Facts {
             }
             plan.stored_after.push((acl.clone(), None));
         }
-        kept.extend(self.present.iter().filter(|it| {
-            self.is_targets(it)
-                && covers_topic(it, &self.topics.active)
-                && !plan.wanted.contains(it)
-        }));
-        kept.retain(|it| allows(it) && !self.source.contains(it));
+    }
+
+    /// Whether deleting `deny` would widen a copied prefix or wildcard beyond the source's (A4).
+    fn is_last_limit(&self, deny: &Acl, plan: &Plan) -> bool {
+        let mut staying = self.owners.keys().filter(|it| {
+            prefix(it).is_some()
+                && allows(it)
+                && self.present.contains(it)
+                && !plan.deletions.contains(it)
+        });
+        staying.any(|allow| {
+            limit(allow, deny)
+                .filter(|it| !plan.wanted.contains(it))
+                .is_some_and(|part| {
+                    !plan.wanted.contains(allow)
+                        || self
+                            .source
+                            .iter()
+                            .any(|it| !allows(it) && limit(allow, it).as_ref() == Some(&part))
+                })
+        })
+    }
+
+    pub(super) fn plan(&self, settings: &Settings) -> Plan {
+        let mut plan = Plan::default();
+        self.select(settings, &mut plan);
+        self.closer.iter().for_each(|it| self.close(it, &mut plan));
+        let moved = self
+            .present
+            .iter()
+            .filter(|it| allows(it) && covers_topic(it, &self.stopped));
+        let moved = BTreeSet::from_iter(moved.map(|it| &*it.principal));
+        self.add(&moved, &mut plan);
+        self.remove(&moved, &mut plan);
+        let kept = self.present.iter().filter(|it| {
+            let is_relevant = match is_on_topic(it) {
+                true => allows(it) && self.is_targets(it) && covers(it, &self.topics.active),
+                false => self.is_created(it) && !plan.deletions.contains(it),
+            };
+            is_relevant && !self.source.contains(it) && !plan.wanted.contains(it)
+        });
+        let kept = Vec::from_iter(kept);
         plan.note(
-            "This cluster has rights that the source lacks, and the link does not revoke them",
+            "This cluster has ACLs that the source lacks, and the link does not revoke them",
             kept,
         );
         let absent = plan
@@ -342,7 +384,7 @@ impl Facts {
             .filter(|it| !self.present.contains(it) && !plan.creations.contains(it));
         let absent = Vec::from_iter(absent.cloned());
         plan.note(
-            "These ACLs of the source were deleted in this cluster, and are not copied again",
+            "These ACLs of the source are not copied, since they were deleted here or would lock out a moved application",
             &absent,
         );
         plan

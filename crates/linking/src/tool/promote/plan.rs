@@ -9,11 +9,10 @@ use ottla_types::{
     system_topics::DEFAULT_REGISTRY_TOPIC,
 };
 
-use super::{Promotion, active_groups, source_states};
+use super::{Promotion, active_groups, states_of};
 use crate::{
     Cause, Failure, State, Subject, Switch, Tool, TopicStatus, listed,
     report::Round,
-    store::Action,
     sync::{explain, groups},
 };
 
@@ -49,23 +48,24 @@ impl Tool<'_> {
             obstacles.extend(active_groups::obstacles(promotion, self, options).await?);
             obstacles.extend(unsealable(promotion).await);
         }
+        if promotion
+            .reports
+            .as_ref()
+            .is_err_and(|it| it.cause == Cause::Denied)
+            && !options.allows_active_groups
+        {
+            let text = "The source's user lacks Describe on the cluster, so groups may be hidden, and the source cannot be sealed. \
+                        Grant that right, or check the groups above and add --allow-active-groups.";
+            obstacles.push(text.to_owned());
+        }
         if !options.executes {
             obstacles.extend(self.problems_of(promotion, self.present_round().await?, true));
         }
         self.say(match &promotion.reports {
             Ok(_) => "The source seals these topics, and refuses their producers from then on. The copies open when they are equal.",
-            Err(problem) if problem.cause == Cause::Denied => {
-                "The source's user lacks Describe on the cluster. Groups that it may not describe are hidden, and get no offsets. \
-                 The source is not sealed, so its producers must be stopped, and stay stopped."
-            }
             Err(_) => "This source cannot be sealed, so its producers must be stopped, and stay stopped. The copies open when they are equal.",
         });
-        if !obstacles.is_empty()
-            && promotion
-                .names
-                .iter()
-                .any(|it| self.has_begun(it, Action::Promote))
-        {
+        if !obstacles.is_empty() && promotion.names.iter().any(|it| self.has_sealed(it)) {
             obstacles.push(
                 "An earlier promote may have sealed the source. --resume undoes that.".to_owned(),
             );
@@ -112,7 +112,7 @@ impl Tool<'_> {
         topics: &[&TopicStatus],
         source: &ClusterMetadata,
     ) -> Result<Vec<String>, Failure> {
-        let states = source_states(&promotion.source, &promotion.names).await?;
+        let states = states_of(&promotion.source, &promotion.names).await?;
         let mut obstacles = Vec::new();
         for topic in topics {
             let name = &*topic.name;
@@ -126,7 +126,7 @@ impl Tool<'_> {
                 (.., Some(state)) if state.is_copy() => {
                     "The source's topic is a copy itself. Promote or stop that one first."
                 }
-                (.., Some(MirrorState::Sealed)) if !self.has_begun(name, Action::Promote) => {
+                (.., Some(MirrorState::Sealed)) if !self.has_sealed(name) => {
                     "The source's topic is sealed already, so another cluster may have taken over. --stop opens this copy too."
                 }
                 _ => continue,
@@ -149,16 +149,28 @@ impl Tool<'_> {
             .pop()
             .unwrap_or_default()
             .registry_topic;
+        let of_source = promotion
+            .reports
+            .iter()
+            .flatten()
+            .next()
+            .map(|it| it.registry_topic.clone())
+            .unwrap_or_default();
         let status = self.status().await?;
         let known = BTreeMap::from_iter(status.topics.iter().map(|it| (&*it.name, it)));
         let (mut missing, mut obstacles) = (Vec::new(), Vec::new());
         for (name, topic) in &source.topics {
-            let has_schemas = [&*registry, DEFAULT_REGISTRY_TOPIC].contains(&&**name);
-            let is_needed = (has_schemas || options.selects(name))
-                && promotion.settings.selects(name, &registry);
+            let has_schemas = [&*registry, &*of_source, DEFAULT_REGISTRY_TOPIC].contains(&&**name);
+            let is_needed = match has_schemas {
+                true => promotion.settings.selects(name, name),
+                false => options.selects(name) && promotion.settings.selects(name, ""),
+            };
             match known.get(&**name) {
                 _ if topic.is_internal || !is_needed => {}
-                None => missing.push(&**name),
+                None if **name == of_source && of_source != registry => obstacles.push(format!(
+"{name}: It has the source's schemas, but this cluster's registry reads {registry}. topics.exclude leaves it out."
+)),
+None => missing.push(&**name),
                 Some(copy) if options.selects(name) || copy.state == State::Stopped => {}
                 Some(&copy) if copy.state == State::Mirroring => {
                     promotion.schemas.extend(self.bindings([copy]))
@@ -170,7 +182,7 @@ impl Tool<'_> {
             }
         }
         let here = self.target.mirror_states(&missing).await;
-        let states = source_states(&promotion.source, &missing).await?;
+        let states = states_of(&promotion.source, &missing).await?;
         for (name, own) in missing.into_iter().zip(here) {
             // The source's topic may be the copy of this cluster's.
             if own.is_err() || states.get(name).is_some_and(|it| !it.is_copy()) {

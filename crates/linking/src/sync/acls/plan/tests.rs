@@ -149,3 +149,24 @@ fn no_copy_is_left_without_an_acl_where_that_would_open_it() {
     let created = Vec::from_iter(created.iter().map(|it| (&*it.resource_name, allows(it))));
     assert_eq!(created, [("t", true), ("u", false)]);
 }
+
+#[test]
+fn a_prefix_that_stays_for_a_moved_application_keeps_its_limits() {
+    let (mut facts, source) = (
+        copying("s.1 t"),
+        "topic s.+ a, topic s.cards !a, topic t a, group g a",
+    );
+    facts.expect("", source, source);
+    (facts.stopped, facts.topics.active) = (names("s.1"), names("t"));
+    facts.expect("", &format!("{source}, group g !a"), source);
+    facts.expect("", "topic t a", source);
+}
+
+#[test]
+fn a_wildcard_is_narrowed_also_after_a_partial_switch() {
+    let (mut facts, source) = (copying("t u"), "topic * a, topic hr.+ !a");
+    facts.expect("", source, source);
+    (facts.stopped, facts.topics.active, facts.topics.foreign) =
+        (names("t"), names("u"), names("hr.pay"));
+    facts.expect("", source, "topic t a, topic u a");
+}
