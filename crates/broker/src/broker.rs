@@ -239,10 +239,8 @@ impl Broker {
         }
         guard.0 = None;
         admin.set_serving();
-        info!(
-            "[KafkaRaftServer nodeId={}] Kafka Server started",
-            config.identity.node_id.0
-        );
+        let id = config.identity.node_id.0;
+        info!("[KafkaRaftServer nodeId={id}] Kafka Server started");
         Ok(Self {
             addresses,
             running,

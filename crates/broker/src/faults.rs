@@ -194,9 +194,10 @@ impl Faults {
         for fault in &*self.pending.lock() {
             let effect = fault.error.map_or("a dropped response", ErrorCode::name);
             let client = fault.client_id.as_ref();
-            let client = client.map_or("any client".to_owned(), |id| {
-                format!("client {}", Quoted(id))
-            });
+            let client = client.map_or_else(
+                || "any client".to_owned(),
+                |id| format!("client {}", Quoted(id)),
+            );
             let (left, api) = (fault.left, fault.api.name());
             info!("Pending fault: {effect} for {left} {api} request(s) of {client}");
         }
@@ -225,8 +226,10 @@ impl Faults {
         let mut pending = self.pending.lock();
         let (index, fault) = pending.iter_mut().enumerate().find(|(_, it)| {
             it.api.0 == header.request_api_key
-                && (it.client_id.as_ref())
-                    .map_or(!BUILT_IN_CLIENTS.contains(&client_id), |id| id == client_id)
+                && (it.client_id.as_ref()).map_or_else(
+                    || !BUILT_IN_CLIENTS.contains(&client_id),
+                    |id| id == client_id,
+                )
         })?;
         let (api, client_id) = (fault.api.name(), Quoted(client_id));
         let effect = match fault.error {

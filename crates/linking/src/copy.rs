@@ -154,7 +154,7 @@ impl Copier<'_> {
         let mut old = std::mem::take(&mut self.partitions);
         for new in wanted {
             let kept = old.remove(&new.name).filter(|it| is_kept(it, &new));
-            let partition = kept.or(may_add.then_some(new));
+            let partition = kept.or_else(|| may_add.then_some(new));
             (self.partitions).extend(partition.map(|it| (it.name.clone(), it)));
         }
         let of_link =

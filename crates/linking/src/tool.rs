@@ -94,7 +94,8 @@ impl<'a> Tool<'a> {
         target: &Admin,
         name: &str,
         timeout: Duration,
-        (clock, output): (&'a dyn Fn() -> i64, &'a dyn Fn(&str)),
+        clock: &'a dyn Fn() -> i64,
+        output: &'a dyn Fn(&str),
     ) -> Self {
         Self {
             store: Store::new(

@@ -12,7 +12,7 @@ fn wait_for_failure(target: &Side, cause: &str) {
     wait::retry(|| {
         let status = target.status(TOPIC);
         let has_failed = status["state"] == "FAILED" && status["lag"].is_null();
-        has_failed.then_some(()).ok_or(status.to_string())
+        has_failed.then_some(()).ok_or_else(|| status.to_string())
     });
     target.wait_for_text(cause);
     let (code, health) = target.try_tool("health");

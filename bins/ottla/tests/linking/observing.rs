@@ -40,7 +40,7 @@ fn wait_for_series(side: &Side, state: &str, expected: &[(&str, Option<f64>)]) {
         let states = all.keys().filter(|it| it.contains("copy_state"));
         let wanted = format!(r#"ottla_link_copy_state{{link="dr",topic="t",state="{state}"}}"#);
         let fits = states.eq([&wanted]) && expected.iter().all(|it| value(it.0) == it.1);
-        fits.then_some(()).ok_or(format!("{all:?}"))
+        fits.then_some(()).ok_or_else(|| format!("{all:?}"))
     });
 }
 

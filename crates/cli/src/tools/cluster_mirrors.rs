@@ -175,7 +175,8 @@ impl Arguments {
             &target,
             name,
             Duration::from_secs(self.timeout),
-            (&clock, &output),
+            &clock,
+            &output,
         );
         let outcome = match action {
             Action { create: true, .. } => Box::pin(tool.create(&self.settings()?)).await,

@@ -153,7 +153,10 @@ impl Controller {
         match value(STATE).map_or(MirrorState::Open, MirrorState::named) {
             MirrorState::Open => {}
             MirrorState::Copy if Some(count) <= of_source => return Ok(()),
-            _ => {
+            MirrorState::Copy
+            | MirrorState::Paused
+            | MirrorState::Stopping
+            | MirrorState::Sealed => {
                 let message = format!(
                     "The topic {name} is a copy of another cluster's topic, or sealed. Add the partitions in the cluster that accepts its records."
                 );

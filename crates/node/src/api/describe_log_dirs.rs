@@ -40,20 +40,9 @@ pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsRequest<'_>>) -> Reply {
-    if let Some(reply) = uploads::answer(call, &request.unknown_tags) {
+    let tags = &request.unknown_tags;
+    if let Some(reply) = uploads::answer(call, tags).or_else(|| links(call, &request)) {
         return reply;
-    }
-    if let Some(reporter) = call.node.mirror_reporter()
-        && request.unknown_tags.iter().any(|it| it.0 == REPORT_TAG)
-    {
-        let may_describe = |resource: Resource<'_>| {
-            call.access()
-                .probing()
-                .allows(Operation::Describe, resource)
-        };
-        let mut response = DescribeLogDirsResponse::default();
-        (response.unknown_tags).push(REPORT_TAG, &reporter.report(&may_describe));
-        return call.respond(response);
     }
     let asked = request.topics.as_ref().map(|topics| {
         let asked = topics.iter().flat_map(|topic| {
@@ -115,11 +104,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
                         });
                 }
             }
-            let (total, usable) = call
-                .node
-                .directories()
-                .space(dir)
-                .unwrap_or((UNKNOWN, UNKNOWN));
+            let (total, usable) = directories.space(dir).unwrap_or((UNKNOWN, UNKNOWN));
             DescribeLogDirsResult {
                 error_code: match reports_hangs && dir.hangs() {
                     true => ErrorCode::REQUEST_TIMED_OUT,
@@ -143,16 +128,30 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         .chain(lost)
         .collect();
     // Tags must ascend, so the order of these calls matters.
-    let mut unknown_tags = tiering::answer(call, &request.unknown_tags, asked.as_ref());
-    scrub::answer(call, &request.unknown_tags, &mut unknown_tags);
-    health::answer(call, &request.unknown_tags, &mut unknown_tags);
-    deleted::answer(call, &request.unknown_tags, &mut unknown_tags);
+    let mut unknown_tags = tiering::answer(call, tags, asked.as_ref());
+    scrub::answer(call, tags, &mut unknown_tags);
+    health::answer(call, tags, &mut unknown_tags);
+    deleted::answer(call, tags, &mut unknown_tags);
     let response = DescribeLogDirsResponse {
         results,
         unknown_tags,
         ..DescribeLogDirsResponse::default()
     };
     call.respond(response)
+}
+
+/// The report on the links to other clusters, if the request asks for it.
+fn links(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Option<Reply> {
+    request.unknown_tags.iter().find(|it| it.0 == REPORT_TAG)?;
+    let may_describe = |resource: Resource<'_>| {
+        call.access()
+            .probing()
+            .allows(Operation::Describe, resource)
+    };
+    let report = call.node.mirror_reporter()?.report(&may_describe);
+    let mut response = DescribeLogDirsResponse::default();
+    response.unknown_tags.push(REPORT_TAG, &report);
+    Some(call.respond(response))
 }
 
 fn describe(partition: &Partition) -> DescribeLogDirsPartition<'static> {

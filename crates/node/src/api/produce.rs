@@ -507,9 +507,27 @@ fn destination<'t>(
     }
 }
 
+impl Node {
+    /// Notes that a test refuses the batches of `request` on `connection`, so that no later batch overtakes them.
+    #[doc(hidden)]
+    pub fn postpone_batches(
+        &self,
+        now: Mono,
+        connection: u64,
+        request: &ProduceRequest<'_>,
+        code: ErrorCode,
+    ) {
+        for topic in &request.topic_data {
+            for data in &topic.partition_data {
+                note_refusal(self, now, connection, (topic, data), code);
+            }
+        }
+    }
+}
+
 /// Notes that the batch of `data` is refused, so that no later one overtakes its retry.
 #[cold]
-pub(crate) fn note_refusal(
+fn note_refusal(
     node: &Node,
     now: Mono,
     connection: u64,

@@ -1,29 +1,12 @@
-//! The state that a request leaves behind when a test refuses it in place of the node.
+//! The share session that a request leaves behind when a test refuses it in place of the node.
 
-use ottla_protocol::messages::{ProduceRequest, ShareFetchRequest};
+use ottla_protocol::messages::ShareFetchRequest;
 use ottla_shares::{ConnectionId, SessionKey, SessionRequest, TopicIdPartition};
-use ottla_types::{ErrorCode, Mono, PartitionIndex, TopicId};
+use ottla_types::{ErrorCode, PartitionIndex, TopicId};
 
 use super::Node;
-use crate::api::produce::note_refusal;
 
 impl Node {
-    /// Notes that the batches of `request` on `connection` are refused, so that no later batch overtakes them.
-    #[doc(hidden)]
-    pub fn postpone_batches(
-        &self,
-        now: Mono,
-        connection: u64,
-        request: &ProduceRequest<'_>,
-        code: ErrorCode,
-    ) {
-        for topic in &request.topic_data {
-            for data in &topic.partition_data {
-                note_refusal(self, now, connection, (topic, data), code);
-            }
-        }
-    }
-
     /// Continues the share session of a request on `connection` whose partitions all fail. Returns the session's partitions.
     ///
     /// # Errors

@@ -17,7 +17,7 @@ use parking_lot::{Mutex, MutexGuard};
 use super::Partition;
 
 /// The number of locks among which the connections are spread.
-const SHARDS: u64 = 32;
+const SHARDS: usize = 32;
 /// The most partitions and producers of one connection that are remembered.
 const MAX_ENTRIES: usize = 4096;
 /// The time after a refusal in which a batch may have been in flight behind it. A later one follows a retry at another leader.
@@ -51,7 +51,7 @@ struct Refused {
 type Shard = BTreeMap<u64, (BTreeMap<Key, Refused>, Mono)>;
 
 #[derive(Debug, Default)]
-pub(crate) struct Postponed([Mutex<Shard>; SHARDS as usize]);
+pub(crate) struct Postponed([Mutex<Shard>; SHARDS]);
 
 impl Destination<'_> {
     fn key(self, header: &BatchHeader) -> Key {
@@ -72,7 +72,7 @@ fn is_sent_again(header: &BatchHeader, code: ErrorCode) -> bool {
 
 impl Postponed {
     fn shard(&self, connection: u64) -> Option<MutexGuard<'_, Shard>> {
-        let index: usize = (connection % SHARDS).saturate();
+        let index: usize = (connection % SHARDS as u64).saturate();
         self.0.get(index).map(Mutex::lock)
     }
 

@@ -81,7 +81,7 @@ fn run_command(words: &[OsString], description: &Value) -> Result<u8, String> {
     let status = runtime.and_then(|runtime| runtime.block_on(supervise(&mut command)));
     let status =
         status.map_err(|error| format!("cannot run {}: {error}", Quoted(program.display())))?;
-    let code = status.code().or(status.signal().map(|it| 128 + it));
+    let code = status.code().or_else(|| status.signal().map(|it| 128 + it));
     Ok(code.and_then(|it| u8::try_from(it).ok()).unwrap_or(1))
 }
 

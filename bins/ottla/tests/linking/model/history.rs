@@ -54,7 +54,7 @@ pub(super) struct Site {
 
 impl Site {
     fn new(nodes: i32, topics: Vec<Topic>) -> Self {
-        let builder = builder().nodes(nodes.try_into().unwrap());
+        let builder = builder().nodes(nodes);
         Self {
             side: Side::of(
                 topics

@@ -79,7 +79,8 @@ impl Probe<'_> {
         } = self.replicas(topic, index)?;
         let mut candidates = (all.iter().copied())
             .filter(|id| in_sync.contains(id) && self.address_of(*id).is_some());
-        let target = candidates.find(|id| wanted.map_or(leader != Some(*id), |it| it == *id));
+        let target =
+            candidates.find(|id| wanted.map_or_else(|| leader != Some(*id), |it| it == *id));
         let target = target.ok_or_else(|| {
             let partition = format!("{topic}-{index}");
             StartError::InvalidArgument(match wanted {

@@ -124,7 +124,7 @@ fn limit(allow: &Acl, deny: &Acl) -> Option<Acl> {
     }
     let inner = contains(allow, deny)
         .then_some(deny)
-        .or(contains(deny, allow).then_some(allow))?;
+        .or_else(|| contains(deny, allow).then_some(allow))?;
     Some(with_resource(
         deny,
         &inner.resource_name,
