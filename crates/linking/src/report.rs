@@ -153,7 +153,7 @@ pub(crate) struct TopicReport {
     pub(crate) count: usize,
     /// The number of further partitions that the source has.
     pub(crate) missing: usize,
-    /// Those that the broker leads.
+    /// The partitions that the broker leads.
     pub(crate) partitions: Vec<PartitionReport>,
 }
 
@@ -189,7 +189,7 @@ pub(crate) struct PartitionReport {
     pub(crate) open: Vec<i64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) lost: Vec<(i64, i64)>,
-    /// With the milliseconds for which it has lasted.
+    /// The reason why the partition does not advance, and its age in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) problem: Option<(Problem, u64)>,
 }

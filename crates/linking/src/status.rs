@@ -22,15 +22,15 @@ const FRESH_MS: u64 = 10_000;
 #[serde(rename_all = "UPPERCASE")]
 #[non_exhaustive]
 pub enum State {
-    /// It follows the source, or waits for it.
+    /// The copy follows the source, or waits for it.
     Mirroring,
     /// An operator has paused it.
     Paused,
     /// A switch has begun, and must be finished.
     Stopping,
-    /// It is an ordinary topic.
+    /// The former copy is an ordinary topic.
     Stopped,
-    /// It stays as it is until an operator acts.
+    /// The copy stays as it is until an operator acts.
     Failed,
 }
 

@@ -1,4 +1,4 @@
-//! What the producers were told, and the comparison with what a cluster shows. No I/O.
+//! The acknowledged records, and their comparison with those of a cluster. No I/O.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
