@@ -7,3 +7,4 @@ pub(super) mod journaled;
 pub(super) mod membership;
 pub(super) mod sync;
 pub(super) mod volume;
+mod writeback;
