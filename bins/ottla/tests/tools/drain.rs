@@ -77,11 +77,14 @@ fn a_drained_broker_gets_no_replicas_until_it_is_reopened_or_unregistered() {
     tool(&cluster, "drain 2 --execute").ok();
     is_closed();
     tool(&cluster, "cluster unregister --id 2").ok();
-    assert!(
-        block_on(cluster.admin().drained_brokers())
-            .unwrap()
+    // The controller may respond before the broker has read the change.
+    wait::retry(|| {
+        let drained = block_on(cluster.admin().drained_brokers()).unwrap();
+        drained
             .is_empty()
-    );
+            .then_some(())
+            .ok_or_else(|| format!("{drained:?}"))
+    });
 }
 
 #[test]
