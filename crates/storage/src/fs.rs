@@ -21,6 +21,7 @@ use std::{
     sync::Arc,
 };
 
+pub(crate) use self::platform::WritebackWatch;
 pub use memory::{Crash, CrashPoint, MemoryFileSystem, enumerate_crashes};
 pub use open_files::{Evictions, OpenFiles};
 pub(crate) use open_files::{Slots, is_no_descriptor};

@@ -9,6 +9,6 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(super) use linux::*;
+pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-pub(super) use portable::*;
+pub(crate) use portable::*;

@@ -229,12 +229,15 @@ impl Segment {
             return 0;
         }
         self.written.fetch_max(to, Ordering::Relaxed);
-        let slots = self.files.get();
-        let Some(file) = slots.and_then(|slots| slots.get(slot_of(Kind::Log))) else {
+        let Some(file) = self.log_if_open() else {
             return 0;
         };
         file.begin_writing(from, to - from);
         to - from
+    }
+
+    pub(crate) fn log_if_open(&self) -> Option<Arc<dyn File>> {
+        self.files.get()?.get(slot_of(Kind::Log))
     }
 
     pub(crate) fn promised(&self) -> u64 {

@@ -9,7 +9,10 @@ use std::sync::{
 };
 
 use super::Partition;
-use crate::partitions::output::{DiskTask, Output};
+use crate::{
+    partitions::output::{DiskTask, Output},
+    support::with_causes,
+};
 
 /// Writeback starts whenever a log has grown by this many bytes.
 const STEP_BYTES: u64 = 512 << 10;
@@ -40,10 +43,17 @@ impl Partition {
             .fetch_update(Relaxed, Relaxed, queue)
             .is_ok()
         {
-            out.push(DiskTask::background(self, |_, partition, _, _| {
+            out.push(DiskTask::background(self, |_, partition, _, out| {
                 let log = partition.log();
                 partition.writeback_mark.0.store(log.size(), Relaxed);
-                log.write_behind();
+                if let Err(error) = log.write_behind_in_steps() {
+                    tracing::error!(
+                        "{} cannot be written to disk: {}",
+                        partition.name(),
+                        with_causes(&error)
+                    );
+                    partition.report_log_failure(out);
+                }
             }));
         }
     }

@@ -5,8 +5,9 @@ use std::{
     fs::{self, OpenOptions},
     io,
     num::NonZeroU64,
+    ops::Range,
     os::{
-        fd::AsRawFd as _,
+        fd::{AsRawFd as _, BorrowedFd},
         unix::fs::{MetadataExt as _, OpenOptionsExt as _},
     },
     path::Path,
@@ -147,19 +148,51 @@ pub(crate) fn advise_unneeded(file: &fs::File, offset: u64, len: u64) {
 
 /// Starts writeback of a range.
 pub(crate) fn begin_writing(file: &fs::File, offset: u64, len: u64) {
+    // If the write fails, the next sync of the file reports it.
+    drop(sync_file_range(
+        file,
+        offset,
+        len,
+        nix::libc::SYNC_FILE_RANGE_WRITE,
+    ));
+}
+
+fn sync_file_range(file: &fs::File, offset: u64, len: u64, flags: u32) -> io::Result<()> {
     #[expect(
         unsafe_code,
         reason = "neither rustix nor nix has sync_file_range, and posix_fadvise drops what it has written from memory"
     )]
     // SAFETY: the call takes numbers only, and the descriptor is open as long as `file`.
-    unsafe {
-        // If the write fails, the next sync of the file reports it.
-        nix::libc::sync_file_range(
-            file.as_raw_fd(),
-            offset.saturate(),
-            len.saturate(),
-            nix::libc::SYNC_FILE_RANGE_WRITE,
-        );
+    let result = unsafe {
+        nix::libc::sync_file_range(file.as_raw_fd(), offset.saturate(), len.saturate(), flags)
+    };
+    Ok(nix::errno::Errno::result(result).map(drop)?)
+}
+
+/// A second open file description of a file, on which a thread can wait for writeback.
+///
+/// Linux reports a failed write once to each description. A wait on the file's own, or on a duplicated descriptor, would
+/// take the error from a concurrent sync, which would then report lost records as durable.
+pub(crate) struct WritebackWatch(fs::File);
+
+impl WritebackWatch {
+    /// `None` without `/proc` or a free descriptor.
+    pub(crate) fn open(file: BorrowedFd<'_>) -> Option<Self> {
+        fs::File::open(format!("/proc/self/fd/{}", file.as_raw_fd()))
+            .inspect_err(|error| tracing::debug!("Writeback cannot wait for the disk: {error}"))
+            .map(Self)
+            .ok()
+    }
+
+    /// Waits for the writeback that has started in a range.
+    pub(crate) fn wait(&self, range: Range<u64>) -> io::Result<()> {
+        let flags = nix::libc::SYNC_FILE_RANGE_WAIT_BEFORE;
+        let result = sync_file_range(&self.0, range.start, range.end - range.start, flags);
+        // Some sandboxes refuse the call. The next sync reports any failed write that is not recognized here.
+        result.or_else(|error| match Errno::from_io_error(&error) {
+            Some(Errno::IO | Errno::NOSPC | Errno::DQUOT) => Err(error),
+            _ => Ok(()),
+        })
     }
 }
 

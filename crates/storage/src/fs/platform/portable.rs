@@ -75,6 +75,19 @@ pub(crate) fn advise_unneeded(_file: &fs::File, _offset: u64, _len: u64) {}
 
 pub(crate) fn begin_writing(_file: &fs::File, _offset: u64, _len: u64) {}
 
+/// A type without values, since there is no early writeback to wait for.
+pub(crate) struct WritebackWatch(std::convert::Infallible);
+
+impl WritebackWatch {
+    pub(crate) const fn open(_file: std::os::fd::BorrowedFd<'_>) -> Option<Self> {
+        None
+    }
+
+    pub(crate) const fn wait(&self, _range: std::ops::Range<u64>) -> io::Result<()> {
+        match self.0 {}
+    }
+}
+
 /// The device and inode of a file.
 type FileId = (u64, u64);
 
