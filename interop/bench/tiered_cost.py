@@ -85,7 +85,7 @@ class ColdReads:
         print(f"{self._megabytes:.0f} MB in {len(self._objects)} segments. The consumer reads them from the local log at "
               f"{self._megabytes / self._local_s:.0f} MB/s, and from the bucket at {median(cold):.0f} MB/s.")
         print(f"That is {median(it / base for it, base in zip(cold, plain)):.0%} of a plain download with {CONNECTIONS} connections "
-              f"and ranges of {RANGE_BYTES // MIB} MiB, at {median(plain):.0f} MB/s (target: at least 80%).\n", flush=True)
+              f"and ranges of {RANGE_BYTES // MIB} MiB, at {median(plain):.0f} MB/s.\n", flush=True)
 
     def report_latencies(self, seconds: float) -> None:
         """The plain download does not involve the node. It shows what sharing the machine with the store costs."""

@@ -9,7 +9,8 @@
 //! I4  a read-ahead never waits for memory, and never starts while a reader waits for it
 
 use std::{
-    any::Any, collections::BTreeMap, marker::PhantomData, pin::pin, sync::Arc, time::Duration,
+    any::Any, collections::BTreeMap, marker::PhantomData, ops::Range, pin::pin, sync::Arc,
+    time::Duration,
 };
 
 use ottla_tiering::RemoteSegment;
@@ -209,6 +210,23 @@ impl Cache {
                 }
             }
         }
+    }
+
+    /// The cached or loading block that holds the start of `wanted`, or else the part of `wanted` before the next one.
+    pub(super) fn block_at(&self, segment: SegmentKey, wanted: Range<u64>) -> Range<u64> {
+        let state = self.state.lock();
+        let block = |(key, _): (&Key, &Entry)| match *key {
+            (it, Part::Block(start, end)) if it == segment => Some(start..end),
+            _ => None,
+        };
+        let place = (segment, Part::Block(wanted.start, u64::MAX));
+        let before = state.entries.range(..place).next_back().and_then(block);
+        before
+            .filter(|it| it.end > wanted.start)
+            .unwrap_or_else(|| {
+                let after = state.entries.range(place..).next().and_then(block);
+                wanted.start..after.map_or(wanted.end, |it| it.start.min(wanted.end))
+            })
     }
 
     /// Notes that a reader has passed the end of a block, which makes the block an early victim.

@@ -1,6 +1,6 @@
 //! [`ColdReads`]: reads of segments through the cache, and the read-ahead that follows them.
 
-use std::{collections::VecDeque, ops::Range, sync::Arc};
+use std::{collections::VecDeque, iter, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, SegmentIndexes, StoreErrorKind};
@@ -32,7 +32,7 @@ pub(super) struct ColdReads {
     pub(super) decoders: ThreadLimit,
     pub(super) cache: Arc<Cache>,
     readers: Mutex<Readers>,
-    /// The size of a request, unless a compressed or encrypted chunk is larger.
+    /// The size of the smallest request, unless a compressed or encrypted chunk is larger.
     block_target: u64,
 }
 
@@ -100,21 +100,30 @@ impl ColdReads {
     ) -> StoreResult<Bytes> {
         let key = SegmentKey::of(segment);
         let stored = self.cache.read(self.manifest(segment)).wait().await?;
-        let start =
-            |block: Range<u64>| (self.cache.read(download_block(key, &stored, &block)), block);
-        let mut blocks = self.blocks(&stored, &range);
+        let download = |block: &Range<u64>| self.cache.read(download_block(key, &stored, block));
+        let start = |(block, part)| (download(&block), block, part);
+        let mut blocks = self.blocks(key, &stored, &range, 0);
         let mut pending: VecDeque<_> = blocks.by_ref().take(BLOCKS_PER_READ).map(start).collect();
         let mut has_read_ahead = false;
         // The result is a copy, so that it does not keep evicted blocks in memory.
         let mut out = Vec::with_capacity((range.end - range.start).saturate());
-        while let Some((download, block)) = pending.pop_front() {
+        while let Some((loading, mut block, part)) = pending.pop_front() {
             // The read-ahead begins once all blocks of the read itself have their turn.
             if !has_read_ahead && pending.back().map_or(block.end, |last| last.1.end) >= range.end {
                 has_read_ahead = true;
                 self.read_ahead(key, &stored, &range, following);
             }
-            let bytes = download.wait().await?;
-            let (from, to) = (range.start.max(block.start), range.end.min(block.end));
+            let (from, to, unit) = (part.start, part.end, stored.block_size(self.block_target));
+            let needed =
+                block.start.max(from / unit * unit)..block.end.min(to.next_multiple_of(unit));
+            let bytes = match loading.wait().await {
+                // The damage in a large block of the read-ahead may lie outside this read.
+                Err(error) if error.kind() == StoreErrorKind::Corrupt && needed != block => {
+                    block = needed;
+                    download(&block).wait().await?
+                }
+                result => result?,
+            };
             let part: Range<usize> = (from - block.start).saturate()..(to - block.start).saturate();
             out.extend_from_slice(
                 bytes
@@ -130,23 +139,27 @@ impl ColdReads {
         Ok(out.into())
     }
 
-    /// The blocks that overlap `range`.
+    /// The blocks that cover `range`, each with its part of `range`. Those that the cache lacks have up to `request_bytes`.
     fn blocks(
         &self,
+        key: SegmentKey,
         stored: &StoredSegment,
         range: &Range<u64>,
-    ) -> impl Iterator<Item = Range<u64>> + use<> {
-        let (size, file_size) = (
+        request_bytes: u64,
+    ) -> impl Iterator<Item = (Range<u64>, Range<u64>)> + use<'_> {
+        let (unit, file_size) = (
             stored.block_size(self.block_target),
             stored.chunks.file_size,
         );
-        let end = range.end.min(file_size);
-        let numbers = if range.start < end {
-            range.start / size..end.div_ceil(size)
-        } else {
-            0..0
-        };
-        numbers.map(move |number| number * size..file_size.min((number + 1) * size))
+        let size = (request_bytes / unit).max(1) * unit;
+        let (mut from, end) = (range.start, range.end.min(file_size));
+        iter::from_fn(move || {
+            let start = (from < end).then_some(from / unit * unit)?;
+            let block = self.cache.block_at(key, start..file_size.min(start + size));
+            let part = from..end.min(block.end);
+            from = part.end;
+            Some((block, part))
+        })
     }
 
     fn read_ahead(
@@ -219,14 +232,19 @@ impl ColdReads {
         window: Window,
     ) -> bool {
         // A block that exceeds the reader's share would be evicted before the reader gets to it.
-        self.blocks(stored, &(from..from + window.bytes))
-            .all(|block| {
-                block.end - from <= window.share
-                    && !matches!(
-                        self.cache.read_ahead(download_block(key, stored, &block)),
-                        Ahead::NoMemory
-                    )
-            })
+        self.blocks(
+            key,
+            stored,
+            &(from..from + window.bytes),
+            window.request_bytes,
+        )
+        .all(|(block, _)| {
+            block.end - from <= window.share
+                && !matches!(
+                    self.cache.read_ahead(download_block(key, stored, &block)),
+                    Ahead::NoMemory
+                )
+        })
     }
 
     fn manifest(

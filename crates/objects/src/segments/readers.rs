@@ -13,6 +13,9 @@ use crate::settings::MIB;
 const MAX_WINDOW: u64 = 64 * MIB;
 /// The window for each byte that was read in sequence. It bounds the downloads that are wasted when a reader stops.
 const GROWTH: u64 = 4;
+/// The requests into which a read-ahead divides its window. Fewer and larger ones cost less CPU time and money, but
+/// stores limit the rate of each connection.
+const REQUESTS_PER_WINDOW: u64 = 16;
 /// The distance up to which a read continues another. A fetch begins at an index entry before its first batch.
 const SLACK: u64 = MIB;
 /// The time after which a reader has no share of the cache.
@@ -37,6 +40,8 @@ pub(super) struct Window {
     pub(super) bytes: u64,
     /// The reader's share of the cache. It is at least `bytes`.
     pub(super) share: u64,
+    /// The size of a request.
+    pub(super) request_bytes: u64,
 }
 
 #[derive(Default)]
@@ -89,9 +94,11 @@ impl Readers {
         let others = self.0.iter().filter(|it| it.is_sequential).count() as u64;
         self.0.push(reader);
         let share = capacity / 2 / (others + 1);
+        let bytes = wanted.min(MAX_WINDOW).min(share);
         Window {
-            bytes: wanted.min(MAX_WINDOW).min(share),
+            bytes,
             share,
+            request_bytes: bytes / REQUESTS_PER_WINDOW,
         }
     }
 

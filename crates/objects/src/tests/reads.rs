@@ -105,6 +105,37 @@ async fn a_sequential_reader_keeps_up_with_a_parallel_download() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_long_read_makes_large_requests() {
+    let (memory, store) = Memory::store("");
+    let data = contents(0, 32 * MIB);
+    let segments = partition(&memory, &store, 16, &data).await;
+    consume(&store, &segments, &data, Duration::ZERO).await;
+    let (requests, bytes) = memory.log_reads();
+    assert_eq!(bytes, 512 * MIB);
+    assert!(bytes / requests >= 3 * MIB, "{requests}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_request_does_not_hide_the_bytes_before_damage() {
+    let data = contents(0, 48 * MIB);
+    for intact in 40..44 {
+        let (memory, store) = Memory::store("");
+        let segment = upload(&store, 0, &data).await;
+        let log = key(&segment, ObjectKind::Log);
+        memory
+            .0
+            .lock()
+            .objects
+            .insert(log, data.slice(..intact * MIB));
+        for number in 0..=intact {
+            let range = (number * MIB) as u64..((number + 1) * MIB) as u64;
+            let read = store.read(&segment, range, &[]).await;
+            assert_eq!(read.is_ok(), number < intact, "{number} of {intact}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_single_read_downloads_nothing_ahead() {
     let (memory, store) = Memory::store("");
     let segments = partition(&memory, &store, 2, &contents(0, 4 * MIB)).await;
