@@ -67,12 +67,23 @@ impl<C: PeerClient> ClientThread<C> {
             for message in self.messages.try_iter().take(self.messages.len()) {
                 self.client.receive(self.clock.now(), message);
             }
+            // So do the responses of several leaders, whose records then share a commit.
+            for _ in 0..self.events.len() {
+                if let Ok((link, event)) = self.events.try_recv() {
+                    self.link_event(link, event);
+                }
+            }
             let mut out = Vec::new();
             let orders = self.client.turn(&self.node, self.clock.now(), &mut out);
             orders
                 .into_iter()
                 .for_each(|order| self.peers.carry_out(order));
-            self.dispatch.carry_out_waiting(out);
+            // A commit on this thread saves two thread switches, but would delay the responses that wait.
+            if self.events.is_empty() {
+                self.dispatch.carry_out_waiting(out);
+            } else {
+                self.dispatch.carry_out(out);
+            }
             let next = self.client.next_deadline();
             let is_time =
                 next.map_or_else(never, |next| after(self.clock.until(Some(next), MAX_SLEEP)));
@@ -83,12 +94,16 @@ impl<C: PeerClient> ClientThread<C> {
                 },
                 recv(is_time) -> _ => {}
                 recv(self.events) -> event => if let Ok((link, event)) = event {
-                    if matches!(event, LinkEvent::Closed) {
-                        self.peers.closed(link);
-                    }
-                    self.client.link_event(self.clock.now(), link, event);
+                    self.link_event(link, event);
                 }
             }
         }
+    }
+
+    fn link_event(&mut self, link: LinkId, event: LinkEvent) {
+        if matches!(event, LinkEvent::Closed) {
+            self.peers.closed(link);
+        }
+        self.client.link_event(self.clock.now(), link, event);
     }
 }
