@@ -5,6 +5,7 @@
 mod binary;
 mod notices;
 mod package;
+mod pgo;
 mod suites;
 
 use std::{
@@ -16,12 +17,14 @@ use std::{
 use self::{package::Package, suites::Suites};
 use crate::steps::{self, StepError, io_error, output};
 
-const USAGE: &str = "cargo xtask dist [--binary PATH] [--packages archive,deb,python,node,jvm] [--no-deb] [--test [TEST OPTIONS]]";
+const USAGE: &str = "cargo xtask dist [--binary PATH | --no-pgo] [--packages archive,deb,python,node,jvm] [--no-deb] [--test [TEST OPTIONS]]";
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Options<'a> {
     /// The binary to package, instead of building one.
     binary: Option<&'a str>,
+    /// Whether to build without profile-guided optimization.
+    no_pgo: bool,
     packages: Vec<Package>,
     /// The arguments after `--test`, which belong to the scripts in `interop/`.
     test: Option<&'a [String]>,
@@ -41,11 +44,12 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let dist = steps::target_dir(root).join("dist");
     let binary = match options.binary {
         Some(path) => PathBuf::from(path),
-        None => {
+        None if options.no_pgo => {
             let build = ["build", "--locked", "--package=ottla", "--release"];
             steps::run(steps::callers_cargo(root).args(build))?;
             dist.with_file_name("release").join("ottla")
         }
+        None => pgo::build(root)?,
     };
     let binary = binary.canonicalize().map_err(io_error(&binary))?;
     fs::create_dir_all(&dist).map_err(io_error(&dist))?;
@@ -92,6 +96,7 @@ fn parse(args: &[String], on_linux: bool) -> Result<Options<'_>, StepError> {
                 named = Some(packages.ok_or_else(usage)?);
             }
             "--no-deb" => no_deb = true,
+            "--no-pgo" => options.no_pgo = true,
             "--test" => {
                 options.test = Some(args.as_slice());
                 break;
@@ -106,7 +111,9 @@ fn parse(args: &[String], on_linux: bool) -> Result<Options<'_>, StepError> {
         None => on_linux || package.is_test_broker(),
     };
     options.packages = Package::ALL.into_iter().filter(is_selected).collect();
-    if no_deb && options.packages.contains(&Package::Deb) {
+    if no_deb && options.packages.contains(&Package::Deb)
+        || options.no_pgo && options.binary.is_some()
+    {
         return Err(usage());
     }
     if !on_linux && !options.packages.iter().all(|it| it.is_test_broker()) {
@@ -129,6 +136,7 @@ mod tests {
         let args = words("--binary a --test --only helm");
         let expected = Options {
             binary: Some("a"),
+            no_pgo: false,
             packages: Package::ALL.to_vec(),
             test: Some(&args[3..]),
         };
@@ -143,6 +151,7 @@ mod tests {
             "--packages",
             "--packages python,ruby",
             "--packages deb --no-deb",
+            "--binary a --no-pgo",
         ] {
             let args = words(wrong);
             assert!(matches!(parse(&args, true), Err(StepError::Usage(_))));

@@ -13,7 +13,7 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
                                      --core-only just runs the core crates' programs in empty projects
        cargo xtask platforms [--toolchain DIR] [TARGET]...
                                      type-checks the workspace for macOS and Linux on ARM
-       cargo xtask dist [--binary PATH] [--packages NAMES] [--test [--help]]
+       cargo xtask dist [--binary PATH | --no-pgo] [--packages NAMES] [--test [--help]]
                                      builds the archive and the Debian package in target/dist, and tests them
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask apache-tests [--help]
