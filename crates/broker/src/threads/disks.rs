@@ -73,7 +73,9 @@ pub(crate) struct DirectoryThreads {
     pub(crate) coordinators: WorkerPool<Dispatch, CoordinatorTask>,
     /// Matches subscription patterns against topics, which must not delay heartbeats and commits.
     pub(crate) matchers: WorkerPool<Dispatch, CoordinatorTask>,
-    /// Starts writeback of logs whose appends wait for no sync.
+    /// Scans and repairs logs.
+    pub(crate) scrubber: WorkerPool<Dispatch, CoordinatorTask>,
+    /// Writes back the logs whose appends wait for no sync.
     pub(crate) writeback: WorkerPool<Dispatch, CoordinatorTask>,
     pub(crate) housekeeper: WorkerPool<Dispatch, HousekeepingTask>,
     /// The periodic tasks whose last run failed.
@@ -122,6 +124,7 @@ impl DiskThreads {
             threads.loaders.stop();
             threads.matchers.stop();
             threads.coordinators.stop();
+            threads.scrubber.stop();
             threads.writeback.stop();
             threads.committer.stop();
             threads.journal_keeper.stop();
@@ -170,7 +173,8 @@ impl DirectoryThreads {
             loaders: WorkerPool::new(name("group-loader"), LOADERS, load_coordinator),
             coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
             matchers: WorkerPool::new(name("matcher"), COORDINATORS, run_coordinator_task),
-            writeback: WorkerPool::new(name("writeback"), 1, run_coordinator_task),
+            scrubber: WorkerPool::new(name("scrubber"), 1, run_coordinator_task),
+            writeback: WorkerPool::new(name("writeback"), 1, write_back),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),
             failing_tasks: Mutex::default(),
             metrics: Arc::default(),
@@ -306,6 +310,14 @@ fn load_coordinator(dispatch: &Dispatch, partition: Arc<Partition>) {
             .loaded_transactions(now.mono, dispatch.clock.mono());
     }
     dispatch.carry_out(out);
+}
+
+/// A node that is stopping skips the queue, since its final sync writes all logs at once.
+fn write_back(dispatch: &Dispatch, task: CoordinatorTask) {
+    let threads = dispatch.disks.of(task.partition().directory());
+    if threads.is_some_and(|it| !it.is_stopping.load(Ordering::Relaxed)) {
+        run_coordinator_task(dispatch, task);
+    }
 }
 
 fn run_coordinator_task(dispatch: &Dispatch, task: CoordinatorTask) {

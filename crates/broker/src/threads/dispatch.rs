@@ -95,8 +95,10 @@ impl Dispatch {
                 }
                 Output::Coordinator(task) => {
                     self.with_directory_threads(task.partition().directory(), |threads| {
-                        if task.is_writeback() {
+                        if task.is_optional() {
                             threads.writeback.submit(self, task);
+                        } else if task.is_writeback() {
+                            threads.scrubber.submit(self, task);
                         } else if task.is_computation() {
                             threads.matchers.submit(self, task);
                         } else {

@@ -74,10 +74,17 @@ enum Work {
 
 type DiskWork = dyn FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Urgency {
+    Urgent,
+    Background,
+    Optional,
+}
+
 /// Work of [`HostedPartitions`] that waits for the disk of a partition.
 pub(super) struct DiskTask {
     partition: Arc<Partition>,
-    is_background: bool,
+    urgency: Urgency,
     work: Box<DiskWork>,
 }
 
@@ -93,7 +100,7 @@ impl DiskTask {
         partition: &Arc<Partition>,
         work: impl FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send + 'static,
     ) -> Output {
-        Self::order(partition, false, Box::new(work))
+        Self::order(partition, Urgency::Urgent, Box::new(work))
     }
 
     /// Work that may take long.
@@ -101,13 +108,21 @@ impl DiskTask {
         partition: &Arc<Partition>,
         work: impl FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send + 'static,
     ) -> Output {
-        Self::order(partition, true, Box::new(work))
+        Self::order(partition, Urgency::Background, Box::new(work))
     }
 
-    fn order(partition: &Arc<Partition>, is_background: bool, work: Box<DiskWork>) -> Output {
+    /// Work that may take long, and that a node which is stopping can skip.
+    pub(super) fn optional(
+        partition: &Arc<Partition>,
+        work: impl FnOnce(&HostedPartitions, &Arc<Partition>, Now, &mut Vec<Output>) + Send + 'static,
+    ) -> Output {
+        Self::order(partition, Urgency::Optional, Box::new(work))
+    }
+
+    fn order(partition: &Arc<Partition>, urgency: Urgency, work: Box<DiskWork>) -> Output {
         let task = Self {
             partition: Arc::clone(partition),
-            is_background,
+            urgency,
             work,
         };
         Output::Coordinator(CoordinatorTask(Work::Disk(Box::new(task))))
@@ -144,7 +159,15 @@ impl CoordinatorTask {
     /// disk is busy, so other tasks should not queue behind it.
     #[must_use]
     pub fn is_writeback(&self) -> bool {
-        matches!(&self.0, Work::Disk(task) if task.is_background)
+        matches!(&self.0, Work::Disk(task) if task.urgency != Urgency::Urgent)
+    }
+
+    /// Whether the task only writes early what the next sync would write. Such tasks can keep a thread busy for as long as
+    /// a load lasts, and a node that is stopping can skip them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_optional(&self) -> bool {
+        matches!(&self.0, Work::Disk(task) if task.urgency == Urgency::Optional)
     }
 
     /// Whether the task may compute for long, so that other tasks should not queue behind it.

@@ -43,7 +43,7 @@ impl Partition {
             .fetch_update(Relaxed, Relaxed, queue)
             .is_ok()
         {
-            out.push(DiskTask::background(self, |_, partition, _, out| {
+            out.push(DiskTask::optional(self, |_, partition, _, out| {
                 let log = partition.log();
                 partition.writeback_mark.0.store(log.size(), Relaxed);
                 if let Err(error) = log.write_behind_in_steps() {

@@ -77,7 +77,10 @@ impl Log {
                 segment.begin_writing(step.end);
                 if let Some(Err(error)) = watch.as_ref().map(|it| it.wait(step)) {
                     let fault = Fault::new("write back", &segment.path(Kind::Log), error);
-                    self.latch_unsynced(&fault);
+                    // The path of a closed log may belong to another one by now.
+                    if self.status.check_open().is_ok() {
+                        self.latch_unsynced(&fault);
+                    }
                     return Err(fault.into());
                 }
             }
