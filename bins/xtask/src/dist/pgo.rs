@@ -12,6 +12,9 @@ use crate::steps::{self, StepError, io_error, output};
 /// The separator of the flags in `CARGO_ENCODED_RUSTFLAGS`.
 const SEPARATOR: &str = "\x1f";
 
+/// Parts of symbols that only the nodes of one of the training's clusters run: compaction, replication, and a TLS server.
+const WITNESSES: [&str; 3] = ["OffsetMap3put", "append_fetched", "ExpectClientHello"];
+
 /// Builds the binary in `target/pgo`, and returns its path.
 pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
     let root = &root.canonicalize().map_err(io_error(root))?;
@@ -20,9 +23,15 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
     let binary = directory.join(&host).join("release/ottla");
     let cargo = |flags: &[&str]| {
         let mut cargo = steps::callers_cargo(root);
-        let (encoded, plain) = (env::var("CARGO_ENCODED_RUSTFLAGS"), env::var("RUSTFLAGS"));
-        let flags = encode_flags(encoded.ok().as_deref(), plain.ok().as_deref(), flags);
-        cargo.env("CARGO_ENCODED_RUSTFLAGS", flags);
+        let [encoded, plain] = ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"].map(|it| env::var(it).ok());
+        // Cargo takes its flags from one source only, so these must join the caller's.
+        match encode_flags(encoded.as_deref(), plain.as_deref(), flags) {
+            Some(all) => cargo.env("CARGO_ENCODED_RUSTFLAGS", all),
+            None => cargo.arg(format!(
+                "--config=build.rustflags={}",
+                serde_json::json!(flags)
+            )),
+        };
         // With an explicit target, the flags do not apply to build scripts and macros.
         cargo.args([
             "build",
@@ -41,7 +50,14 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
             .env("RUSTC_WRAPPER", root.join("packaging/pgo/rustc.sh"))
             .env("OTTLA_TRAINED_CRATES", trained_crates(root)?),
     )?;
-    let profile = train(root, &binary, &profdata, &directory)?;
+    // After a failure, this binary must not be found in the place of the final one.
+    let instrumented = directory.join("instrumented");
+    fs::create_dir_all(&instrumented).map_err(io_error(&instrumented))?;
+    let instrumented = instrumented.join("ottla");
+    fs::copy(&binary, &instrumented)
+        .and_then(|_| fs::remove_file(&binary))
+        .map_err(io_error(&binary))?;
+    let profile = train(root, &instrumented, &profdata, &directory)?;
     let profile_use = format!("-Cprofile-use={}", profile.display());
     let mut flags = vec![profile_use.as_str()];
     if host == "x86_64-unknown-linux-gnu" {
@@ -111,24 +127,44 @@ fn train(
                 .current_dir(work.path())
                 .env("LLVM_PROFILE_FILE", raw.join("%m.profraw")),
         )?;
-        steps::run(
-            Command::new(profdata)
-                .args(["merge", "-o"])
-                .args([&merged, &raw]),
-        )?;
+        merge(profdata, &raw, &merged)?;
         fs::rename(&merged, &profile).map_err(io_error(&profile))?;
     }
     Ok(profile)
 }
 
-/// The caller's compiler flags followed by `added`, for `CARGO_ENCODED_RUSTFLAGS`. As in Cargo, `encoded` hides `plain`.
-fn encode_flags(encoded: Option<&str>, plain: Option<&str>, added: &[&str]) -> String {
+/// Merges the counts in the directory `raw`, and checks that they include those of the nodes.
+fn merge(profdata: &Path, raw: &Path, merged: &Path) -> Result<(), StepError> {
+    if !raw.exists() {
+        let reason = "the training has left no profile. If Cargo's configuration has rustflags for this target, move them to RUSTFLAGS";
+        return Err(StepError::Check(reason.to_owned()));
+    }
+    steps::run(
+        Command::new(profdata)
+            .args(["merge", "-o"])
+            .args([merged, raw]),
+    )?;
+    let covered = output(
+        Command::new(profdata)
+            .args(["show", "--covered"])
+            .arg(merged),
+    )?;
+    match WITNESSES.iter().find(|it| !covered.contains(*it)) {
+        Some(name) => Err(StepError::Check(format!(
+            "the training has run no function with {name} in its name"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The flags in the caller's environment followed by `added`, or `None` if it has none. As in Cargo, `encoded` hides `plain`.
+fn encode_flags(encoded: Option<&str>, plain: Option<&str>, added: &[&str]) -> Option<String> {
     let mut flags: Vec<&str> = match encoded {
         Some(encoded) => encoded.split_terminator(SEPARATOR).collect(),
-        None => plain.unwrap_or_default().split_whitespace().collect(),
+        None => plain?.split_whitespace().collect(),
     };
     flags.extend(added);
-    flags.join(SEPARATOR)
+    Some(flags.join(SEPARATOR))
 }
 
 #[cfg(test)]
@@ -137,10 +173,11 @@ mod tests {
 
     #[test]
     fn the_callers_flags_are_kept() {
-        assert_eq!(encode_flags(None, None, &["a b"]), "a b");
-        assert_eq!(encode_flags(None, Some("-C  x"), &["a"]), "-C\x1fx\x1fa");
-        assert_eq!(encode_flags(Some("y z"), Some("x"), &["a"]), "y z\x1fa");
-        assert_eq!(encode_flags(Some(""), Some("x"), &["a"]), "a");
+        let flags = |encoded, plain| encode_flags(encoded, plain, &["a b"]);
+        assert_eq!(flags(None, None), None);
+        assert_eq!(flags(None, Some("-C  x")).unwrap(), "-C\x1fx\x1fa b");
+        assert_eq!(flags(Some("y z"), Some("x")).unwrap(), "y z\x1fa b");
+        assert_eq!(flags(Some(""), Some("x")).unwrap(), "a b");
     }
 
     #[test]
