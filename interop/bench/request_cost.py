@@ -118,7 +118,7 @@ def regressions(results: dict[str, Figures], baseline: dict[str, Figures]) -> li
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--ottla", type=Path, required=True, help="a release build")
+    parser.add_argument("--ottla", type=Path, required=True, help="a build of the `crash` profile, as that of the baseline")
     parser.add_argument("--record", action="store_true", help="replace the baseline")
     options = parser.parse_args()
     if shutil.which("valgrind") is None:

@@ -58,9 +58,9 @@ pub fn console(root: &Path, args: &[String]) -> Result<(), InteropError> {
     run_script(root, "interop/console/run.py", args, "dev")
 }
 
-/// Compares the cost of requests in a release build with the recorded baseline, like [`run`].
+/// Compares the cost of requests in a build of the `crash` profile with the recorded baseline, like [`run`].
 pub fn cost(root: &Path, args: &[String]) -> Result<(), InteropError> {
-    run_script(root, "interop/bench/request_cost.py", args, "release")
+    run_script(root, "interop/bench/request_cost.py", args, "crash")
 }
 
 /// Runs the soak with an optimized build that keeps the debug assertions, like [`run`].
