@@ -223,6 +223,7 @@ fn new_name(prefix: &str) -> String {
 }
 
 #[cfg(test)]
+#[cfg(feature = "embedded")]
 mod tests {
     use ottla_broker::Broker;
 

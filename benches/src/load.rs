@@ -289,7 +289,7 @@ fn measure(plan: &Plan, shared: &Shared, threads: &[Thread]) -> Result<Figures, 
         let full = shared.counts().1.saturating_sub(counts.1) >= plan.byte_limit;
         (full || failed()).then_some(())
     });
-    shared.measuring.store(false, Ordering::Relaxed);
+    // The latencies of the requests in flight still count, or a stall at the end of a run would be missed.
     let (ended, after) = (clock::now(), shared.counts());
     Ok(Figures {
         elapsed: ended.saturating_duration_since(begun),

@@ -22,6 +22,8 @@ class ShippedApache(Apache):
 
     def server(self, properties: Path) -> list[str]:
         options = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
+        # The CPU time of a compiler thread can be read only while it exists.
+        options.append("-XX:-UseDynamicNumberOfCompilerThreads")
         return [*self._java(*options), TOOLS["kafka-server-start"], str(properties)]
 
 

@@ -1,0 +1,62 @@
+"""The disk under a benchmark: checks that it is suitable, and detects its stalls."""
+
+from __future__ import annotations
+
+import mmap
+import os
+import shutil
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import TypeVar
+
+from .. import process
+from ..process import Failure
+
+T = TypeVar("T")
+BLOCK_BYTES, INTERVAL_S = 4096, 0.05
+STALL_MS = 100
+
+
+def use(directory: Path, gigabytes: float) -> str:
+    """Makes `directory` the place of all temporary files, and returns the type of its file system."""
+    if not directory.is_dir():
+        raise Failure(f"{directory} is not a directory")
+    kind = process.run(["df", "--output=fstype", "--", directory], 60).split()[-1]
+    if kind in ("tmpfs", "ramfs"):
+        raise Failure(f"{directory} is in memory, where a sync costs nothing. Choose a disk with --dir")
+    if shutil.disk_usage(directory).free < gigabytes * 1e9:
+        raise Failure(f"{directory} has less than {gigabytes:.0f} GB free. Choose another disk with --dir")
+    tempfile.tempdir = str(directory.resolve())
+    return kind
+
+
+def watched(work: Callable[[], T], warm_up_s: float = 0) -> tuple[T, float]:
+    """The result of `work`, and the milliseconds of the slowest bare write after its warm-up.
+
+    The writes bypass the page cache, but do not flush the disk's own cache, which would slow down a server that never syncs.
+    """
+    has_ended = threading.Event()
+    with tempfile.NamedTemporaryFile(prefix="ottla-bench-") as file, mmap.mmap(-1, BLOCK_BYTES) as block, ThreadPoolExecutor() as pool:
+
+        def probe() -> float:
+            slowest, measured_from = 0.0, time.monotonic() + warm_up_s
+            with open(os.open(file.name, os.O_WRONLY | os.O_DIRECT), "wb", buffering=0) as direct:
+                while not has_ended.wait(INTERVAL_S):
+                    start = time.monotonic()
+                    os.pwrite(direct.fileno(), block, 0)
+                    if (end := time.monotonic()) > measured_from:
+                        slowest = max(slowest, end - start)
+            return slowest * 1000
+
+        os.pwrite(file.fileno(), block, 0)
+        os.fsync(file.fileno())
+        probing = pool.submit(probe)
+        try:
+            result = work()
+        finally:
+            has_ended.set()
+        return result, probing.result()

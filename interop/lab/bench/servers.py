@@ -1,0 +1,74 @@
+"""The compared servers with their default settings, as one node or three."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+from .. import process
+from ..apache import cache_folder
+from ..default_cluster import PATIENCE_S
+from ..process import Failure
+from ..servers import ApacheNode, OttlaNode
+from ..tiering.admin import Admin
+from . import clusters
+from .clusters import KAFKA, SYNCED, BenchCluster, ShippedApache
+
+NULL = "null"
+# Apache Kafka keeps running between the runs, so their topics must not fill the disk.
+PROMPT_DELETION = "log.segment.delete.delay.ms=100"
+# On, as by default, but not on the default ports.
+OTTLA_LISTENERS = ["ottla.admin.listener=127.0.0.1:0", "ottla.schema.registry.listener=127.0.0.1:0"]
+
+
+class Running(NamedTuple):
+    addresses: list[str]
+    pids: list[int]
+    home: Path
+    cluster: BenchCluster | None = None
+
+    def delete_topics(self) -> None:
+        """Deletes all topics, and waits until their directories are gone."""
+        with closing(Admin(self.addresses[0], PATIENCE_S)) as admin:
+            for topic in {topic for topic, _ in admin.metadata().partitions}:
+                admin.delete_topic(topic)
+        process.wait_until(lambda: not any(self.home.glob("data-*/[!_]*-[0-9]*")), PATIENCE_S, "the topics are deleted")
+
+
+@contextmanager
+def started(server: str, nodes: int, ottla: Path, settings: Sequence[str] = ()) -> Iterator[Running]:
+    if nodes > 1:
+        with clusters.started(server, ottla, [PROMPT_DELETION] if server == KAFKA else settings) as cluster:
+            yield Running([it.broker for it in cluster.places.values()], cluster.pids, cluster.home, cluster)
+        return
+    with tempfile.TemporaryDirectory(prefix="ottla-bench-") as name:
+        home, own = Path(name), [*OTTLA_LISTENERS, f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
+        node = ApacheNode(ShippedApache(cache_folder()), home, [PROMPT_DELETION]) if server == KAFKA else OttlaNode(ottla, home, own)
+        try:
+            node.start(PATIENCE_S)
+        except BaseException:
+            process.end_all()
+            raise
+        try:
+            yield Running([node.bootstrap], [node.pid], home)
+        finally:
+            node.kill()
+
+
+@contextmanager
+def null_broker(binary: Path, syncs: bool) -> Iterator[Running]:
+    # A request blocks a worker while it waits for the disk. No load has more than 64 connections.
+    options = ["--durable", "--workers", "66"] if syncs else []
+    with tempfile.TemporaryDirectory(prefix="ottla-bench-") as home:
+        broker = process.start([binary, "--dir", home, *options], stdout=subprocess.PIPE, text=True)
+        try:
+            if not (words := broker.stdout.readline().split()):
+                raise Failure(f"{binary} has not started")
+            yield Running(words[-1:], [broker.pid], Path(home))
+        finally:
+            process.end(broker, signal.SIGKILL)
