@@ -51,6 +51,7 @@ requests() {
 }
 
 maintenance() {
+  tool configs --alter --broker-defaults --add-config log.cleaner.backoff.ms=100
   tool topics --create --topic state --config cleanup.policy=compact --config segment.bytes=1048576
   tool topics --create --topic archive --config remote.storage.enable=true --config segment.bytes=1048576 --config local.retention.ms=1000
   tool topics --create --topic wide --partitions 300
@@ -61,9 +62,8 @@ maintenance() {
     done
   done
   produce wide 10000 -1 --payload-file events
-  tool share-consumer-perf-test --topic clicks --group workers --num-records 40000 --threads 2 --fetch-size 20000 --timeout 60000
+  tool share-consumer-perf-test --topic archive --group workers --num-records 30000 --threads 2 --fetch-size 20000 --timeout 60000
   consume wide 10000
-  consume archive 30000
   tool get-offsets --time 1
   tool consumer-groups --describe --all-groups
 }
@@ -88,8 +88,9 @@ for number in {1..2000}; do
 done >events
 
 up --nodes 1 --tiered
-requests
 maintenance
+requests
+consume archive 30000
 down
 
 up --nodes 3
