@@ -49,6 +49,7 @@ class Session:
         names = [name for name, shape in LOADS.items() if name in self._options.only and shape.nodes == nodes]
         if not names:
             return
+        print(f"Starting {nodes} node(s) of Apache Kafka for {', '.join(names)}", file=sys.stderr)
         with servers.started(KAFKA, nodes, self._options.ottla) as kafka:
             for name in names:
                 shape = LOADS[name]
@@ -60,7 +61,7 @@ class Session:
                 for number in range(self._options.rounds):
                     for server in shape.servers[::-1] if number % 2 else shape.servers:
                         runs[server].append(self._run(shape, server, kafka))
-                        print(name, server, *(f"{key}={value:g}" for key, value in runs[server][-1].items()), file=sys.stderr)
+                        print(name, f"{report.NAMES[server]}:", *(f"{key}={value:g}" for key, value in runs[server][-1].items()), file=sys.stderr)
                 self.results["loads"][name] = runs
                 report.write(self.results, self._options.output)
 
@@ -88,7 +89,7 @@ class Session:
                 before = counters.compiler_and_total_cpu(running.pids)
                 measured, slowest = disk.watched(lambda: headline.measure(self._options.tools / "load", shape, lines, seconds), headline.WARM_UP_S)
                 share = compiler_share(running, before)
-            figures = measured._replace(cpu=measured.cpu * (1 - share))._asdict() | {"compiler_share": share}
+            figures = measured._replace(cpu=measured.cpu * (1 - share))._asdict() | {"compiler_share": share, "wanted": shape.rate}
         return {key: round(value, 3) for key, value in (figures | {"bare_write": slowest}).items() if not math.isnan(value)}
 
     def _server(self, shape: Load, server: str, kafka: Running) -> AbstractContextManager[Running]:
@@ -111,13 +112,17 @@ def cleaned(running: Running) -> Iterator[Running]:
 
 def parse() -> argparse.Namespace:
     parser = command.parser(__doc__)
-    parser.add_argument("--output", type=Path, default=command.ROOT / "target" / "headline", help="the directory for the results (default %(default)s)")
-    parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS), metavar="LOAD", help=f"some of: {', '.join(LOADS)}")
+    parser.add_argument("--output", type=Path, default=command.ROOT / "target" / "headline" / time.strftime("%Y%m%d-%H%M%S"),
+                        help="a new directory for the results (default %(default)s)")
+    parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS), metavar="LOAD",
+                        help=f"some of: {', '.join(LOADS)}. paced-128k needs produce-128k, and adds it")
     parser.add_argument("--rounds", type=int, default=ROUNDS, help="the runs of each load and server (default %(default)s)")
     parser.add_argument("--seconds", type=int, default=SECONDS, help="the duration of a run (default %(default)s)")
     parser.add_argument("--publish", action="store_true", help="also replace the tables of the manual and the README's chart")
     options = parser.parse_args()
     options.only += [LOADS[name].paced_by for name in options.only if LOADS[name].paced_by]
+    if options.output.is_file() or (options.output / report.RESULTS.name).exists():
+        parser.error(f"--output {options.output} is a file, or has the results of another run")
     if options.rounds < 1 or options.seconds < 1:
         parser.error("--rounds and --seconds must be at least 1")
     if options.publish and (options.rounds < ROUNDS or options.seconds < SECONDS or set(options.only) != set(LOADS)):
@@ -131,7 +136,8 @@ def main() -> None:
     # A fast machine writes 2 GB per second.
     setup = command.set_up(options, 2 * (options.seconds + headline.WARM_UP_S))
     release = Apache(cache_folder()).fetch().parent.name.removeprefix("apache-kafka-")
-    session = Session(options, f"{setup} Apache Kafka {release}. Runs: {options.rounds} of {options.seconds} s.")
+    session = Session(options, f"{setup} Apache Kafka {release}. Runs of {options.seconds} s, {options.rounds} for each row.")
+    print(session.results["setup"], f"The results of each finished load go to {options.output}.", file=sys.stderr)
     session.measure_idle()
     for nodes in (1, 3):
         session.measure_loads(nodes)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -54,6 +55,7 @@ class LongRun:
                 admin.create_topic(topic, [[1]] * PARTITIONS, settings)
         records = round(bytes_per_second * TOPICS["compacted"][0] / RECORD_BYTES)
         keyed = f"--throughput {records} --record-size {RECORD_BYTES} --key-distribution random --record-key-range {KEYS}"
+        self._client_log = running.home / "clients.log"
         self._clients = [self._client(f"producer-perf-test --topic compacted {keyed}"),
                          self._client("consumer-perf-test --topic compacted --timeout 60000")]
 
@@ -63,7 +65,7 @@ class LongRun:
             before = self._keyed_bytes()
             (retained, tiered), slowest = disk.watched(lambda: list(pool.map(self._produce, ("retained", "tiered"))))
         if any(it.poll() is not None for it in self._clients):
-            raise Failure("a client of the compacted topic has ended")
+            raise Failure(f"a client of the compacted topic has ended{process.last_lines(self._client_log.read_bytes())}")
         rate, pids = retained.megabytes + tiered.megabytes + (self._keyed_bytes() - before) / 60e6, self._running.pids
         return [rate, retained.p50, retained.p99, retained.p999, slowest, counters.resident_megabytes(pids),
                 len(os.listdir(f"/proc/{pids[0]}/fd")), bytes_in(self._running.home, "data-1/*/*.log*") / 1e9]
@@ -78,11 +80,12 @@ class LongRun:
 
     def close(self) -> None:
         for client in self._clients:
-            process.end(client)
+            process.end(client, signal.SIGKILL)
 
     def _client(self, line: str) -> subprocess.Popen[bytes]:
         arguments = f"{line} --num-records {1 << 40} --bootstrap-server {self._running.addresses[0]}"
-        return process.start([self._options.ottla, *arguments.split()], stdout=subprocess.DEVNULL)
+        with self._client_log.open("ab") as log:
+            return process.start([self._options.ottla, *arguments.split()], stdout=subprocess.DEVNULL, stderr=log)
 
     def _produce(self, topic: str) -> load.Figures:
         line = (f"--server {self._running.addresses[0]} --topic {topic} --partitions {PARTITIONS} --connections {PARTITIONS} "
@@ -110,6 +113,8 @@ def main() -> None:
     options = parser.parse_args()
     if options.minutes < 1:
         parser.error("--minutes must be at least 1")
+    if options.bucket_dir and not options.bucket_dir.is_dir():
+        parser.error(f"--bucket-dir {options.bucket_dir} is not a directory")
     print(command.set_up(options, 20), f"The logs are in {options.dir}, and the bucket is in {options.bucket_dir or options.dir}.")
     with tempfile.TemporaryDirectory(prefix="ottla-bench-", dir=options.bucket_dir) as bucket:
         shape = headline.LOADS["all-16k"]

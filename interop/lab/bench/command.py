@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 import platform
+import shutil
 import signal
 import subprocess
 import sys
@@ -37,8 +38,10 @@ def set_up(options: argparse.Namespace, gigabytes: float) -> str:
     # Ottla reads settings from these variables.
     for name in [it for it in os.environ if it.startswith(("KAFKA_", "OTTLA_PROFILE")) or it == "CLUSTER_ID"]:
         del os.environ[name]
-    options.ottla = options.ottla.resolve()
-    version = process.run([options.ottla, "--version"], 60).strip()
+    found = shutil.which(options.ottla.resolve()) or shutil.which(options.ottla)
+    if not found or not (version := process.run([found, "--version"], 60).strip()).startswith("ottla "):
+        raise Failure(f"--ottla {options.ottla} is not Ottla's binary")
+    options.ottla = Path(found).resolve()
     options.tools = (options.tools or _build_tools()).resolve()
     for name in TOOLS:
         if not os.access(options.tools / name, os.X_OK):

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import mmap
 import os
+import re
 import shutil
+import sys
 import tempfile
 import threading
 import time
@@ -25,6 +27,10 @@ def use(directory: Path, gigabytes: float) -> str:
     """Makes `directory` the place of all temporary files, and returns the type of its file system."""
     if not directory.is_dir():
         raise Failure(f"{directory} is not a directory")
+    if re.search(r"[^ -~]|[,\\]", str(directory.resolve())):
+        raise Failure(f"--dir must be ASCII without commas and backslashes, since it becomes part of log.dirs: {directory.resolve()}")
+    for other in directory.glob("ottla-bench-*"):
+        print(f"{other} belongs to another run. If that was killed, end its servers and remove it.", file=sys.stderr)
     kind = process.run(["df", "--output=fstype", "--", directory], 60).split()[-1]
     if kind in ("tmpfs", "ramfs"):
         raise Failure(f"{directory} is in memory, where a sync costs nothing. Choose a disk with --dir")

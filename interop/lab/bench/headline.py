@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
@@ -27,12 +28,17 @@ class Load(NamedTuple):
     # For each node.
     partitions: int = 4
     paced_by: str = ""
-    # The options of a second load on the same node, which counts only for the MB/s.
+    # The options of a second load on the same node, which counts only for the rates.
     beside: str = ""
 
     @property
     def is_acks_all(self) -> bool:
         return "--acks all" in self.options
+
+    @property
+    def rate(self) -> float:
+        """The scheduled requests per second of all generators; 0 at full speed."""
+        return sum(map(int, re.findall(r"--rate (\d+)", f"{self.options} {self.beside}"))) * self.nodes
 
 
 FULL, ALL = f"--connections {CONNECTIONS} --in-flight {IN_FLIGHT}", "--batch 16384 --acks all"
@@ -69,6 +75,6 @@ def prepare(running: Running, shape: Load) -> list[str]:
 def measure(generator: Path, shape: Load, lines: list[str], seconds: float) -> load.Figures:
     with ThreadPoolExecutor() as pool:
         parts = list(pool.map(lambda line: load.run(generator, line, WARM_UP_S, seconds), lines))
-    total = load.combined(parts[:shape.nodes])
-    # The CPU time of two loads cannot be told apart.
-    return total._replace(megabytes=sum(it.megabytes for it in parts), cpu=float("nan")) if shape.beside else total
+    total, own = load.combined(parts), parts[0]
+    # The second generator does not measure CPU time, since that of two loads cannot be told apart.
+    return total._replace(p50=own.p50, p99=own.p99, p999=own.p999) if shape.beside else total

@@ -20,11 +20,12 @@ RESULTS, PAGE, CHART = ROOT / "benches/results/headline.json", ROOT / "docs/refe
 BEGIN, END = "<!-- Written by interop/bench/headline.py -->\n", "<!-- End of the written part -->\n"
 NAMES = {SYNCED: "Ottla", UNSYNCED: "Ottla, unsynced", NULL: "Null broker", MODEL: "Model", KAFKA: "Apache Kafka"}
 COLUMNS = {"megabytes": "MB/s", "cpu": "CPU µs/request", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms"}
+KEPT_UP = 0.95
 CHARTED = ("single-1k", "produce-16k", "fetch-64k", "all-16k", "three-full", "three-low")
 BARS = {SYNCED: ("Ottla, which syncs acks=all", "#14507d"), KAFKA: ("Apache Kafka, which does not", "#9aa0a6")}
 WIDTH, MARGIN, TOP, LEFT, LONGEST, BAR, GAP = 760, 16, 92, 260, 430, 18, 16
 
-# The fields of load.Figures that were measured, `compiler_share`, and `bare_write`: the milliseconds of the slowest bare write.
+# The fields of load.Figures that were measured, `compiler_share`, the `wanted` requests per second, and `bare_write`: the milliseconds of the slowest bare write.
 Run = dict[str, float]
 
 
@@ -58,24 +59,32 @@ def cell(runs: dict[str, list[Run]], server: str, column: str) -> str:
     return f"**{spread(own)}**" if is_worse and server in (SYNCED, UNSYNCED) else spread(own)
 
 
+def marks(runs: list[Run]) -> str:
+    counts = {"stalled": [run["bare_write"] > STALL_MS for run in runs],
+              "behind": [run.get("requests", 0) < run.get("wanted", 0) * KEPT_UP for run in runs]}
+    return ", ".join(f"{sum(found)} {mark}" for mark, found in counts.items() if any(found))
+
+
 def tables(results: Results) -> str:
     lines = [results["setup"], "",
              "Each cell has the median of the runs, and their range. Bold marks where Ottla is worse than Apache Kafka.",
-             f"The last column numbers the runs in which a bare write to the disk took more than {STALL_MS} ms."]
+             f"A run is marked as *stalled* if a bare write to the disk took over {STALL_MS} ms, and as *behind* below {KEPT_UP:.0%} of its fixed rate.",
+             "CPU time excludes the JVM's compiler threads, and is left out where two loads share a server."]
     for is_acks_all in (False, True):
         chosen = {name: runs for name, runs in results["loads"].items() if LOADS[name].is_acks_all == is_acks_all}
         if chosen:
-            lines += ["", row(["Load", "Server", *COLUMNS.values(), "Stalled runs"]), "|---|---|" + "---:|" * len(COLUMNS) + "---|"]
+            lines += ["", row(["Load", "Server", *COLUMNS.values(), "Marked runs"]), "|---|---|" + "---:|" * len(COLUMNS) + "---|"]
         for name, runs in chosen.items():
             for index, (server, own) in enumerate(runs.items()):
                 label = "" if index else f"{LOADS[name].label}, {LOADS[name].detail}"
-                stalled = ", ".join(f"#{place}" for place, run in enumerate(own, 1) if run["bare_write"] > STALL_MS)
-                lines.append(row([label, NAMES[server], *(cell(runs, server, it) for it in COLUMNS), stalled]))
+                lines.append(row([label, NAMES[server], *(cell(runs, server, it) for it in COLUMNS), marks(own)]))
     return "\n".join([*lines, "", f"An idle node with its console and schema registry has {spread(results['idle'])} MB resident.", ""])
 
 
 def chart(results: Results) -> str:
-    return "\n".join(_draw({name: results["loads"][name] for name in CHARTED if name in results["loads"]}))
+    """The CPU times of all loads, or of a selection if there are many."""
+    loads = {name: runs for name, runs in results["loads"].items() if not LOADS[name].beside}
+    return "\n".join(_draw({name: runs for name, runs in loads.items() if name in CHARTED or len(loads) <= len(CHARTED)}))
 
 
 def write(results: Results, directory: Path) -> None:
@@ -103,7 +112,7 @@ def _draw(loads: dict[str, dict[str, list[Run]]]) -> Iterator[str]:
            'font-family="sans-serif" font-size="13" fill="#1f2328">')
     yield '<rect width="100%" height="100%" fill="#fff"/>'
     yield _text(MARGIN, 24, "Server CPU time per request in µs, with default settings (lower is better)", "bold")
-    yield _text(MARGIN, 42, "Bars are medians, and lines the range of the runs. Each load has its own scale.")
+    yield _text(MARGIN, 42, "Bars are medians, and lines the range of the runs. Each load has its own scale. JIT compilation is not counted.")
     for index, (label, colour) in enumerate(BARS.values()):
         yield _bar(LEFT + index * 230, 58, BAR - 2, colour) + _text(LEFT + index * 230 + BAR + 4, 71, label)
     y = TOP

@@ -12,9 +12,10 @@ from typing import NamedTuple
 
 from .. import process
 from ..apache import cache_folder
+from ..client_parity.wire import Unavailable
 from ..default_cluster import PATIENCE_S
 from ..process import Failure
-from ..servers import ApacheNode, OttlaNode
+from ..servers import ApacheNode, OttlaNode, answers
 from ..tiering.admin import Admin
 from . import clusters
 from .clusters import KAFKA, SYNCED, BenchCluster, ShippedApache
@@ -44,7 +45,11 @@ class Running(NamedTuple):
 def started(server: str, nodes: int, ottla: Path, settings: Sequence[str] = ()) -> Iterator[Running]:
     if nodes > 1:
         with clusters.started(server, ottla, [PROMPT_DELETION] if server == KAFKA else settings) as cluster:
-            yield Running([it.broker for it in cluster.places.values()], cluster.pids, cluster.home, cluster)
+            try:
+                yield Running([it.broker for it in cluster.places.values()], cluster.pids, cluster.home, cluster)
+            except (Failure, Unavailable):
+                cluster.check_running()
+                raise
         return
     with tempfile.TemporaryDirectory(prefix="ottla-bench-") as name:
         home, own = Path(name), [*OTTLA_LISTENERS, f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
@@ -56,6 +61,10 @@ def started(server: str, nodes: int, ottla: Path, settings: Sequence[str] = ()) 
             raise
         try:
             yield Running([node.bootstrap], [node.pid], home)
+        except (Failure, Unavailable):
+            if not answers(node.bootstrap):
+                raise Failure(f"the server ({node.name}) has ended or hangs. Its log ends with:{process.last_lines(node.log.read_bytes())}") from None
+            raise
         finally:
             node.kill()
 
