@@ -23,7 +23,8 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
     let binary = directory.join(&host).join("release/ottla");
     let cargo = |flags: &[&str]| {
         let mut cargo = steps::callers_cargo(root);
-        let [encoded, plain] = ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"].map(|it| env::var(it).ok());
+        let [encoded, plain] =
+            ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"].map(|it| env::var_os(it)?.into_string().ok());
         // Cargo takes its flags from one source only, so these must join the caller's.
         match encode_flags(encoded.as_deref(), plain.as_deref(), flags) {
             Some(all) => cargo.env("CARGO_ENCODED_RUSTFLAGS", all),
@@ -59,7 +60,8 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
         .map_err(io_error(&binary))?;
     let profile = train(root, &instrumented, &profdata, &directory)?;
     let profile_use = format!("-Cprofile-use={}", profile.display());
-    let mut flags = vec![profile_use.as_str()];
+    // A function that inlines code of an untrained crate differs between the builds, and is optimized without its counts.
+    let mut flags = vec![profile_use.as_str(), "-Cllvm-args=-no-pgo-warn-mismatch"];
     if host == "x86_64-unknown-linux-gnu" {
         // This target's linker, LLD, otherwise mixes hot and cold code, so that more of the binary is resident.
         flags.push("-Clink-arg=-Wl,-z,keep-text-section-prefix");
