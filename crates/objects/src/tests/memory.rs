@@ -94,7 +94,13 @@ impl Backend for Memory {
 
     fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes> {
         let part: Range<usize> = range.start.saturate()..range.end.saturate();
-        Box::pin(async move { Ok(self.request(key, range).await?.slice(part)) })
+        Box::pin(async move {
+            let object = self.request(key, range).await?;
+            if part.end > object.len() {
+                return Err(crate::error::corrupt("it is too short"));
+            }
+            Ok(object.slice(part))
+        })
     }
 
     fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64> {
