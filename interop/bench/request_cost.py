@@ -23,6 +23,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from lab import process, servers
+from lab.bench import valgrind
 from lab.client_parity.wire import FETCH, Unavailable
 from lab.default_cluster import PATIENCE_S
 from lab.probes import PRODUCE, Broker
@@ -99,6 +100,7 @@ def count(node: servers.OttlaNode, request: Callable[[int], object]) -> Figures:
 
 
 def measure(ottla: Path, home: Path) -> dict[str, Figures]:
+    valgrind.hide_vdso()
     node = servers.OttlaNode(ottla, home, ["ottla.journal.bytes=16777216"])
     node.run_through(["valgrind", "--tool=callgrind", "--separate-threads=yes", "--compress-strings=no", "--trace-syscalls=yes",
                       f"--callgrind-out-file={home}/profile", f"--log-file={home}/valgrind.log"])
