@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the headline loads on Ottla, Apache Kafka and the null broker, and writes the tables and the chart.
 
-It takes about 25 minutes on an otherwise idle Linux machine, and needs a JDK and Maven for Apache Kafka.
+It takes about half an hour on an otherwise idle Linux machine, and needs a JDK and Maven for Apache Kafka.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from lab.bench.servers import NULL, Running
 
 ROUNDS, SECONDS = 3, 10
 # The JVM is warm once its compilers take less than this share of its CPU time in a step.
-WARM_SHARE, WARM_UP_STEP_S, MAX_WARM_UP_STEPS = 0.1, 4, 15
+WARM_SHARE, WARM_UP_STEP_S, MAX_WARM_UP_STEPS = 0.1, 4, 40
 IDLE_S = 5
 
 

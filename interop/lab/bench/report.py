@@ -21,7 +21,7 @@ BEGIN, END = "<!-- Written by interop/bench/headline.py -->\n", "<!-- End of the
 NAMES = {SYNCED: "Ottla", UNSYNCED: "Ottla, unsynced", NULL: "Null broker", MODEL: "Model", KAFKA: "Apache Kafka"}
 COLUMNS = {"megabytes": "MB/s", "cpu": "CPU µs/request", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms"}
 KEPT_UP = 0.95
-CHARTED = ("single-1k", "produce-16k", "fetch-64k", "all-16k", "three-full", "three-low")
+CHARTED = ("single-1k", "produce-16k", "fetch-64k", "all-16k", "open-16k-all", "three-low")
 BARS = {SYNCED: ("Ottla, which syncs acks=all", "#14507d"), KAFKA: ("Apache Kafka, which does not", "#9aa0a6")}
 WIDTH, MARGIN, TOP, LEFT, LONGEST, BAR, GAP = 760, 16, 92, 260, 430, 18, 16
 
