@@ -33,7 +33,7 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
                 serde_json::json!(flags)
             )),
         };
-        // With an explicit target, the flags do not apply to build scripts and macros.
+        // An explicit target keeps the compiler flags away from build scripts and macros.
         cargo.args([
             "build",
             "--locked",

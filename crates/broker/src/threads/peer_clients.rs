@@ -67,7 +67,7 @@ impl<C: PeerClient> ClientThread<C> {
             for message in self.messages.try_iter().take(self.messages.len()) {
                 self.client.receive(self.clock.now(), message);
             }
-            // So do the responses of several leaders, whose records then share a commit.
+            // Waiting responses share a turn, so that the records of several leaders share a commit.
             for _ in 0..self.events.len() {
                 if let Ok((link, event)) = self.events.try_recv() {
                     self.link_event(link, event);
