@@ -6,17 +6,18 @@ umask 022
 binary=$1 notices=$2 output=$3
 here=$(cd "$(dirname "$0")" && pwd)
 source=$here/../..
+# shellcheck source=packaging/archive/binary.sh
+source "$here/binary.sh"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-version=$("$binary" --version)
-version=${version#ottla }
-name=ottla-${version%% *}
+machine=$(machine_of "$binary")
+name=ottla-$(version_of "$binary")
 home=$work/$name
 install -D -m 755 "$binary" "$home/bin/ottla"
 
 # Scripts instead of links, so that `sh bin/kafka-topics.sh` works too.
-"$binary" links "$work/links" >/dev/null
+run "$binary" links "$work/links" >/dev/null
 for link in "$work"/links/*; do
   sed "s/@NAME@/${link##*/}/" "$here/script.sh" >"$home/bin/${link##*/}"
 done
@@ -31,11 +32,12 @@ for file in "$here"/config/*; do
     "$file" >"$home/config/kraft/${file##*/}"
 done
 install -m 644 -t "$home" "$source"/{LICENSE,README.md} "$notices"
+install -D -m 644 -t "$home/monitoring" "$here"/../monitoring/{alerts.yml,mirror-alerts.yml,prometheus.yml,dashboard.json}
 for folder in guide operate reference develop develop/decisions; do
   install -D -m 644 -t "$home/docs/$folder" "$source/docs/$folder"/*.md
 done
 
-file=$name-$(uname -m)-linux.tar.gz
+file=$name-$machine-linux.tar.gz
 tar --create --gzip --sort=name --owner=0 --group=0 --numeric-owner ${SOURCE_DATE_EPOCH:+"--mtime=@$SOURCE_DATE_EPOCH"} \
   --file "$output/$file" --directory "$work" "$name"
 echo "$file"
