@@ -33,6 +33,10 @@ RENDERED = {
     r'config: {broker.rack: "\u00fc\U0001F600\t\\"}': "broker.rack=\\u00fc\\ud83d\\ude00\\u0009\\\\\n",
     r'extraEnvVars: [{name: KAFKA_BROKER_RACK, value: "a\\b\nc"}]': r"value: a\\b\nc",
     r"extraEnvVars: [{name: KAFKA_OPTS, value: 'a\b'}]": r"value: a\b",
+    "serviceAccount: {name: own, automountToken: true}": 'serviceAccountName: "own"\n      automountServiceAccountToken: true\n',
+    "terminationGracePeriodSeconds: 1000000": "terminationGracePeriodSeconds: 1000000\n",
+    "topologySpreadConstraints: [{topologyKey: a, labelSelector: {matchLabels: {b: c}}}]": '{"matchLabels":{"b":"c"}},"topologyKey":"a"}',
+    "updater: {image: 'tools:1'}": 'image: "tools:1"',
     "{networkPolicy: null, scram: null}": "kind: NetworkPolicy",
 }
 # Values whose text is lost before the chart sees them, with the name in the error.
@@ -49,6 +53,7 @@ NEED_QUOTES = {
     "config: {ssl.endpoint.identification.algorithm: }": "algorithm",
     "config: {log: {retention: {ms: 1}}}": "config.log",
     "podAnnotations: {prometheus.io/port: 9644}": "prometheus.io/port",
+    "podLabels: {version: 1.10}": "podLabels.version",
     "nodeSelector: {ssd: yes}": "nodeSelector.ssd",
     "tolerations: [{key: a, value: true}]": "tolerations",
     "extraEnvVars: [{name: KAFKA_NUM_PARTITIONS, value: 3}]": "KAFKA_NUM_PARTITIONS",
@@ -95,6 +100,7 @@ def warnings() -> str:
         f"config: {{{tls}, ssl.client.auth: requested}}": everyone,
         f"config: {{{tls}, ssl.client.auth: required}}": [],
         f"config: {{{tls}, ssl.client.auth: required, listener.name.client.ssl.client.auth: none}}": ["CLIENT"],
+        f"{{external: {{type: NodePort}}, config: {{{key}: 'EXTERNAL:PLAINTEXT'}}}}": [*everyone, "EXTERNAL"],
         variable + "value: 'CLIENT:SASL_SSL,INTERNAL:SASL_SSL,CONTROLLER:SSL'}]": ["CONTROLLER"],
         variable + "valueFrom: {secretKeyRef: {name: a, key: b}}}]": everyone,
     }
@@ -131,4 +137,6 @@ def network_policy() -> str:
     limited = f"networkPolicy: {{clientPeers: {peers}}}"
     found = [reached(labels, limited, "--is-upgrade") for labels in (tool, stranger, own)]
     expect(found == [outer, set(), {9092, 9093, 9094}], "client peers limit the other ports")
+    (updater,) = of_kind(read_yaml(helm("template", limited)), "Deployment")
+    expect(reached(updater["spec"]["template"]["metadata"]["labels"], limited) == {9094}, "the updater reaches the listener INTERNAL")
     return "the inner ports are open only to the release's pods, and an upgrade closes nothing unasked"

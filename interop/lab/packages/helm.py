@@ -36,14 +36,20 @@ def lint(version: str) -> str:
         labels = nodes["spec"]["template"]["metadata"]["labels"]
         for selector in (*selectors, nodes["spec"]["selector"]["matchLabels"]):
             expect(selector.items() <= labels.items(), f"{selector} selects the pods")
-    for values, path, held in (([], "/syncz?once", [0, 0]), (["rollingUpdate=null"], "/syncz?once", [0, 0]),
-                               (["rollingUpdate.waitForReplicas=false", "rollingUpdate.holdBrokers=true"], "/readyz", [0, 2])):
+    for values, path in (([], "/syncz?once"), (["rollingUpdate=null"], "/syncz?once"), (["rollingUpdate.waitForReplicas=false"], "/readyz")):
         specs = [nodes["spec"] for nodes in of_kind(render("broker.replicaCount=2", *values), "StatefulSet")]
         probes = {spec["template"]["spec"]["containers"][0]["readinessProbe"]["httpGet"]["path"] for spec in specs}
         expect(probes == {path}, f"with {values}, the readiness probe is {path}")
-        expect([spec["updateStrategy"]["rollingUpdate"]["partition"] for spec in specs] == held, f"with {values}, {held} pods are held")
+    for helper in of_kind(objects, "Deployment") + of_kind(objects, "Job"):
+        labels = helper["spec"]["template"]["metadata"]["labels"]
+        expect(not any(selector.items() <= labels.items() for selector in selectors), f"no Service or budget selects {labels}")
+    external = r"config.listener\.security\.protocol\.map=EXTERNAL:SSL,external.type="
     wrong = {"controller.replicaCount=2": "replicaCount", "replicas=3": "replicas", "clusterId=short": "clusterId",
-             "image.repository=": "image.repository", r"config.node\.id=1": "node.id"}
+             "image.repository=": "image.repository", r"config.node\.id=1": "node.id",
+             "external.type=NodePort": "a protocol for EXTERNAL", f"{external}ClusterIP": "{id}", f"{external}LoadBalancer,external.host=a": "{id}",
+             f"{external}NodePort,external.sourceRanges[0]=127.0.0.0/8": "sourceRanges",
+             r"rack.nodeLabel=zone,config.broker\.rack=a": "broker.rack", r"podLabels.app\.kubernetes\.io/name=a": "podLabels",
+             "serviceAccount.name=a,serviceAccount.annotations.b=c": "serviceAccount.create", "controller.persistence.initialSize=1Ti": "shrink"}
     for value, named in wrong.items():
         try:
             render(value)

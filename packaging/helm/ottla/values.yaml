@@ -14,7 +14,10 @@ clusterDomain: cluster.local
 controller:
   replicaCount: 3
   persistence:
+    # A larger size grows the volumes.
     size: 10Gi
+    # The size at the installation. Only tools that apply the output of `helm template` need it, to grow volumes.
+    initialSize: ""
     storageClass: ""
   resources:
     requests:
@@ -26,6 +29,7 @@ broker:
   replicaCount: 0
   persistence:
     size: 10Gi
+    initialSize: ""
     storageClass: ""
   resources:
     requests:
@@ -35,9 +39,56 @@ broker:
 rollingUpdate:
   # A restarted pod becomes ready only when its replicas are in sync again. Set false for an image without /syncz.
   waitForReplicas: true
-  # Keeps the further brokers as they are. Kubernetes would restart one of them together with a controller, so
-  # upgrade with true first, and with false when the controllers are done.
+  # Leaves the pods of the further brokers as they are.
   holdBrokers: false
+  # Restarts a node although partitions with too few replicas pause. All replicas and voters must still be in sync.
+  allowPauses: false
+
+# The pod that replaces outdated pods, and the Job that checks a scale-down.
+updater:
+  # A whole reference. The default is the nodes' image.
+  image: ""
+  # The path of client properties for the listener INTERNAL. The default is the login of the nodes.
+  commandConfig: ""
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 10m
+      memory: 64Mi
+
+# The listener EXTERNAL, with a Service for each node and one for bootstrapping. Give it a protocol in listener.security.protocol.map.
+external:
+  # LoadBalancer, NodePort, or ClusterIP behind a proxy. Empty means no such listener.
+  type: ""
+  # The advertised host, such as "kafka-{id}.example.com". The default is the address of the load balancer or the machine.
+  host: ""
+  port: 9095
+  # {id} stands for the node id, or for "bootstrap".
+  annotations: {}
+  # The networks that a load balancer admits.
+  sourceRanges: []
+
+# The Service of the listener CLIENT and the schema registry.
+service:
+  # Empty means ClusterIP.
+  type: ""
+  annotations: {}
+
+rack:
+  # The label of a Kubernetes node that becomes broker.rack, such as topology.kubernetes.io/zone.
+  nodeLabel: ""
+
+# Serves the schema registry on port 8081. It has no login unless the cluster has one.
+schemaRegistry:
+  enabled: false
+
+# The nodes' account. Without a name, one is also created for annotations, `rack` or `external`.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+  # Gives the server a token for the Kubernetes API, as config providers for Secrets need.
+  automountToken: false
 
 # on, read-only or off. The console has no login unless the cluster has one, and all pods can reach its port.
 console:
@@ -68,6 +119,15 @@ networkPolicy:
   innerPeers: []
 
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+terminationGracePeriodSeconds: 180
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+sidecars: []
+# A constraint without a labelSelector counts the pods of its StatefulSet. The default prefers different racks.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 # The default prefers to put the nodes on different machines.

@@ -3,25 +3,16 @@
 {{- $root := first . -}}
 {{- $isController := last . -}}
 {{- $host := printf "$(POD_NAME).%s" (include "ottla.domain" $root) -}}
-{{- $repository := required "Set image.repository to an image that you have built: see docs/guide/install.md" $root.Values.image.repository -}}
-image: "{{ $repository }}:{{ include "ottla.text" (list "image.tag" $root.Values.image.tag) | default $root.Chart.AppVersion }}"
-imagePullPolicy: {{ $root.Values.image.pullPolicy }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: [ALL]
+image: {{ include "ottla.image" $root | quote }}
+{{ include "ottla.containerOptions" $root }}
 volumeMounts:
   - {name: data, mountPath: /var/lib/kafka/data}
-  - {name: config, mountPath: /mnt/shared/config, readOnly: true}
-  {{- if $root.Values.existingSecret }}
-  - {name: secrets, mountPath: /etc/kafka/secrets, readOnly: true}
+  {{- include "ottla.volumeMounts" $root | nindent 2 }}
+  {{- if include "ottla.locates" $root }}
+  - {name: location, mountPath: /run/ottla, readOnly: true}
   {{- end }}
 env:
-  - name: POD_NAME
-    valueFrom: {fieldRef: {fieldPath: metadata.name}}
-  - name: POD_INDEX
-    valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+  {{- include "ottla.podIdentity" . | nindent 2 }}
   - name: CLUSTER_ID
     value: {{ include "ottla.clusterId" $root | quote }}
   - name: KAFKA_NODE_ID
@@ -33,4 +24,11 @@ env:
   - name: KAFKA_ADVERTISED_LISTENERS
     value: CLIENT://{{ $host }}:9092,INTERNAL://{{ $host }}:9094{{ if $isController }},CONTROLLER://{{ $host }}:9093{{ end }}
   {{- if $root.Values.extraEnvVars }}{{ include "ottla.extraEnvVars" $root | nindent 2 }}{{ end }}
+{{- end -}}
+
+{{- define "ottla.podIdentity" -}}
+- name: POD_NAME
+  valueFrom: {fieldRef: {fieldPath: metadata.name}}
+- name: POD_INDEX
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
 {{- end -}}

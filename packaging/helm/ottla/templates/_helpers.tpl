@@ -42,6 +42,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   "log.dirs" "/var/lib/kafka/data"
   "ottla.admin.listener" "0.0.0.0:9644"
   "ottla.console.mode" (include "ottla.consoleMode" .) -}}
+{{- if (.Values.schemaRegistry).enabled }}{{ $_ := set $fixed "ottla.schema.registry.listener" "0.0.0.0:8081" }}{{ end -}}
 {{- range concat (keys $fixed) (list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners") -}}
 {{- if hasKey $.Values.config . }}{{ fail (printf "config must not have %s, which the chart sets" .) }}{{ end -}}
 {{- end -}}

@@ -31,13 +31,14 @@ true
 {{- $_ := set $protocols (splitList ":" . | first) (splitList ":" . | last) -}}
 {{- end -}}
 {{- $names := list "CLIENT" "INTERNAL" "CONTROLLER" -}}
+{{- if (.Values.external).type }}{{ $names = append $names "EXTERNAL" }}{{ end -}}
 {{- range regexFindAll "[\\w-]+://" (get $settings "listeners" | upper) -1 -}}
 {{- $names = append $names (trimSuffix "://" .) | uniq -}}
 {{- end -}}
 {{- range $name := $names -}}
 {{- $protocol := get $protocols $name -}}
 {{- $clientAuth := dig (printf "listener.name.%s.ssl.client.auth" (lower $name)) (get $settings "ssl.client.auth") $settings -}}
-{{- $who := "every pod that reaches it" -}}
+{{- $who := ternary "everyone who reaches it" "every pod that reaches it" (eq $name "EXTERNAL") -}}
 {{- if and (has $name (list "INTERNAL" "CONTROLLER")) (eq "true" (include "ottla.hasNetworkPolicy" $)) -}}
 {{- $who = "unless the network plugin enforces the NetworkPolicy, every pod" -}}
 {{- end -}}

@@ -1,6 +1,6 @@
 {{- $name := include "ottla.name" . }}
 {{- $scheme := ternary "HTTPS" "HTTP" (eq "true" (get (include "ottla.givenSettings" . | fromJson) "ottla.admin.tls" | trim | lower)) }}
-{{- $secret := include "ottla.text" (list "existingSecret" .Values.existingSecret) }}
+{{- $locates := include "ottla.locates" . }}
 {{- $voters := toString .Values.controller.replicaCount }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-controller" $name) }}
 {{- if ne $voters (dig "metadata" "annotations" "ottla/voters" $voters $installed) }}
@@ -21,17 +21,19 @@ metadata:
   annotations:
     ottla/voters: {{ quote $voters }}
     ottla/network-policy: {{ include "ottla.hasNetworkPolicy" $ | quote }}
+    ottla/values: {{ include "ottla.valuesChecksum" $ | quote }}
+    ottla/volume-size: {{ quote $nodes.persistence.size }}
 spec:
   replicas: {{ $nodes.replicaCount }}
   serviceName: {{ $name }}-headless
-  # The first node cannot become ready alone. Updates still replace one pod at a time.
+  # The first node cannot become ready alone.
   podManagementPolicy: Parallel
   minReadySeconds: 10
+  # The updater replaces the pods. A rolling update would stop one while another is down.
   updateStrategy:
-    type: RollingUpdate
-    rollingUpdate:
-      # Pods with a lower index are not updated.
-      partition: {{ if and (not $isController) $update.holdBrokers }}{{ $nodes.replicaCount }}{{ else }}0{{ end }}
+    type: OnDelete
+    # Removes the field from a release of an earlier chart.
+    rollingUpdate: null
   selector:
     matchLabels: {{- include "ottla.selector" $ | nindent 6 }}
       app.kubernetes.io/component: {{ $role }}
@@ -39,29 +41,26 @@ spec:
     metadata:
       labels: {{- include "ottla.labels" $ | nindent 8 }}
         app.kubernetes.io/component: {{ $role }}
+        {{- include "ottla.podLabels" $ | nindent 8 }}
       annotations:
         checksum/config: {{ include "ottla.properties" $ | sha256sum | quote }}
         {{- with $.Values.podAnnotations }}{{ include "ottla.textMap" (list "podAnnotations" .) | nindent 8 }}{{ end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 180
-      securityContext: {{- toYaml $.Values.podSecurityContext | nindent 8 }}
-      {{- with $.Values.image.pullSecrets }}
-      imagePullSecrets:
+      # An omitted name would be restored from the deprecated field serviceAccount.
+      serviceAccountName: {{ include "ottla.serviceAccount" $ | default "default" | quote }}
+      automountServiceAccountToken: {{ ($.Values.serviceAccount).automountToken | default false }}
+      terminationGracePeriodSeconds: {{ $.Values.terminationGracePeriodSeconds | default 180 | int }}
+      {{- include "ottla.podOptions" $ | nindent 6 }}
+      {{- $spread := $.Values.topologySpreadConstraints }}
+      {{- with ($.Values.rack).nodeLabel }}
+      {{- $spread = $spread | default (list (dict "topologyKey" . "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway")) }}
+      {{- end }}
+      {{- with $spread }}
+      {{- $own := dict "matchLabels" (set (include "ottla.selector" $ | fromYaml) "app.kubernetes.io/component" $role) }}
+      topologySpreadConstraints:
         {{- range . }}
-        - name: {{ include "ottla.text" (list "image.pullSecrets" .) | quote }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $own) | toJson }}
         {{- end }}
-      {{- end }}
-      {{- with $.Values.nodeSelector }}
-      nodeSelector: {{- include "ottla.textMap" (list "nodeSelector" .) | nindent 8 }}
-      {{- end }}
-      {{- with $.Values.tolerations }}
-      {{- $tolerations := deepCopy . }}
-      {{- range $tolerations }}
-      {{- if hasKey . "value" }}{{ $_ := set . "value" (include "ottla.text" (list "A value in tolerations" .value)) }}{{ end }}
-      {{- end }}
-      tolerations: {{- toYaml $tolerations | nindent 8 }}
       {{- end }}
       affinity:
         {{- with $.Values.affinity }}{{ toYaml . | nindent 8 }}{{ else }}
@@ -73,8 +72,15 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "ottla.selector" $ | nindent 20 }}
         {{- end }}
-      {{- if and $isController (include "ottla.scramSecret" $) }}
+      {{- $addsUser := and $isController (include "ottla.scramSecret" $) }}
+      {{- if or $.Values.initContainers $locates $addsUser }}
       initContainers:
+      {{- end }}
+      {{- with $.Values.initContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- if $locates }}
+        - {{ include "ottla.locateContainer" (list $ $isController) | indent 10 | trim }}
+      {{- end }}
+      {{- if $addsUser }}
         - name: first-user
           command:
             - bash
@@ -92,6 +98,7 @@ spec:
       {{- end }}
       containers:
         - name: ottla
+          {{- if $locates }}{{ include "ottla.command" (list $ "start") | nindent 10 }}{{ end }}
           {{- include "ottla.container" (list $ $isController) | nindent 10 }}
           ports:
             - {name: client, containerPort: 9092}
@@ -100,6 +107,12 @@ spec:
             {{- end }}
             - {name: internal, containerPort: 9094}
             - {name: admin, containerPort: 9644}
+            {{- if ($.Values.external).type }}
+            - {name: external, containerPort: 9095}
+            {{- end }}
+            {{- if ($.Values.schemaRegistry).enabled }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
           # Allows an hour for recovery after a crash.
           startupProbe:
             httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}
@@ -116,13 +129,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $nodes.resources | nindent 12 }}
+        {{- with $.Values.sidecars }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
-        - name: config
-          configMap: {name: {{ $name }}}
-        {{- with $secret }}
-        - name: secrets
-          secret: {secretName: {{ quote . }}, defaultMode: 0440}
-        {{- end }}
+        {{- include "ottla.volumes" $ | nindent 8 }}
+        {{- if $locates }}{{ include "ottla.locateVolumes" $ | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -133,6 +143,6 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ $nodes.persistence.size }}
+            storage: {{ include "ottla.initialSize" (list $ $role) | quote }}
 {{- end }}
 {{- end }}

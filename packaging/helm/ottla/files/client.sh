@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Ottla's tools as clients of the listener INTERNAL. The chart puts this file before the scripts that use it.
+
+# Fills the caller's array `node` with the settings that a node reads from its file and variables, still escaped.
+read_node_settings() {
+  local line name key store
+  while IFS= read -r line; do
+    node[${line%%=*}]=${line#*=}
+  done </mnt/shared/config/server.properties
+  for name in "${!KAFKA_@}" "${!KAFKA_CFG_@}"; do
+    key=${name#KAFKA_}
+    key=${key#CFG_}
+    key=${key//_/.}
+    key=${key//.../-}
+    key=${key//../_}
+    node[${key,,}]=${!name}
+  done
+  for store in ssl.key ssl.keystore ssl.truststore; do
+    [[ -z ${node[$store.filename]-} ]] || node[$store.location]=/etc/kafka/secrets/${node[$store.filename]}
+    [[ -z ${node[$store.credentials]-} ]] || node[$store.password]=$(<"/etc/kafka/secrets/${node[$store.credentials]}")
+  done
+}
+
+# Prints the client properties with which the nodes connect to each other. A later line overrides an earlier one.
+node_login() {
+  local -A node
+  local map mechanism prefix key
+  read_node_settings
+  map=${node[listener.security.protocol.map]//\\[nr]/}
+  if ! [[ ,${map^^} =~ ,\ *INTERNAL\ *:\ *([A-Z_]+) ]]; then
+    echo "listener.security.protocol.map has no protocol for INTERNAL. Add it, or set updater.commandConfig." >&2
+    return 1
+  fi
+  echo "security.protocol=${BASH_REMATCH[1]}"
+  mechanism=${node[sasl.mechanism.inter.broker.protocol]-GSSAPI}
+  echo "sasl.mechanism=$mechanism"
+  for prefix in "" listener.name.internal. "listener.name.internal.${mechanism,,}."; do
+    for key in "${!node[@]}"; do
+      [[ $key == "$prefix"* ]] || continue
+      case ${key#"$prefix"} in
+      ssl.*.filename | ssl.*.credentials | ssl.client.auth | ssl.principal.*) ;;
+      config.providers* | ssl.* | ottla.ssl.crl.location | sasl.jaas.config | sasl.login.* | sasl.kerberos.service.name | sasl.oauthbearer.*)
+        printf '%s=%s\n' "${key#"$prefix"}" "${node[$key]}"
+        ;;
+      esac
+    done
+  done
+}
+
+# Makes the nodes' section of a JAAS file in KAFKA_OPTS the section of the tools.
+use_node_jaas() {
+  [[ ${KAFKA_OPTS-} =~ -Djava.security.auth.login.config=+([^[:space:]]+) ]] || return 0
+  local file=${BASH_REMATCH[1]} section='internal\.KafkaServer'
+  grep --quiet "^\s*$section\b" "$file" || section=KafkaServer
+  sed "s/^\s*KafkaClient\b/Unused/; s/^\s*$section\b/KafkaClient/" "$file" >/run/ottla/jaas.conf
+  KAFKA_OPTS=${KAFKA_OPTS/"$file"//run/ottla/jaas.conf}
+}
+
+# Prints the JSON output of a tool. The credentials are read for each call, since a Secret can change.
+tool() (
+  local status=0 output
+  if [[ -z ${CHART_COMMAND_CONFIG?} ]]; then
+    node_login >/run/ottla/client.properties
+    use_node_jaas
+  fi
+  output=$(ottla "$@" --output json --bootstrap-server "${CHART_BOOTSTRAP?}" --command-config "${CHART_COMMAND_CONFIG:-/run/ottla/client.properties}") || status=$?
+  # The exit code of `health` repeats the verdict in its output.
+  [[ $status == 0 || ($1 == health && -n $output) ]] || exit "$status"
+  printf '%s\n' "$output"
+)

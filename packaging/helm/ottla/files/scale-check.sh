@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Fails if a release with $CHART_CONTROLLERS controllers and $CHART_BROKERS further brokers would lack a node that the cluster needs.
+sets=$(kubernetes GET "/apis/apps/v1/namespaces/${CHART_NAMESPACE?}/statefulsets?labelSelector=${CHART_SELECTOR?}")
+jq '.items[] | select(.metadata.annotations["ottla/voters"] != env.CHART_CONTROLLERS)
+  | "controller.replicaCount cannot change, because the quorum is static.\n" | halt_error' <<<"$sets"
+
+leaving=$(jq --compact-output '
+  [.items[] | select(.metadata.name | endswith("-broker")) | range(env.CHART_BROKERS | tonumber; .spec.replicas) | "10\(.)" | tonumber]' <<<"$sets")
+if [[ $leaving == "[]" ]]; then
+  echo "No broker is removed."
+  exit 0
+fi
+
+# The answer about any broker has notes if the metadata is old, or the ACLs hide topics.
+tool health --can-stop 0 --timeout-ms 10000 | jq 'select(.notes != [])
+  | "No broker can be removed, because the replicas could not be checked. \(.notes | join(" "))\n" | halt_error'
+tool topics --describe | jq --raw-output --argjson leaving "$leaving" '
+  [.[] | select(.topic != "__ottla_probe") | .partitions[].replicas[] | select(IN($leaving[])) | tostring] | unique
+  | if . == [] then "The brokers to remove have no replicas."
+    else "A broker to remove still has replicas. First run: ottla drain \(join(" ")) --execute\n" | halt_error end'
