@@ -46,7 +46,7 @@ done
 # Testcontainers for Rust writes its start script to /opt/kafka. Group 0 is for platforms that choose another uid.
 writable=(
   /opt/kafka{,/config} /etc/kafka{,/secrets,/kafka.properties} /etc/confluent/docker{,/configure,/ensure} /var/lib/kafka{,/data}
-  /mnt/shared/config /bitnami/kafka{,/data} /opt/bitnami/kafka/config
+  /mnt/shared/config /bitnami{,/kafka,/kafka/data} /opt/bitnami/kafka/config
 )
 chown -R appuser:root /opt/kafka/config
 chown appuser:root "${writable[@]}"

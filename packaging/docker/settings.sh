@@ -120,4 +120,10 @@ elif [[ ${#with_data[@]} -gt 0 ]] && ! is_formatted; then
   echo "${with_data[0]} has data or cannot be read, so no other directory is formatted. To use it, set KAFKA_LOG_DIRS=${with_data[0]}." >&2
   export KAFKA_OTTLA_STORAGE_AUTO_FORMAT=false
 fi
+
+# Without ZooKeeper, each broker of a compose file would form its own cluster. The id is often the only sign of other brokers.
+if [[ $(variable broker.id) == [2-9] && $(variable zookeeper.connect) && ! $(setting process.roles) ]] && ! is_formatted; then
+  refuse "KAFKA_${KAFKA_CFG_ZOOKEEPER_CONNECT:+CFG_}ZOOKEEPER_CONNECT cannot join broker $(variable broker.id) to others, because Ottla does not use ZooKeeper. \
+For a cluster, set KAFKA_PROCESS_ROLES and KAFKA_CONTROLLER_QUORUM_VOTERS. For a single node, remove the variable."
+fi
 export OTTLA_CONTAINER=1
