@@ -15,13 +15,23 @@ from pathlib import Path
 
 from lab import process
 from lab.apache import cache_folder
-from lab.packages import archive, chart_values, compose, deb, helm, testcontainers
+from lab.packages import (
+    archive,
+    chart_values,
+    compose,
+    deb,
+    helm,
+    nspawn,
+    other_images,
+    testcontainers,
+    testcontainers_libraries,
+)
 from lab.packages.image import Image
 from lab.packages.machines import Network, Session, minimal_debian
 from lab.process import Skipped
 from lab.table import Table
 
-GROUPS = ("archive", "deb", "image", "compose", "testcontainers", "helm", "cargo-install")
+GROUPS = ("archive", "deb", "image", "compose", "other-images", "testcontainers", "nspawn", "helm", "cargo-install")
 
 
 def main() -> int:
@@ -74,11 +84,21 @@ class Run:
         self._row("deb", "systemd-analyze verify", lambda: deb.verify_unit(self._work / "unit", self._deb))
         self._with_image("image", "docker run", compose.defaults)
         self._with_image("image", "admin listener", compose.admin_port)
+        self._with_image("image", "mapped port", compose.mapped_port)
         self._with_image("image", "compose.yaml", compose.own_file)
         for name, shape in compose.EXAMPLES.items():
             self._with_image("compose", name, partial(compose.example, shape=shape))
+        self._with_image("other-images", "Confluent's commands", other_images.confluent)
+        self._with_image("other-images", "Bitnami's commands", other_images.bitnami)
+        self._with_image("other-images", "existing data", other_images.existing_data)
         for name, module in testcontainers.MODULES.items():
             self._with_image("testcontainers", name, partial(testcontainers.start, module=module))
+        for mode in ("default", "kraft"):
+            self._with_image("testcontainers", f"Python, {mode}", partial(testcontainers_libraries.python, mode=mode))
+        self._with_image("testcontainers", "Node", testcontainers_libraries.node)
+        self._with_image("testcontainers", "Node, SCRAM", testcontainers_libraries.node_with_scram)
+        self._on_network("nspawn", "Debian package", lambda network: nspawn.service(network, self._deb))
+        self._on_network("nspawn", "image", lambda network: nspawn.image(network, options.archive))
         self._row("helm", "lint and template", lambda: helm.lint(process.run([self._image.binary, "--version"], 60).split()[1]))
         self._row("helm", "plain values", chart_values.plain_values)
         self._row("helm", "warnings", chart_values.warnings)
@@ -97,7 +117,7 @@ class Run:
 
     @cached_property
     def _image(self) -> Image:
-        return Image(self._work / f"image-{len(self._table.rows)}", self._base, self._options.archive)
+        return Image(self._work / f"image-{len(self._table.rows)}", self._options.archive)
 
     @property
     def _deb(self) -> Path:

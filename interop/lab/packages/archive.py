@@ -40,6 +40,7 @@ def quickstart(shell: Session) -> str:
     client.check_records("quickstart-events")
     expect(client.cluster_id() == id, "the cluster has the id that it was formatted with")
     expect(STARTED in shell.run("cat", "logs/kafkaServer.out"), "-daemon logs to logs/kafkaServer.out")
+    shell.run("ls", "monitoring/alerts.yml", "monitoring/dashboard.json")
     expect("Apache License" in shell.run("cat", "LICENSE"), "the archive has the licence")
     expect("\ntokio " in shell.run("cat", "THIRD-PARTY-NOTICES"), "the notices list the crates")
     return "formatted, started, produced, consumed, stopped, and restarted with -daemon"

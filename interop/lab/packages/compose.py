@@ -90,9 +90,20 @@ def admin_port(network: Network, image: Image) -> str:
     expect(not node.shell.succeeds("/etc/kafka/docker/ready"), "the health check fails before the start")
     start_all([node])
     node.wait_until_healthy("/etc/kafka/docker/ready")
-    is_open = {port: network.succeeds("bash", "-c", f": </dev/tcp/{node.machine.address}/{port}") for port in (9092, 9644)}
-    expect(is_open == {9092: True, 9644: False}, f"only the Kafka port is reachable from outside: {is_open}")
-    return "the health check passes, and the console is not reachable from outside"
+    node.wait_until_healthy("curl", "--fail", "http://127.0.0.1:8081/subjects")
+    is_open = {port: network.succeeds("bash", "-c", f": </dev/tcp/{node.machine.address}/{port}") for port in (9092, 9644, 8081)}
+    expect(is_open == {9092: True, 9644: False, 8081: False}, f"only the Kafka port is reachable from outside: {is_open}")
+    return "the health check passes, and the console and the registry are not reachable from outside"
+
+
+def mapped_port(network: Network, image: Image) -> str:
+    settings = {"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://localhost:19092"}
+    node = Container(network, image, "node", variables(settings), ports={19092: 9092})
+    start_all([node])
+    image.host_client(network, "localhost:19092").round_trip()
+    expect("events" in node.shell.run("curl", "--fail", "http://127.0.0.1:9644/topics"), "the console lists the topic")
+    expect(node.shell.run("sh", "-c", "curl --fail http://127.0.0.1:8081/subjects | jq length") == "0\n", "the registry answers")
+    return "the console and the registry work, although the advertised port exists only outside"
 
 
 def own_file(network: Network, image: Image) -> str:

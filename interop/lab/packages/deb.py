@@ -29,6 +29,7 @@ def life(network: Network, base: Path, package: Path) -> str:
         root.run("dpkg", "--install", "/tmp/ottla.deb")
         expect(root.run("dpkg", "--verify", "ottla") == "", "the files match their checksums")
         root.run("ls", "/usr/share/man/man1/ottla-server-start.1.gz", "/usr/share/doc/ottla/guide/install.md")
+        root.run("ls", "/usr/share/ottla/monitoring/alerts.yml", "/usr/share/ottla/monitoring/dashboard.json")
         root.run("bash", "-ec", "source /usr/share/bash-completion/completions/ottla; complete -p ottla")
         expect(root.run("ls", "-A", "/var/lib/ottla") == "", "the installation formats nothing")
         server = service.start()

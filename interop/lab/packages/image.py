@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from .. import process
-from ..process import Failure, Skipped, wait_until
+from ..apache import cache_folder
+from ..process import Skipped, wait_until
 from ..releases import REPOSITORY
 from .checks import STARTED, Client
-from .machines import PATIENCE_S, Network, Server, Session, User, Volume
+from .machines import PATIENCE_S, Network, Server, Session, User, Volume, minimal_debian
 
 DOCKER = REPOSITORY / "packaging/docker"
 
@@ -27,23 +27,18 @@ def read_yaml(text: str) -> list[Any]:
     return [document for document in yaml.safe_load_all(text) if document]
 
 
-def _download_nc(folder: Path) -> Path:
-    """Downloads the package with `nc` that the Dockerfile installs, and the library that a minimal root lacks for it."""
-    (package,) = re.findall(r"\bnetcat-\w+", (DOCKER / "Dockerfile").read_text())
-    folder.mkdir()
-    try:
-        process.run(["apt-get", "download", package, "libbsd0"], 300, cwd=folder)
-    except Failure as failure:
-        raise Skipped(f"{package} could not be fetched: {failure}") from None
-    return folder
+def base_root() -> Path:
+    """A Debian root with the packages that the Dockerfile installs."""
+    (packages,) = re.findall(r"--no-install-recommends (.*) \\", (DOCKER / "Dockerfile").read_text())
+    return minimal_debian(cache_folder(), packages.split())
 
 
 class Image:
-    def __init__(self, work: Path, base: Path, archive: Path) -> None:
+    def __init__(self, work: Path, archive: Path) -> None:
+        base = base_root()
         with Network(work) as network:
             volumes = [Volume(DOCKER, "/media/docker", True), Volume(archive, "/media/ottla.tgz", True)]
-            builder = network.machine("builder", [base], [*volumes, Volume(_download_nc(work / "nc"), "/media/nc", True)])
-            builder.login().run("sh", "-c", "dpkg --install /media/nc/*.deb")
+            builder = network.machine("builder", [base], volumes)
             builder.login().run("/media/docker/layout.sh", "/media/ottla.tgz")
         self.layers = [builder.changes, base]
         self.binary = builder.changes / "opt/kafka/bin/ottla"

@@ -5,6 +5,7 @@ Nothing is mounted or bound in the caller's namespaces, so everything disappears
 
 from __future__ import annotations
 
+import fcntl
 import os
 import shlex
 import shutil
@@ -32,21 +33,24 @@ def require(*tools: str) -> None:
             raise Skipped(f"no {tool} on the PATH")
 
 
-def minimal_debian(cache: Path) -> Path:
-    """A root with only the required packages of this machine's Debian release, for which the binary was built."""
+def minimal_debian(cache: Path, packages: Sequence[str] = ()) -> Path:
+    """A cached root of this machine's Debian release, with only the required packages and `packages`."""
     if os.geteuid() != 0:
         raise Skipped("namespaces and clean roots need root")
     require("unshare", "nsenter", "setpriv", "ip")
     release = dict(line.partition("=")[::2] for line in Path("/etc/os-release").read_text().splitlines())
     if release.get("ID") != "debian" or not (suite := release.get("VERSION_CODENAME")):
         raise Skipped("this machine does not run a release of Debian")
-    root = cache / f"debian-{suite}"
-    if not root.exists():
-        require("debootstrap")
-        making = Path(tempfile.mkdtemp(dir=cache))
-        making.chmod(0o755)
-        process.run(["unshare", "--mount", "debootstrap", "--variant=minbase", suite, making], 1800)
-        making.rename(root)
+    root = cache / "+".join([f"debian-{suite}", *packages])
+    with open(f"{root}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not root.exists():
+            require("debootstrap")
+            making = Path(tempfile.mkdtemp(dir=cache))
+            making.chmod(0o755)
+            include = [f"--include={','.join(packages)}"] if packages else []
+            process.run(["unshare", "--mount", "debootstrap", "--variant=minbase", *include, suite, making], 1800)
+            making.rename(root)
     return root
 
 
@@ -158,7 +162,7 @@ class Machine:
         steps = [["mount", "-t", "overlay", "-o", options, "overlay", str(root)], ["mount", "-t", "proc", "proc", f"{root}/proc"]]
         for volume in (Volume(network.hosts, "/etc/hosts", True), *volumes):
             target = f"{root}{volume.target}"
-            steps.append(["mkdir", "-p", target] if volume.source.is_dir() else ["touch", target])
+            steps += [["mkdir", "-p", target]] if volume.source.is_dir() else [["mkdir", "-p", os.path.dirname(target)], ["touch", target]]
             steps.append(["mount", "--bind", *(["-r"] if volume.read_only else []), str(volume.source), target])
         steps.append(["rm", "-f", f"{root}/etc/resolv.conf"])
         if read_only:
