@@ -10,6 +10,7 @@ mod memory;
 mod open_files;
 mod os;
 mod platform;
+pub(crate) mod release;
 mod stalling;
 
 use std::{

@@ -22,6 +22,7 @@ use super::{
     Access, DirEntry, File, FileSystem, Lock, Metadata,
     open_files::with_room,
     platform::{self, Descriptor},
+    release,
 };
 
 /// The file system of the machine.
@@ -125,10 +126,11 @@ impl FileSystem for OsFileSystem {
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        fs::remove_file(path)
+        release::remove_file(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        with_room(|| release::remove_large_files(path))?;
         with_room(|| fs::remove_dir_all(path))
     }
 

@@ -12,7 +12,7 @@ use std::{
 use tracing::warn;
 
 use super::{KeptReplica, KeptReplicas, Root};
-use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
+use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, release};
 
 /// The largest difference in free space at which two directories on volumes of equal size count as on the same volume.
 const SAME_VOLUME_BYTES: u64 = 16 << 20;
@@ -99,6 +99,14 @@ impl KeptReplicas {
             let is_freed = || self.erased.load(Ordering::Acquire) != before;
             match (write(), root) {
                 (Err(error), Some(root)) if is_no_space(&error) => {
+                    // A quota can be exhausted while the volume has room, and deleted files are still being freed.
+                    if self
+                        .roots
+                        .get(root)
+                        .is_some_and(|it| release::finish(&it.path))
+                    {
+                        continue;
+                    }
                     let has_erased = !is_freed() && self.reclaim(root);
                     if !has_erased && !is_freed() {
                         return Err(error);

@@ -169,6 +169,25 @@ fn sync_file_range(file: &fs::File, offset: u64, len: u64, flags: u32) -> io::Re
     Ok(nix::errno::Errno::result(result).map(drop)?)
 }
 
+/// Whether a deleted file can be cut at a multiple of 2 MiB without any reader noticing.
+///
+/// Linux grants a write lease only to the sole open description of a file. With pages above 4 KiB, the units of the page
+/// cache may exceed 2 MiB.
+pub(crate) fn may_shrink(file: &fs::File) -> bool {
+    use nix::libc::{self, F_SETLEASE};
+    /// Chooses the signal for a broken lease. The default, SIGIO, would end the process, while SIGURG is ignored.
+    const F_SETSIG: i32 = 10;
+    let descriptor = file.as_raw_fd();
+    #[expect(unsafe_code, reason = "neither rustix nor nix has leases")]
+    // SAFETY: the calls take numbers only, and the descriptor is open as long as `file`.
+    unsafe {
+        libc::sysconf(libc::_SC_PAGESIZE) == 4096
+            && libc::fcntl(descriptor, F_SETSIG, libc::SIGURG) == 0
+            && libc::fcntl(descriptor, F_SETLEASE, libc::F_WRLCK) == 0
+            && libc::fcntl(descriptor, F_SETLEASE, libc::F_UNLCK) == 0
+    }
+}
+
 /// A second open file description of a file, on which a thread can wait for writeback.
 ///
 /// Linux reports a failed write once to each description. A wait on the file's own, or on a duplicated descriptor, would

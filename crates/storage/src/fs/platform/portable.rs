@@ -191,6 +191,11 @@ impl Drop for FileLock {
     }
 }
 
+/// Whether a deleted file can be cut without any reader noticing. Other readers cannot be detected here.
+pub(crate) const fn may_shrink(_: &fs::File) -> bool {
+    false
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
