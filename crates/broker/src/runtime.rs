@@ -1,6 +1,6 @@
 //! The runtime of a node's connections. It may be stopped and dropped from async code.
 
-use std::{io, panic::resume_unwind, thread};
+use std::{io, panic::resume_unwind, thread, time::Duration};
 
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::warn;
@@ -17,6 +17,9 @@ const SPARE_CONNECTION_THREADS: usize = 8;
 const EMBEDDED_CONNECTION_THREADS: usize = 3;
 /// How many threads may wait for disks at the same time, each for the request of one connection.
 const MAX_WAITING_THREADS: usize = 4096;
+/// The idle time after which such a thread ends and frees its buffers. Idle threads take work in turn, so with a long
+/// time, occasional work would keep all threads of an earlier peak alive.
+const WAITING_THREAD_KEEP_ALIVE: Duration = Duration::from_millis(250);
 
 /// The number of threads for the connections of a node that owns its process.
 pub(crate) fn connection_threads() -> usize {
@@ -38,6 +41,7 @@ impl NodeRuntime {
         let runtime = Builder::new_multi_thread()
             .worker_threads(threads)
             .max_blocking_threads(MAX_WAITING_THREADS)
+            .thread_keep_alive(WAITING_THREAD_KEEP_ALIVE)
             .thread_name("connections")
             .enable_all()
             .build()
