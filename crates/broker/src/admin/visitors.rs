@@ -1,14 +1,15 @@
 //! Checks that a visitor gains nothing from the console's requests having the node's address.
 
 use std::{
+    cell::LazyCell,
     collections::BTreeSet,
-    net::{IpAddr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
 };
 
 use ottla_config::{Endpoint, Network};
 use ottla_http::Peer;
 use ottla_node::Node;
-use ottla_security::acl::{Acl, Permission};
+use ottla_security::acl::{Acl, AddressRange, Permission};
 
 use crate::network::sockets::{names, quota_limits};
 
@@ -28,8 +29,11 @@ pub(super) fn check_remote(
     if config.asks_opa() {
         return Err("the OPA policy may allow more at the node's address than at yours");
     }
+    let image = node.image();
+    let acls = || image.acls().index().iter();
     if config.authorizer().is_some()
-        && evades_acls(node.image().acls().index().iter(), address, is_own)
+        && (evades_acls(acls(), address, is_own)
+            || evades_ranges(acls(), address, || source_addresses(node, peer)))
     {
         return Err(
             "ACLs that are bound to hosts would allow more at the node's address than at yours",
@@ -75,6 +79,54 @@ fn evades_acls<'a>(
     })
 }
 
+/// Whether an ACL for an address range denies something to `visitor`, or allows something to the node but not to `visitor`.
+fn evades_ranges<'a>(
+    acls: impl Iterator<Item = &'a Acl>,
+    visitor: IpAddr,
+    sources: impl FnOnce() -> Vec<IpAddr>,
+) -> bool {
+    let sources = LazyCell::new(sources);
+    acls.filter(|acl| acl.host.contains('/')).any(|acl| {
+        AddressRange::parse(&acl.host).is_ok_and(|range| match acl.permission {
+            Permission::ALLOW => {
+                !range.contains(visitor) && sources.iter().any(|it| range.contains(*it))
+            }
+            _ => range.contains(visitor),
+        })
+    })
+}
+
+/// The addresses from which the node may connect to itself and to the other brokers. May block.
+fn source_addresses(node: &Node, peer: &Peer) -> Vec<IpAddr> {
+    let (image, config) = (node.image(), node.config());
+    let advertised = image
+        .cluster()
+        .brokers()
+        .flat_map(|it| &it.listeners)
+        .map(|it| &it.host);
+    let bound = config
+        .listeners
+        .broker_listeners()
+        .filter_map(|it| it.host.as_ref());
+    let hosts: BTreeSet<_> = advertised.chain(bound).collect();
+    // Connecting a UDP socket chooses its source address, and sends nothing.
+    let targets = hosts
+        .into_iter()
+        .flat_map(|it| names::resolve(it, 1).unwrap_or_default());
+    let sources = targets.filter_map(|target| {
+        let socket = UdpSocket::bind(if target.is_ipv4() {
+            "0.0.0.0:0"
+        } else {
+            "[::]:0"
+        })
+        .ok()?;
+        socket.connect(target).ok()?;
+        Some(socket.local_addr().ok()?.ip())
+    });
+    let loopback = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
+    sources.chain(loopback).chain(peer.local_ip).collect()
+}
+
 /// Whether this machine has the address. In doubt it says yes.
 fn is_own(address: IpAddr) -> bool {
     let error = UdpSocket::bind((address, 0)).err();
@@ -112,6 +164,27 @@ mod tests {
             is_reachable(&listener, &peer)
         });
         assert_eq!(reachable, [true, true, true, false, false]);
+    }
+
+    #[test]
+    fn acls_for_address_ranges_count_too() {
+        let evades = |host, permission| {
+            let pattern = (ResourceType::TOPIC, "t", PatternType::LITERAL);
+            let acl = Acl::new(pattern, ("User:a", host), AclOperation::READ, permission);
+            evades_ranges([&acl].into_iter(), VISITOR.parse().unwrap(), || {
+                vec![NODE.parse().unwrap()]
+            })
+        };
+        // The ranges of both, the node, the visitor and neither.
+        let ranges = ["192.0.2.0/24", "192.0.2.0/29", "192.0.2.8/29", "10.0.0.0/8"];
+        assert_eq!(
+            ranges.map(|it| evades(it, Permission::ALLOW)),
+            [false, true, false, false]
+        );
+        assert_eq!(
+            ranges.map(|it| evades(it, Permission::DENY)),
+            [true, false, true, false]
+        );
     }
 
     #[test]
