@@ -4,6 +4,7 @@
 pub(crate) mod memory;
 #[cfg_attr(not(feature = "tls"), path = "network/no_opa.rs")]
 pub(crate) mod opa;
+pub(crate) mod own_address;
 pub(crate) mod peers;
 pub(crate) mod providers;
 pub(crate) mod sasl;

@@ -1,7 +1,7 @@
 //! A TCP connection to a broker. Requests are sent in order, and the broker responds in the same
 //! order.
 
-mod dial;
+pub(crate) mod dial;
 mod login;
 mod tasks;
 mod throttle;
@@ -85,11 +85,12 @@ impl Reply {
     }
 }
 
-/// The protections of a client's connections.
+/// The protections of a client's connections, and the lookup of their addresses.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Security {
     pub(crate) tls: Option<Arc<transport::Context>>,
     pub(crate) sasl: Option<sasl::Client>,
+    pub(crate) resolver: Option<dial::Resolver>,
 }
 
 /// The step at which an attempt to connect has failed.
@@ -142,7 +143,8 @@ impl Connection {
         config: &ClientConfig,
         security: &Security,
     ) -> Result<Self, (Stage, ClientError)> {
-        let socket = timeout(config.request_timeout, dial::connect(host, port))
+        let connected = dial::connect(host, port, security.resolver.clone());
+        let socket = timeout(config.request_timeout, connected)
             .await
             .map_err(|_| (Stage::Connecting, setup_timeout()))?
             .map_err(|_| (Stage::Connecting, ClientError::Disconnected))?;

@@ -3,11 +3,13 @@
 mod properties;
 mod token;
 
+use std::{io, net::SocketAddr, sync::Arc};
+
 use ottla_security::sasl::{self, Mechanism};
 
 use crate::{
     ClientConfig, ClientError, Connection,
-    connection::{Security, Stage},
+    connection::{Security, Stage, dial::Resolver},
 };
 
 /// A [`ClientConfig`] together with the way in which connections are secured.
@@ -87,6 +89,17 @@ impl Connector {
             ("sasl.jaas.config".to_owned(), entry),
         ];
         Ok(self.with_sasl(ottla_login::client(&properties.into()).map_err(invalid)?))
+    }
+
+    /// Finds the addresses of a host and port with `resolve`, which may block. TLS and Kerberos still verify the host.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_resolver(
+        mut self,
+        resolve: impl Fn(&str, u16) -> io::Result<Vec<SocketAddr>> + Send + Sync + 'static,
+    ) -> Self {
+        self.security.resolver = Some(Resolver(Arc::new(resolve)));
+        self
     }
 
     /// Connects to `host`, asks for the API versions that it supports, and authenticates.

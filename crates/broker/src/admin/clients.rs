@@ -8,6 +8,7 @@ use ottla_tls::{Context, Settings};
 use tokio::{sync::Mutex, task::spawn_blocking};
 
 use super::Shared;
+use crate::network::own_address::OwnAddress;
 
 /// A value that contains a client. It is created at its first use, and again after the listener's certificates change.
 pub(super) struct PerCertificate<T>(Mutex<Option<(Option<Arc<Context>>, T)>>);
@@ -63,7 +64,7 @@ pub(super) fn anonymous(shared: &Shared, listener: &str) -> Result<Connector, St
     })
 }
 
-/// A client of the advertised address of `listener`. `adjust` gets the listener's TLS settings, if it has any.
+/// A client of `listener`. `adjust` gets the listener's TLS settings, if it has any.
 fn connector(
     shared: &Shared,
     listener: &str,
@@ -82,6 +83,8 @@ fn connector(
             "[{}]:{}",
             endpoint.host, endpoint.port
         ))?);
+        let own = OwnAddress::new(&node, listener);
+        let connector = connector.with_resolver(move |host, port| own.resolve(host, port));
         let Some(context) = shared.parts.tls.client(listener) else {
             return Ok(connector);
         };

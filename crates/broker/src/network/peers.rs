@@ -31,10 +31,7 @@ use self::{
     connect::{ConnectOptions, Lookups, first_to_connect},
     health::{Failure, Health},
 };
-use super::{
-    sockets::{self, names},
-    tls::SharedContext,
-};
+use super::{own_address::OwnAddress, sockets, tls::SharedContext};
 use crate::failure;
 
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
@@ -57,6 +54,7 @@ pub(crate) struct Peers {
     options: ConnectOptions,
     known: BTreeMap<Address, Arc<Peer>>,
     open: BTreeMap<LinkId, OpenLink>,
+    own: OwnAddress,
     login: Option<Arc<PeerLogin>>,
     tls: Option<SharedContext>,
     panics: failure::Failure,
@@ -97,6 +95,7 @@ impl Peers {
             },
             known: BTreeMap::new(),
             open: BTreeMap::new(),
+            own: OwnAddress::default(),
             login: None,
             tls: None,
             panics: failure::Failure::default(),
@@ -114,6 +113,11 @@ impl Peers {
     /// Sets the credentials for a SASL listener.
     pub(crate) fn with_login(self, login: Option<Arc<PeerLogin>>) -> Self {
         Self { login, ..self }
+    }
+
+    /// Lets connections to the node itself use its bound address.
+    pub(crate) fn with_own_address(self, own: OwnAddress) -> Self {
+        Self { own, ..self }
     }
 
     /// Sets the context for a TLS listener.
@@ -172,6 +176,7 @@ impl Peers {
             Arc::new(Peer {
                 client: self.client,
                 address: address.clone(),
+                own: self.own.clone(),
                 lookups: Lookups::default(),
                 health: Mutex::default(),
             })
@@ -184,6 +189,7 @@ impl Peers {
 struct Peer {
     client: &'static str,
     address: Address,
+    own: OwnAddress,
     lookups: Lookups,
     health: Mutex<Health>,
 }
@@ -298,11 +304,11 @@ impl Connection {
     async fn connect(&self) -> Result<TcpStream, Failure> {
         let Address { host, port } = self.peer.address.clone();
         let mut addresses = match host.parse::<std::net::IpAddr>() {
-            Ok(ip) => vec![(ip, port).into()],
-            Err(_) => {
-                let panics = self.panics.clone();
+            Ok(ip) if self.peer.own.listener_at(&host, port).is_none() => vec![(ip, port).into()],
+            _ => {
+                let (panics, own) = (self.panics.clone(), self.peer.own.clone());
                 let lookup = self.peer.lookups.resolve(move || {
-                    let found = panics.catch(|| names::resolve(&host, port));
+                    let found = panics.catch(|| own.resolve(&host, port));
                     found.unwrap_or_else(|| Err(io::Error::other("the lookup has panicked")))
                 });
                 lookup.await.map_err(Failure::Unresolved)?

@@ -11,7 +11,11 @@ use ottla_node::{Node, PeerClient};
 use tokio::runtime::Handle;
 
 use super::{Threads, dispatch::Dispatch};
-use crate::{clock::Clock, error::StartError, network::peers::Peers};
+use crate::{
+    clock::Clock,
+    error::StartError,
+    network::{own_address::OwnAddress, peers::Peers},
+};
 
 /// The longest sleep before the next deadline.
 const MAX_SLEEP: Duration = Duration::from_secs(60);
@@ -38,6 +42,7 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
     Threads::start(name, 1, &dispatch.failed, |_, stopped| {
         let (send_event, events) = unbounded();
         let send_event = move |link, event| drop(send_event.send((link, event)));
+        let listener = &dispatch.node.config().listeners.inter_broker;
         let thread = ClientThread {
             node: Arc::clone(&dispatch.node),
             clock: dispatch.clock,
@@ -46,11 +51,8 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
             peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event)
                 .with_failure(&dispatch.failed)
                 .with_login(dispatch.sasl.to_brokers.clone())
-                .with_tls(
-                    dispatch
-                        .tls
-                        .client(&dispatch.node.config().listeners.inter_broker),
-                ),
+                .with_own_address(OwnAddress::new(&dispatch.node, listener))
+                .with_tls(dispatch.tls.client(listener)),
             events,
             messages: messages.clone(),
             stopped,

@@ -1,20 +1,42 @@
 //! Connects to a host that may have several addresses.
 
-use std::{io, time::Duration};
+use std::{fmt, io, net::SocketAddr, sync::Arc, time::Duration};
 
 use tokio::{
     net::{TcpStream, lookup_host},
-    task::JoinSet,
+    task::{JoinSet, spawn_blocking},
     time::sleep,
 };
 
 /// The time after which the next address is tried as well (RFC 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
+type Resolve = dyn Fn(&str, u16) -> io::Result<Vec<SocketAddr>> + Send + Sync;
+
+/// A replacement for the system's name lookup. It may block.
+#[derive(Clone)]
+pub(crate) struct Resolver(pub(crate) Arc<Resolve>);
+
+impl fmt::Debug for Resolver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Resolver")
+    }
+}
+
 /// Connects to the first address of `host` that responds.
-pub(super) async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    let addresses = lookup_host((host, port)).await?;
-    first_success(addresses.map(TcpStream::connect).collect()).await
+pub(super) async fn connect(
+    host: &str,
+    port: u16,
+    resolver: Option<Resolver>,
+) -> io::Result<TcpStream> {
+    let addresses = match resolver {
+        Some(Resolver(resolve)) => {
+            let host = host.to_owned();
+            spawn_blocking(move || resolve(&host, port)).await??
+        }
+        None => lookup_host((host, port)).await?.collect(),
+    };
+    first_success(addresses.into_iter().map(TcpStream::connect).collect()).await
 }
 
 /// Starts each attempt when the previous one fails or is slow. Returns the last error if all fail.
