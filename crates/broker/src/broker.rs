@@ -240,6 +240,10 @@ impl Broker {
         guard.0 = None;
         admin.set_serving();
         let id = config.identity.node_id.0;
+        if config.text("zookeeper.connect").is_some() {
+            // Scripts for brokers with ZooKeeper wait for this line.
+            info!("[KafkaServer id={id}] started");
+        }
         info!("[KafkaRaftServer nodeId={id}] Kafka Server started");
         Ok(Self {
             addresses,
