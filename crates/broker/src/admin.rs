@@ -8,7 +8,7 @@
 //!
 //! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
 //!     whom a Kafka listener would admit
-//! A2  the port of a JMX exporter agent serves only the node's own metrics, and is closed if they are turned off
+//! A2  the ports of a JMX exporter agent and of Strimzi's reporter serve only the node's own metrics, and are closed if they are turned off
 //! A3  the default address never keeps a node from starting
 
 mod agent;
@@ -31,6 +31,7 @@ mod linking;
 mod registry;
 mod routes;
 mod sockets;
+mod strimzi;
 mod visitors;
 
 use std::{
@@ -40,7 +41,7 @@ use std::{
     time::Duration,
 };
 
-use axum::Router;
+use axum::{Extension, Router};
 use ottla_config::BrokerConfig;
 use ottla_node::Node;
 use parking_lot::Mutex;
@@ -184,7 +185,15 @@ impl AdminListener {
             sites.push(site);
             listener.registry_url = Some(url);
         }
-        let has_metrics = agent.is_some() || admin.is_some();
+        if let Some((socket, address)) = strimzi::bind_probe(config, defaults, &sockets::listen) {
+            info!(
+                "Serving Strimzi's readiness probe at {}/v1/ready",
+                url(address, false)
+            );
+            sites.push((socket, strimzi::probe_router(&shared), options(None)));
+        }
+        let reporter = strimzi::bind_reporter(config, &sockets::listen);
+        let has_metrics = agent.is_some() || admin.is_some() || reporter.is_some();
         let metrics = has_metrics
             .then(|| routes::Metrics::new(&shared).map(Arc::new))
             .transpose()?;
@@ -194,6 +203,17 @@ impl AdminListener {
                 url(address, false)
             );
             sites.push((socket, routes::for_agent(metrics), options(None)));
+        }
+        if let (Some(((socket, address), allowlist)), Some(metrics)) = (reporter, &metrics) {
+            info!(
+                "Serving metrics at {}/metrics, in place of Strimzi's metrics reporter.",
+                url(address, false)
+            );
+            sites.push((
+                socket,
+                routes::for_agent(metrics).layer(Extension(allowlist)),
+                options(None),
+            ));
         }
         if let (Some((socket, address)), Some(metrics)) = (admin, &metrics) {
             let url = url(address, config.admin.tls);
@@ -236,6 +256,9 @@ impl AdminListener {
         let console = sasl.filter(|_| has_admin);
         let console = console.and_then(|sasl| console::check(config, sasl).err());
         let registry = registry::bind(config, defaults, sasl, probe).err();
+        // These ports only cause warnings.
+        strimzi::bind_probe(config, defaults, probe);
+        strimzi::bind_reporter(config, probe);
         let errors = [
             agent.err(),
             admin.err(),

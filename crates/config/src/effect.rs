@@ -73,6 +73,25 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
 }
 
 impl BrokerConfig {
+    /// Whether `metric.reporters` names Strimzi's metrics reporter, whose port the node serves.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn names_strimzi_reporter(&self) -> bool {
+        let classes = self.layers().fixed.get("metric.reporters");
+        classes.is_some_and(|it| it.contains("io.strimzi.kafka.metrics."))
+    }
+
+    /// The reason why a static key has no effect, given the node's metrics reporters.
+    pub(crate) fn no_static_effect(&self, name: &str) -> Option<&'static str> {
+        match self.names_strimzi_reporter() {
+            true if name == "metric.reporters" => None,
+            false if name.starts_with("prometheus.metrics.reporter.") => {
+                Some("metric.reporters does not name Strimzi's metrics reporter")
+            }
+            _ => no_effect(Scope::Broker, name),
+        }
+    }
+
     /// Like [`no_dynamic_effect`], for a key of this node's dynamic configuration. It considers the node's listeners.
     #[must_use]
     pub fn no_dynamic_effect(&self, name: &str) -> Option<&'static str> {

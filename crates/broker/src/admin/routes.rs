@@ -21,6 +21,7 @@ use super::{
     exposure,
     health::{Phase, readiness},
     in_sync::SyncCheck,
+    strimzi::Allowlist,
 };
 use crate::{error::StartError, process::ProcessMetrics};
 
@@ -185,6 +186,7 @@ fn is_local(shared: &Shared, peer: &Peer, request: &Request) -> bool {
 
 async fn of_node(
     State(metrics): State<Arc<Metrics>>,
+    allowlist: Option<Extension<Allowlist>>,
     parameters: Parameters,
 ) -> Result<Response, Refusal> {
     let mut scrape = Scrape::new(metrics.selection(&parameters)?);
@@ -194,7 +196,10 @@ async fn of_node(
         metrics.shared.parts.metrics.collect(&mut scrape);
         certificates::collect(&metrics.shared.parts.tls, &mut scrape);
         metrics.process.collect(&mut scrape);
-        scrape.finish()
+        match allowlist {
+            Some(it) => it.filter(&scrape.finish()),
+            None => scrape.finish(),
+        }
     });
     let text = text.await.map_err(Refusal::unavailable)?;
     Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], text).into_response())

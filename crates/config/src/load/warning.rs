@@ -6,7 +6,6 @@ use ottla_types::{BrokerId, text::Quoted};
 
 use super::removed::is_removed;
 use crate::{
-    effect::no_effect,
     error::MULTI_NODE_ADVICE,
     node::{broker::BrokerConfig, listeners::SecurityProtocol},
     properties::{Properties, providers::is_store_secret},
@@ -272,7 +271,7 @@ impl Warning {
             let idle = is_idle
                 .then_some("authorizer.class.name does not name the authorizer that reads it");
             let idle = idle.or_else(|| config.no_tiering_effect(name));
-            warnings.extend(no_effect(Scope::Broker, name).or(idle).map(warning));
+            warnings.extend(config.no_static_effect(name).or(idle).map(warning));
         }
         if !has_secure_listener {
             let given = config.layers().fixed.keys().filter(is_secure);

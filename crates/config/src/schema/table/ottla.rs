@@ -71,6 +71,12 @@ rows! {
         "Whether the metrics include series for single partitions.";
     Boolean "ottla.metrics.jvm.names" = "true", Unchecked, Low ReadOnly hidden,
         "Whether `/metrics` also serves the figures of the process under the `jvm_*` and `java_lang_*` names.";
+    String "prometheus.metrics.reporter.listener" = "http://:8080", Unchecked, Low ReadOnly hidden,
+        "`http://[HOST]:PORT` at which the node's metrics are served to anyone, if `metric.reporters` names Strimzi's metrics reporter.";
+    Boolean "prometheus.metrics.reporter.listener.enable" = "true", Unchecked, Low ReadOnly hidden,
+        "Whether `prometheus.metrics.reporter.listener` is opened.";
+    List "prometheus.metrics.reporter.allowlist" = ".*", Unchecked, Low ReadOnly hidden,
+        "Regular expressions for the names of the metrics that `prometheus.metrics.reporter.listener` serves.";
     String "ottla.balance.mode" = "off", OneOf(&["off", "on", "paused"]), Medium ClusterWide hidden,
         "Whether the cluster balances itself, and restores the replicas of brokers that are gone. `paused` moves nothing, but notes the brokers that join or fail.";
     Long "ottla.balance.throttle.bytes.per.second" = "52428800", AtLeast(1), Medium ClusterWide hidden,
