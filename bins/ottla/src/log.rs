@@ -5,6 +5,7 @@
 
 mod capture;
 mod footer;
+mod journal;
 mod json;
 mod levels;
 mod limits;
@@ -48,7 +49,8 @@ pub(crate) fn start(environment: &Environment) -> (Arc<Loggers>, Vec<String>) {
     set_format(environment.get("KAFKA_OTTLA_LOG_FORMAT"));
     let loggers = Arc::new(Loggers::default());
     let mistakes = levels::set(&loggers, environment);
-    let log = Log::new(Arc::clone(&loggers), local_zone(environment));
+    let mut log = Log::new(Arc::clone(&loggers), local_zone(environment));
+    log.is_journal = journal::is_standard_error(environment);
     let is_installed = tracing::subscriber::set_global_default(log).is_ok();
     (loggers, if is_installed { mistakes } else { Vec::new() })
 }
@@ -78,6 +80,7 @@ struct Log {
     limits: Mutex<Limits>,
     started: Instant,
     zone: TimeZone,
+    is_journal: bool,
 }
 
 impl Log {
@@ -91,6 +94,7 @@ impl Log {
             limits: Mutex::default(),
             started: Instant::now(),
             zone,
+            is_journal: false,
         }
     }
 
@@ -124,15 +128,18 @@ impl Log {
     }
 
     fn write(&self, level: Level, text: &str, logger: &str) {
-        let eraser = footer::eraser();
+        let prefix = match self.is_journal {
+            true => journal::prefix(level),
+            false => footer::eraser(),
+        };
         if IS_JSON.load(Ordering::Relaxed) {
             let line = json::line(Timestamp::now(), level, text, logger);
-            return stderr::write_line(&format!("{eraser}{line}"));
+            return stderr::write_line(&format!("{prefix}{line}"));
         }
         let time = self.zone.to_datetime(Timestamp::now());
         let time = time.strftime("%Y-%m-%d %H:%M:%S,%3f");
         stderr::write_line(&format!(
-            "{eraser}[{time}] {level} {} ({logger})\n",
+            "{prefix}[{time}] {level} {} ({logger})\n",
             printable(text)
         ));
     }

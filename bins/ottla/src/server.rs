@@ -2,6 +2,7 @@
 
 mod arguments;
 pub(crate) mod container;
+mod failure;
 mod notify;
 pub(crate) mod stop;
 
@@ -16,14 +17,20 @@ use std::{
 
 use ottla_broker::{AdminDefaults, Broker, Loggers, Options};
 use ottla_cli::{Io, KAFKA_VERSION};
-use ottla_config::{Loaded, Properties, Sources, Warning, default_log_dir, parse_override};
+use ottla_config::{
+    ConfigError, Loaded, Properties, Sources, Warning, default_log_dir, parse_override,
+};
 use tracing::{error, info, warn};
 
-use self::arguments::{Arguments, Parsed, Place, parse};
+use self::{
+    arguments::{Arguments, Parsed, Place, parse},
+    failure::Failure,
+};
 use crate::{daemon, environment::Environment, log, signals::Signals};
 
 /// The address of the admin listener unless `ottla.admin.listener` is set.
-const ADMIN_ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9644);
+pub(crate) const ADMIN_ADDRESS: SocketAddr =
+    SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9644);
 /// The address of the schema registry without a configuration file, unless `ottla.schema.registry.listener` is set.
 const REGISTRY_ADDRESS: SocketAddr =
     SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8081);
@@ -88,14 +95,14 @@ pub(crate) fn run(script: Option<&str>, arguments: Vec<OsString>) -> ExitCode {
     let started = notify::starting(|| start(parsed, environment, loggers));
     if is_detached {
         let outcome = started.as_ref().map(drop);
-        daemon::report(&io, outcome.map_err(String::as_str));
+        daemon::report(&io, outcome.map_err(|it| it.reason.as_str()));
     }
     match started {
         Ok((broker, signals)) => serve(broker, signals),
-        Err(reason) => {
+        Err(failure) => {
             info!("`ottla check`, with the same file and overrides, lists all obstacles at once.");
-            error!("Exiting Kafka due to fatal exception: {reason}");
-            ExitCode::FAILURE
+            error!("Exiting Kafka due to fatal exception: {}", failure.reason);
+            failure.exit_code()
         }
     }
 }
@@ -104,10 +111,12 @@ fn start(
     arguments: Arguments,
     environment: Environment,
     (loggers, mistakes): (Arc<Loggers>, Vec<String>),
-) -> Result<(Broker, Signals), String> {
+) -> Result<(Broker, Signals), Failure> {
     // First of all, so that a signal never ends the process in the middle of a start.
-    let signals =
-        Signals::catch().map_err(|error| format!("signals cannot be received: {error}"))?;
+    let signals = Signals::catch().map_err(|error| Failure {
+        reason: format!("signals cannot be received: {error}"),
+        is_permanent: false,
+    })?;
     let system = ottla_login::System::from_environment();
     let defaults = admin_defaults(&system, arguments.file.is_some());
     let loaded = load(arguments, environment);
@@ -135,12 +144,13 @@ fn start(
         loggers,
     };
     let broker = Broker::start_server(options, &defaults, || signals.were_received());
-    let broker = broker.map_err(|error| {
-        if error.is_unformatted() {
+    let broker = broker.map_err(|error| Failure {
+        is_permanent: failure::is_permanent(&error),
+        reason: if error.is_unformatted() {
             format!("{error} The log directories are {directories}.")
         } else {
             chain(&error)
-        }
+        },
     })?;
     for warning in deferred.iter().filter(|it| it.holds_with(&broker.config())) {
         warn!("{warning}");
@@ -245,21 +255,30 @@ fn is_trial(sources: &Sources) -> bool {
 }
 
 /// The configuration of a server with these arguments and variables.
-pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, String> {
+pub(crate) fn load(arguments: Arguments, environment: Environment) -> Result<Loaded, Failure> {
     let is_container = container::is_configured_by(&environment);
-    let sources = sources(arguments.file.as_deref(), &arguments.overrides, environment)?;
+    let invalid = |reason| Failure {
+        reason,
+        is_permanent: true,
+    };
+    let sources =
+        sources(arguments.file.as_deref(), &arguments.overrides, environment).map_err(invalid)?;
     let (_, warnings) = sources
         .variable_settings()
-        .map_err(|error| error.to_string())?;
+        .map_err(|error| invalid(error.to_string()))?;
     let host = ottla_login::System::from_environment();
     let mut loaded = sources.load_with(&host).map_err(|error| {
         // The escapes of a variable may be the cause.
         let changed = warnings
             .iter()
             .filter(|it| matches!(it, Warning::ChangedVariable { .. }));
-        changed.fold(error.to_string(), |text, warning| {
-            format!("{text} ({warning})")
-        })
+        Failure {
+            reason: changed.fold(error.to_string(), |text, warning| {
+                format!("{text} ({warning})")
+            }),
+            // Another service may still have to provide the value.
+            is_permanent: !matches!(error, ConfigError::Provider { .. }),
+        }
     })?;
     if is_container && loaded.cluster_id.is_none() {
         loaded.cluster_id = container::default_cluster_id(&loaded.config);

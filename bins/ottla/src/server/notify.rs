@@ -10,6 +10,8 @@ use ottla_broker::Broker;
 use sd_notify::NotifyState;
 use tracing::warn;
 
+use super::failure::Failure;
+
 /// The name under which this module logs.
 const LOGGER: &str = "ottla::notify";
 
@@ -20,14 +22,18 @@ const EXTENSION: u32 = 60_000_000;
 /// The maximum length of a status, in characters. systemd drops messages of more than 4096 bytes.
 const STATUS_MAX: usize = 500;
 
+pub(super) fn is_service() -> bool {
+    std::env::var_os("NOTIFY_SOCKET").is_some()
+}
+
 /// Runs `start`, and reports its outcome.
 ///
 /// The start timeout is extended for as long as `start` runs: a restart would shorten neither the recovery of the
 /// logs nor the wait for a quorum.
 pub(crate) fn starting<T>(
-    start: impl FnOnce() -> Result<(Broker, T), String>,
-) -> Result<(Broker, T), String> {
-    if std::env::var_os("NOTIFY_SOCKET").is_none() {
+    start: impl FnOnce() -> Result<(Broker, T), Failure>,
+) -> Result<(Broker, T), Failure> {
+    if !is_service() {
         return start();
     }
     let extend = || {
@@ -42,7 +48,7 @@ pub(crate) fn starting<T>(
             let status = format!("Listening on {}", Vec::from_iter(addresses).join(", "));
             send(&status, Some(NotifyState::Ready));
         }
-        Err(reason) => send(&format!("Failed to start: {reason}"), None),
+        Err(Failure { reason, .. }) => send(&format!("Failed to start: {reason}"), None),
     }
     outcome
 }

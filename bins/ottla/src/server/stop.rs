@@ -118,7 +118,8 @@ impl Server {
             .filter_map(|it| it.to_str()?.split_once('='));
         let mut start = self.start;
         start.file = start.file.map(|file| directory.join(file));
-        let identity = server::load(start, Environment::of(&variables.collect::<Vec<_>>()))?
+        let identity = server::load(start, Environment::of(&variables.collect::<Vec<_>>()))
+            .map_err(|it| it.reason)?
             .config
             .identity;
         Ok(match (arguments.node_id, &arguments.process_role) {
