@@ -66,6 +66,8 @@ pub struct DryRun {
     pub cluster_id: Option<String>,
     /// Whether the node is the only voter. `None` if the metadata log was not read.
     pub is_sole_voter: Option<bool>,
+    /// The voters of the metadata quorum. Empty if the node does not know them yet.
+    pub voters: Vec<ottla_types::BrokerId>,
     /// Whether the start would format all directories.
     pub formats: bool,
     /// The content of the metadata log, if that can be opened.
@@ -148,6 +150,7 @@ impl DryRun {
         let bootstrap = opened.bootstrap.clone();
         let (node, quorum) = open_node(options, opened, fs, clock, &[])?;
         self.is_sole_voter = Some(quorum.is_sole_voter());
+        self.voters = quorum.voters().collect();
         let image = quorum.stored_image().unwrap_or_else(|| quorum.image());
         let is_first_start = image.features().iter().next().is_none();
         for directory in Layout::of(&options.config).all() {

@@ -3,6 +3,7 @@
 mod changes;
 mod cluster;
 mod node;
+mod production;
 mod replication;
 mod report;
 mod stored;
@@ -19,7 +20,7 @@ use self::{report::Report, stored::Stored};
 /// Reads the file, the environment, the key stores and the log directories, and lists every obstacle with its remedy.
 /// It changes nothing, and is safe beside a running Apache Kafka. Run it as the server's user, with its variables.
 ///
-/// Exit codes: 0 no obstacle, 3 obstacles, 1 no obstacle but the check is incomplete, 2 wrong arguments.
+/// Exit codes: 0 no obstacle, 3 obstacles, 4 risks for production, 1 no obstacle but the check is incomplete, 2 wrong arguments.
 #[derive(Debug, Parser)]
 #[command(name = "check", bin_name = "ottla check", arg = ottla_cli::profile_option())]
 pub(crate) struct Arguments {
@@ -35,6 +36,17 @@ pub(crate) struct Arguments {
     /// The client properties for --bootstrap-server
     #[arg(long, value_name = "FILE", requires = "bootstrap_server")]
     command_config: Option<PathBuf>,
+    /// Also judge the node and its cluster by the production checklist
+    #[arg(long)]
+    production: bool,
+    /// Items of the checklist whose risks are intended, separated by commas
+    #[arg(
+        long,
+        value_name = "ITEM",
+        value_delimiter = ',',
+        requires = "production"
+    )]
+    accept: Vec<production::Item>,
     /// The time limit of each request to the cluster
     #[arg(long, value_name = "MS", default_value_t = 15_000, value_parser = clap::value_parser!(u64).range(1..=3_600_000))]
     timeout_ms: u64,
@@ -73,7 +85,11 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
             stored.check(&node.config, &mut report);
         }
         replication::check(&node, stored.as_ref(), &mut report);
-        changes::list(&node, stored.as_ref(), &mut report);
+        if arguments.production {
+            production::check(&node, stored.as_ref(), &arguments.accept, &mut report);
+        } else {
+            changes::list(&node, stored.as_ref(), &mut report);
+        }
     }
     match arguments.output {
         Output::Text => io

@@ -107,6 +107,11 @@ impl Cluster<'_> {
         let mut stored = Stored {
             features: levels.map(|(name, it)| (name, it.finalized)).collect(),
             broker_count: cluster.nodes.len(),
+            racks: cluster
+                .nodes
+                .iter()
+                .map(|it| (it.id, it.rack.clone()))
+                .collect(),
             ..Stored::default()
         };
         if !stored.features.contains_key(MetadataVersion::FEATURE) {
@@ -156,6 +161,11 @@ impl Cluster<'_> {
                     own().any(|it| it.replicas.iter().any(|r| *r != id && !it.isr.contains(r)));
                 behind.extend(others_lag.then(|| topic.name.clone()));
                 let found = Topic {
+                    replicas: topic
+                        .partitions
+                        .iter()
+                        .map(|it| it.replicas.clone())
+                        .collect(),
                     has_only_replica: own().any(|it| it.replicas.len() == 1),
                     ..Topic::default()
                 };

@@ -12,16 +12,20 @@ const MAX_NAMES: usize = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Obstacle,
+    Risk,
     NotChecked,
     InUse,
     Warning,
     NoEffect,
     Change,
+    Accepted,
+    Met,
 }
 
 /// Each kind, with its name in JSON and its heading.
-const KINDS: [(Kind, &str, &str); 6] = [
+const KINDS: [(Kind, &str, &str); 9] = [
     (Kind::Obstacle, "obstacle", "Obstacles"),
+    (Kind::Risk, "risk", "Risks for production"),
     (Kind::NotChecked, "not-checked", "Not checked"),
     (
         Kind::InUse,
@@ -35,6 +39,8 @@ const KINDS: [(Kind, &str, &str); 6] = [
         "change",
         "Behaviour that differs from Apache Kafka",
     ),
+    (Kind::Accepted, "accepted", "Accepted risks"),
+    (Kind::Met, "met", "Checklist items that hold"),
 ];
 
 #[derive(Debug, PartialEq, Eq)]
@@ -75,9 +81,10 @@ impl Report {
     }
 
     fn status(&self) -> (&'static str, u8) {
-        match [Kind::Obstacle, Kind::NotChecked].map(|kind| self.of(kind).count()) {
-            [0, 0] => ("ready", 0),
-            [0, _] => ("incomplete", 1),
+        match [Kind::Obstacle, Kind::Risk, Kind::NotChecked].map(|kind| self.of(kind).count()) {
+            [0, 0, 0] => ("ready", 0),
+            [0, 0, _] => ("incomplete", 1),
+            [0, ..] => ("at-risk", 4),
             _ => ("blocked", 3),
         }
     }
@@ -90,7 +97,7 @@ impl Report {
                     writeln!(text, "{heading}").unwrap_or_default();
                 }
                 let mark = match kind {
-                    Kind::Obstacle => format!("{}.", index + 1),
+                    Kind::Obstacle | Kind::Risk => format!("{}.", index + 1),
                     _ => "-".to_owned(),
                 };
                 writeln!(text, "{mark:>4} {}", Escaped(&finding.message)).unwrap_or_default();
@@ -102,6 +109,13 @@ impl Report {
         }
         let verdict = match (self.of(Kind::Obstacle).count(), self.exit_code()) {
             (0, 0) => "No obstacle found.".to_owned(),
+            (0, 4) => match self.of(Kind::Risk).count() {
+                1 => "No obstacle, but 1 risk found. --accept ITEM allows an intended one."
+                    .to_owned(),
+                count => format!(
+                    "No obstacle, but {count} risks found. --accept ITEM allows intended ones."
+                ),
+            },
             (0, _) => "No obstacle found, but the check is incomplete.".to_owned(),
             (1, _) => "1 obstacle found.".to_owned(),
             (count, _) => format!("{count} obstacles found."),

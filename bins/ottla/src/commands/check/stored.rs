@@ -17,6 +17,10 @@ pub(super) struct Stored {
     /// The finalized level of each feature.
     pub(super) features: BTreeMap<String, i16>,
     pub(super) broker_count: usize,
+    /// The rack of each known broker.
+    pub(super) racks: BTreeMap<i32, Option<String>>,
+    /// Whether it is the metadata log of this node, which no ACL filters.
+    pub(super) is_own_log: bool,
     /// The dynamic settings of all brokers, and those of this node.
     pub(super) broker_settings: [ConfigMap; 2],
     pub(super) topics: BTreeMap<String, Topic>,
@@ -31,6 +35,8 @@ pub(super) struct Topic {
     pub(super) settings: ConfigMap,
     /// Whether this node has the only replica of a partition.
     pub(super) has_only_replica: bool,
+    /// The replicas of each partition.
+    pub(super) replicas: Vec<Vec<i32>>,
 }
 
 impl Stored {
@@ -43,13 +49,16 @@ impl Stored {
         let topic = |it: &std::sync::Arc<ottla_metadata::Topic>| {
             let topic = Topic {
                 settings: copy(configs.topic(&it.name)),
-                has_only_replica: false,
+                ..Topic::default()
             };
             (it.name.to_string(), topic)
         };
         let mut topics: BTreeMap<_, _> = image.topics().iter().map(topic).collect();
         for (topic, _, partition) in image.topics().partitions() {
             if let Some(topic) = topics.get_mut(&*topic.name) {
+                topic
+                    .replicas
+                    .push(partition.replicas.iter().map(|it| it.0).collect());
                 topic.has_only_replica |=
                     partition.replicas.len() == 1 && partition.replicas.contains(&id);
             }
@@ -63,6 +72,12 @@ impl Stored {
                 .map(|(name, level)| (name.to_owned(), level))
                 .collect(),
             broker_count: image.cluster().brokers().count(),
+            racks: image
+                .cluster()
+                .brokers()
+                .map(|it| (it.id.0, it.rack.clone()))
+                .collect(),
+            is_own_log: true,
             broker_settings: [configs.broker_default(), configs.broker(id)].map(copy),
             topics,
             groups: groups

@@ -1,0 +1,140 @@
+//! The items on listeners, the backup and fast failover.
+
+use std::net::IpAddr;
+
+use ottla_types::system_topics::SystemTopic;
+
+use super::Review;
+
+pub(super) fn listeners(review: &mut Review<'_>) {
+    let config = review.config;
+    let mut is_exposed = false;
+    for listener in config
+        .listeners
+        .listeners
+        .iter()
+        .filter(|it| !it.host.as_deref().is_some_and(is_loopback))
+    {
+        is_exposed = true;
+        let (name, protocol) = (&listener.listener, listener.protocol);
+        let tls = config.tls_properties(name);
+        let needs_certificate = protocol.uses_tls()
+            && tls
+                .get("ssl.client.auth")
+                .is_some_and(|it| it.trim().eq_ignore_ascii_case("required"));
+        let fault = match (
+            protocol.uses_sasl() || needs_certificate,
+            protocol.uses_tls(),
+        ) {
+            (true, true) => continue,
+            (true, false) => "is not encrypted",
+            (false, true) => "admits other machines without authentication",
+            (false, false) => "admits other machines without authentication or encryption",
+        };
+        review.risk(
+            format_args!("Listener {name} {fault}."),
+            "Use SASL_SSL, or SSL with ssl.client.auth=required; see guide/security.md.",
+        );
+    }
+    let admin = &config.admin;
+    let is_remote = |address: &Option<String>| {
+        address
+            .as_deref()
+            .and_then(|it| it.rsplit_once(':'))
+            .is_some_and(|it| !is_loopback(it.0))
+    };
+    let has_authorizer = config.authorizer().is_some() || config.asks_opa();
+    for (applies, message, remedy) in [
+        (
+            is_exposed && !has_authorizer,
+            "There is no authorizer, so each client may read, change and delete everything.",
+            "Set authorizer.class.name; see guide/security.md.",
+        ),
+        (
+            has_authorizer
+                && !config.asks_opa()
+                && review.is("allow.everyone.if.no.acl.found", "true"),
+            "With allow.everyone.if.no.acl.found=true, each resource without an ACL is open to all clients.",
+            "Create the ACLs, and remove the setting.",
+        ),
+        (
+            config.asks_opa() && review.is("opa.authorizer.allow.on.error", "true"),
+            "With opa.authorizer.allow.on.error=true, everything is allowed while OPA is down.",
+            "Remove the setting.",
+        ),
+        (
+            is_remote(&admin.listener) && admin.console_mode != "off" && !admin.tls,
+            "The console is served to other machines without TLS.",
+            "Set ottla.admin.tls=true or ottla.console.mode=off.",
+        ),
+        (
+            is_remote(&admin.registry_listener) && admin.registry_tls == "off",
+            "The schema registry is served to other machines without TLS.",
+            "Remove ottla.schema.registry.tls=off, or bind the registry to the loopback address behind its proxy.",
+        ),
+    ] {
+        if applies {
+            review.risk(message, remedy);
+        }
+    }
+}
+
+fn is_loopback(host: &str) -> bool {
+    host == "localhost"
+        || host
+            .trim_matches(['[', ']'])
+            .parse()
+            .is_ok_and(|it: IpAddr| it.is_loopback())
+}
+
+pub(super) fn backup(review: &mut Review<'_>) {
+    if review.config.deleted_topic_retention_ms() == 0 {
+        review.risk(
+            "With ottla.deleted.topic.retention.ms=0, a deleted topic cannot be undeleted.",
+            "Remove the setting.",
+        );
+    }
+    if !review.is("ottla.backup.enable", "true") {
+        return review.risk(
+            "The backup is off, so nothing restores a lost cluster or overwritten records.",
+            "Set ottla.tiering.url, ottla.backup.enable=true and ottla.backup.all.topics=true; see operate/backup.md.",
+        );
+    }
+    super::machine::bucket(review);
+    if review.is("ottla.backup.all.topics", "true") {
+        return;
+    }
+    let default_policy = review.config.text("log.cleanup.policy").unwrap_or_default();
+    review.topics(
+        "These topics are neither uploaded nor compacted, so a restore brings them back empty",
+        "Set ottla.backup.all.topics=true, or remote.storage.enable=true for the topics.",
+        |name, it| {
+            let is_uploaded = it.sets("remote.storage.enable", "true")
+                && !it.sets("remote.log.copy.disable", "true");
+            let is_compacted = it
+                .settings
+                .get("cleanup.policy")
+                .unwrap_or(&default_policy)
+                .contains("compact");
+            !is_uploaded && !is_compacted && SystemTopic::named(name).is_none()
+        },
+    );
+}
+
+pub(super) fn failover(review: &mut Review<'_>) {
+    let failover = review.config.fast_failover();
+    if !failover.is_enabled {
+        review.risk(
+            "With ottla.fast.failover.enable=false, a silent node stops writes for 9 to 30 seconds.",
+            "Remove the setting; see operate/failover.md.",
+        );
+    } else if !failover.explicit_keys.is_empty() {
+        review.risk(
+            format_args!(
+                "These explicit timeouts turn off parts of fast failover: {}.",
+                failover.explicit_keys.join(", ")
+            ),
+            "Remove them; see operate/failover.md.",
+        );
+    }
+}
