@@ -1,5 +1,6 @@
 //! The commands other than the server and the tools of `ottla-cli`, and the catalog of all commands.
 
+pub(crate) mod bundle;
 pub(crate) mod catalog;
 pub(crate) mod check;
 pub(crate) mod cluster;

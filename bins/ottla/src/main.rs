@@ -17,7 +17,8 @@ use ottla_types::text::Escaped;
 
 use crate::{
     commands::{
-        catalog, check, cluster, console, links, manual, mirror, registry, retired, test_broker,
+        bundle, catalog, check, cluster, console, links, manual, mirror, registry, retired,
+        test_broker,
     },
     server::stop,
 };
@@ -63,7 +64,15 @@ fn move_profile_after_command(arguments: &mut [OsString]) {
 /// Runs the command or script `typed`. `script` is the link that was called instead of `ottla`, if any.
 fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitCode {
     let name = command_name(typed);
-    if [SERVER, "check", mirror::NAME, "connect-mirror-maker"].contains(&name) {
+    if [
+        SERVER,
+        "check",
+        "bundle",
+        mirror::NAME,
+        "connect-mirror-maker",
+    ]
+    .contains(&name)
+    {
         ottla_login::include_extra_args();
     }
     environment::export_kerberos_config();
@@ -98,6 +107,12 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>) -> ExitC
         "server-stop" => return stop::run(&parse(arguments), &io),
         "check" => match expand_profile(&check::Arguments::command(), arguments, &io.err) {
             Ok(arguments) => return check::run(&parse(arguments), &io),
+            Err(reason) => Err(reason),
+        },
+        "bundle" => match expand_profile(&bundle::Arguments::command(), arguments, &io.err)
+            .and_then(|it| bundle::run(&parse(it), &io))
+        {
+            Ok(code) => return code,
             Err(reason) => Err(reason),
         },
         "cluster" if typed == name && catalog::is_local_cluster(&arguments, io.interactive) => {

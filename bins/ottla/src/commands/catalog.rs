@@ -6,7 +6,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _, ValueHint, builder::sty
 use ottla_cli::{TOOLS, Tool, closest};
 
 use crate::{
-    commands::{check, cluster, console, links, manual, mirror, registry, test_broker},
+    commands::{bundle, check, cluster, console, links, manual, mirror, registry, test_broker},
     server::stop,
 };
 
@@ -44,6 +44,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("Server", server_start()),
         ("Server", stop::Arguments::command()),
         ("Server", check::Arguments::command()),
+        ("Server", bundle::Arguments::command()),
         ("Server", console::Arguments::command()),
         ("Server", registry::Arguments::command()),
         ("Server", test_broker::Options::command()),
