@@ -4,9 +4,11 @@
 mod adopt;
 mod bad_input;
 mod bad_start;
+mod bundle;
 mod check;
 mod cluster;
 mod damaged_metadata;
+mod deployments;
 mod disk_full;
 mod dynamic_settings;
 #[path = "../inputs/mod.rs"]
@@ -16,6 +18,7 @@ mod log_lines;
 mod lost_directory;
 mod output;
 mod paths;
+mod production;
 #[path = "../server/mod.rs"]
 mod server;
 mod test_broker;

@@ -1,0 +1,101 @@
+//! `ottla check --production`.
+
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::server::{self, Server};
+
+/// The exit code, and a line for each finding.
+fn check(command: &Command, options: &str) -> (i32, String) {
+    let options = Vec::from_iter(
+        ["--production"]
+            .into_iter()
+            .chain(options.split_whitespace()),
+    );
+    let (code, findings) = server::check(command, &options);
+    (
+        code,
+        findings
+            .into_iter()
+            .map(|it| it.0 + " " + &it.1 + "\n")
+            .collect(),
+    )
+}
+
+#[test]
+fn nothing_that_needs_a_running_node_is_reported_as_holding_without_one() {
+    let directory = TempDir::new().unwrap();
+    let (_, text) = check(&server::command(directory.path(), "127.0.0.1:0"), "");
+    for item in ["replication", "racks", "limits"] {
+        assert!(
+            text.contains(&format!("not-checked {item}: "))
+                && !text.contains(&format!("met {item}")),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn each_risk_is_named_until_its_item_is_accepted() {
+    let directory = TempDir::new().unwrap();
+    let command = server::command(directory.path(), "127.0.0.1:0");
+    let server = Server::spawn(server::command(directory.path(), "127.0.0.1:0"), directory);
+    let create = format!(
+        "topics --bootstrap-server {} --create --topic orders --config ottla.acks.all.sync=false",
+        server.address()
+    );
+    assert!(
+        Command::new(command.get_program())
+            .args(create.split(' '))
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
+
+    let (code, text) = check(&command, "");
+    assert_eq!(code, 4, "{text}");
+    for line in [
+        "risk replication: The number of voters is 1",
+        "risk replication: These topics have fewer than three replicas: orders.",
+        "a power failure can lose acknowledged records of these topics: orders.",
+        "risk racks: These brokers have no rack",
+        "risk disks: A start formats empty directories",
+        "risk backup: The backup is off",
+        "met listeners\n",
+        "met failover\n",
+    ] {
+        assert!(text.contains(line), "{line}\n{text}");
+    }
+    let bucket = TempDir::new().unwrap();
+    let backup = format!(
+        "ottla.backup.enable=true --override ottla.tiering.url=file://{}",
+        bucket.path().display()
+    );
+    for (setting, line) in [
+        (
+            "replica.lag.time.max.ms=30000",
+            "parts of fast failover: replica.lag.time.max.ms.",
+        ),
+        // A check never listens.
+        (
+            "listeners=PLAINTEXT://:0,CONTROLLER://127.0.0.1:0",
+            "risk listeners: Listener PLAINTEXT admits other machines",
+        ),
+        (
+            "broker.rack=a",
+            "one rack would stop the writes to these topics: orders.",
+        ),
+        (&backup, "a restore brings them back empty: orders."),
+        (&backup, "is on the volume of a log directory"),
+    ] {
+        let (_, text) = check(&command, &format!("--override {setting}"));
+        assert!(text.contains(line), "{line}\n{text}");
+    }
+    let (code, text) = check(&command, "--accept replication,racks,disks,limits,backup");
+    assert!(
+        code == 0 && text.contains("accepted backup: The backup is off"),
+        "{text}"
+    );
+}
