@@ -24,16 +24,18 @@ read_node_settings() {
 # Prints the client properties with which the nodes connect to each other. A later line overrides an earlier one.
 node_login() {
   local -A node
-  local map mechanism prefix key
+  local map protocol mechanism prefix key
   read_node_settings
   map=${node[listener.security.protocol.map]//\\[nr]/}
   if ! [[ ,${map^^} =~ ,\ *INTERNAL\ *:\ *([A-Z_]+) ]]; then
     echo "listener.security.protocol.map has no protocol for INTERNAL. Add it, or set updater.commandConfig." >&2
     return 1
   fi
-  echo "security.protocol=${BASH_REMATCH[1]}"
+  protocol=${BASH_REMATCH[1]}
+  echo "security.protocol=$protocol"
+  [[ $protocol != PLAINTEXT ]] || return 0
   mechanism=${node[sasl.mechanism.inter.broker.protocol]-GSSAPI}
-  echo "sasl.mechanism=$mechanism"
+  [[ $protocol == SSL ]] || echo "sasl.mechanism=$mechanism"
   for prefix in "" listener.name.internal. "listener.name.internal.${mechanism,,}."; do
     for key in "${!node[@]}"; do
       [[ $key == "$prefix"* ]] || continue

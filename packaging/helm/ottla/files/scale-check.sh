@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Fails if a release with $CHART_CONTROLLERS controllers and $CHART_BROKERS further brokers would lack a node that the cluster needs.
+trap 'echo "Helm leaves a refused rollback pending. To end it, roll back to the revision that helm history shows as deployed." >&2' ERR
 sets=$(kubernetes GET "/apis/apps/v1/namespaces/${CHART_NAMESPACE?}/statefulsets?labelSelector=${CHART_SELECTOR?}")
 jq '.items[] | select(.metadata.annotations["ottla/voters"] != env.CHART_CONTROLLERS)
   | "controller.replicaCount cannot change, because the quorum is static.\n" | halt_error' <<<"$sets"
