@@ -3,18 +3,24 @@
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 mod binary;
+mod dependencies;
+mod elf;
 mod notices;
 mod package;
 mod pgo;
+pub mod release;
 mod suites;
+mod toolchain;
 
 use std::{
+    env,
+    ffi::OsStr,
     fs,
     path::{Path, PathBuf},
     process::Command,
 };
 
-use self::{package::Package, suites::Suites};
+use self::{binary::Binary, package::Package, suites::Suites};
 use crate::steps::{self, StepError, io_error, output};
 
 const USAGE: &str = "cargo xtask dist [--binary PATH | --no-pgo] [--packages archive,deb,python,node,jvm] [--no-deb] [--test [TEST OPTIONS]]";
@@ -49,13 +55,14 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
             steps::run(steps::callers_cargo(root).args(build))?;
             dist.with_file_name("release").join("ottla")
         }
-        None => pgo::build(root)?,
+        None => pgo::build(root, &dist.with_file_name("pgo"), &[])?,
     };
-    let binary = binary.canonicalize().map_err(io_error(&binary))?;
+    let runner = env::var_os(binary::RUNNER).unwrap_or_default();
+    let binary = Binary::inspect(&binary, &runner.to_string_lossy())?;
     fs::create_dir_all(&dist).map_err(io_error(&dist))?;
     let dist = dist.canonicalize().map_err(io_error(&dist))?;
-    let notices = dist.join("THIRD-PARTY-NOTICES");
-    fs::write(&notices, notices::collect(root)?).map_err(io_error(&notices))?;
+    let crates = dependencies::collect(root, &[&steps::host(root)?])?;
+    let notices = notices::write(&crates, &dist)?;
 
     let mut files = Vec::new();
     for &package in &options.packages {
@@ -64,22 +71,26 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
             files.push((package, name));
         }
     }
-    write_checksums(&dist, &files)?;
+    let sums = write_checksums(&dist, files.iter().map(|(_, name)| name))?;
+    eprintln!("{}", sums.display());
     suites.map_or(Ok(()), |suites| suites.run(root, &dist, &files))
 }
 
-fn write_checksums(dist: &Path, files: &[(Package, String)]) -> Result<(), StepError> {
+/// Writes `SHA256SUMS` for the named files in `dist`, and returns its path.
+fn write_checksums(
+    dist: &Path,
+    names: impl IntoIterator<Item: AsRef<OsStr>>,
+) -> Result<PathBuf, StepError> {
     let (program, options): (_, &[&str]) = if cfg!(target_os = "macos") {
         ("shasum", &["-a", "256"])
     } else {
         ("sha256sum", &[])
     };
     let mut sums = Command::new(program);
-    sums.args(options).args(files.iter().map(|(_, name)| name));
+    sums.args(options).args(names);
     let path = dist.join("SHA256SUMS");
     fs::write(&path, output(sums.current_dir(dist))? + "\n").map_err(io_error(&path))?;
-    eprintln!("{}", path.display());
-    Ok(())
+    Ok(path)
 }
 
 fn parse(args: &[String], on_linux: bool) -> Result<Options<'_>, StepError> {

@@ -15,6 +15,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
                                      type-checks the workspace for macOS and Linux on ARM
        cargo xtask dist [--binary PATH | --no-pgo] [--packages NAMES] [--test [--help]]
                                      builds the archive and the Debian package in target/dist, and tests them
+       cargo xtask release [--rehearse | --no-pgo] [--platforms NAMES]
+                                     builds all files of a release, for x86-64 and ARM64, in target/releases
        cargo xtask interop [--help]  real Kafka clients and data directories against a live broker
        cargo xtask apache-tests [--help]
                                      Apache Kafka's own integration tests against Ottla
@@ -46,6 +48,7 @@ fn main() -> ExitCode {
         Some(("packages", rest)) => exit(xtask::packages::run(&root, rest)),
         Some(("platforms", rest)) => exit(xtask::platforms::run(&root, rest)),
         Some(("dist", rest)) => exit(xtask::dist::run(&root, rest)),
+        Some(("release", rest)) => exit(xtask::dist::release::run(&root, rest)),
         Some(("interop", rest)) => exit(xtask::interop::run(&root, rest)),
         Some(("apache-tests", rest)) => exit(xtask::interop::apache_tests(&root, rest)),
         Some(("soak", rest)) => exit(xtask::interop::soak(&root, rest)),

@@ -1,15 +1,52 @@
 //! The version and the platform of the binary that is packaged.
 
-use std::{fs::File, io::Read, path::Path, process::Command};
+use std::{
+    fs::File,
+    io::Read,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use crate::steps::{StepError, io_error, output};
 
 /// The length of an ELF header up to the end of its machine field. Mach-O's processor type ends earlier.
 const HEADER_BYTES: usize = 20;
 
-/// The version that the binary prints, without the commit.
-pub(super) fn version(binary: &Path) -> Result<String, StepError> {
-    let line = output(Command::new(binary).arg("--version"))?;
+/// The variable that gives [`Binary::runner`] to the scripts in `packaging/`.
+pub(super) const RUNNER: &str = "OTTLA_RUNNER";
+
+/// A binary that is ready to be packaged.
+pub(super) struct Binary {
+    /// The absolute path.
+    pub(super) path: PathBuf,
+    /// The version, without the commit.
+    pub(super) version: String,
+    /// The words before the path in a command that runs the binary, such as an emulator and its options. It may be empty.
+    pub(super) runner: String,
+}
+
+impl Binary {
+    /// Runs the binary to learn its version.
+    pub(super) fn inspect(path: &Path, runner: &str) -> Result<Self, StepError> {
+        let path = path.canonicalize().map_err(io_error(path))?;
+        Ok(Self {
+            version: version(&path, runner)?,
+            path,
+            runner: runner.to_owned(),
+        })
+    }
+
+    /// The command for a script whose first argument is the binary.
+    pub(super) fn passed_to(&self, script: &Path) -> Command {
+        let mut command = Command::new(script);
+        command.arg(&self.path).env(RUNNER, &self.runner);
+        command
+    }
+}
+
+fn version(binary: &Path, runner: &str) -> Result<String, StepError> {
+    let words = Vec::from_iter(runner.split_whitespace().map(Path::new).chain([binary]));
+    let line = output(Command::new(words[0]).args(&words[1..]).arg("--version"))?;
     let version = line
         .strip_prefix("ottla ")
         .and_then(|rest| rest.split_whitespace().next());

@@ -6,9 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use serde_json::Value;
-
-use crate::steps::{self, StepError, cargo, io_error, output};
+use super::dependencies::Crate;
+use crate::steps::{StepError, io_error};
 
 const HEADER: &str = "\
 Ottla contains the Rust standard library (MIT OR Apache-2.0), and is built from the crates below.
@@ -28,34 +27,28 @@ const NAMES: [&str; 6] = [
 /// How many levels of a crate's subdirectories are searched. Bundled C libraries have their own licence files.
 const DEPTH: usize = 3;
 
-/// The text of `THIRD-PARTY-NOTICES`.
-pub(super) fn collect(root: &Path) -> Result<String, StepError> {
-    // Unlike the metadata, the tree has only the features that the binary enables.
-    let tree = "tree --locked --package=ottla --edges=normal --prefix=none";
-    let tree = output(cargo(root).args(tree.split(' ')))?;
-    let packages = steps::packages(root, &["--filter-platform=host-tuple"])?;
-    render(&tree, &packages)
+/// Writes `THIRD-PARTY-NOTICES` into a directory, and returns its path.
+pub(super) fn write(crates: &[Crate], directory: &Path) -> Result<PathBuf, StepError> {
+    let path = directory.join("THIRD-PARTY-NOTICES");
+    fs::write(&path, render(crates)?).map_err(io_error(&path))?;
+    Ok(path)
 }
 
-fn render(tree: &str, packages: &[Value]) -> Result<String, StepError> {
-    let used: BTreeSet<_> = tree.lines().filter_map(name_and_version).collect();
+fn render(crates: &[Crate]) -> Result<String, StepError> {
     let mut list = String::new();
     // Many crates have the same text.
     let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (name, version) in used {
-        let is_it = |it: &&Value| it["name"] == name && it["version"] == version;
-        let lacks =
-            |what| StepError::Check(format!("cargo metadata: {name} {version} has no {what}"));
-        let package = packages.iter().find(is_it).ok_or_else(|| lacks("entry"))?;
-        if package["source"].is_null() {
-            continue;
-        }
-        let field = |key| package[key].as_str().ok_or_else(|| lacks(key));
-        let repository = field("repository").unwrap_or_default();
-        list += format!("{name} {version} ({}) {repository}", field("license")?).trim_end();
+    for Crate {
+        name,
+        version,
+        licence,
+        repository,
+        directory,
+    } in crates
+    {
+        list += format!("{name} {version} ({licence}) {repository}").trim_end();
         list.push('\n');
-        let directory = Path::new(field("manifest_path")?).with_file_name("");
-        for path in licence_files(&directory, DEPTH)? {
+        for path in licence_files(directory, DEPTH)? {
             let bytes = fs::read(&path).map_err(io_error(&path))?;
             let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
             let owners = texts.entry(text.trim_end().to_owned()).or_default();
@@ -69,12 +62,6 @@ fn render(tree: &str, packages: &[Value]) -> Result<String, StepError> {
     }));
     sections.sort();
     Ok(format!("{HEADER}\n{list}{}", sections.concat()))
-}
-
-/// Parses a line of `cargo tree`, such as `bytes v1.12.0 (*)`.
-fn name_and_version(line: &str) -> Option<(&str, &str)> {
-    let mut words = line.split(' ');
-    Some((words.next()?, words.next()?.strip_prefix('v')?))
 }
 
 fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, StepError> {
@@ -99,7 +86,7 @@ fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, StepErr
 mod tests {
     use serde_json::json;
 
-    use super::*;
+    use super::{super::dependencies::select, *};
 
     #[test]
     fn used_crates_are_listed_and_equal_texts_appear_once() {
@@ -117,11 +104,12 @@ mod tests {
             package("b", "bundled/COPYING", "shared text"),
             package("unused", "LICENSE", "unused text"),
         ];
-        let text = render("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &packages).unwrap();
+        let crates = select("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &packages).unwrap();
+        let text = render(&crates).unwrap();
         assert!(text.contains("a 1.0.0 (MIT)\nb 1.0.0 (MIT)\n"), "{text}");
         assert!(text.contains("=\na 1.0.0\nb 1.0.0\n="), "{text}");
         assert_eq!(text.matches("shared text").count(), 1);
         assert!(!text.contains("unused"));
-        assert!(render("missing v1.0.0", &packages).is_err());
+        assert!(select("missing v1.0.0", &packages).is_err());
     }
 }

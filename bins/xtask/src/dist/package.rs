@@ -1,8 +1,8 @@
 //! The kinds of package, and their build scripts.
 
-use std::{path::Path, process::Command};
+use std::path::Path;
 
-use super::binary;
+use super::binary::{self, Binary};
 use crate::steps::{StepError, output};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,21 +57,22 @@ impl Package {
     pub(super) fn build(
         self,
         root: &Path,
-        binary: &Path,
+        binary: &Binary,
         notices: &Path,
         dist: &Path,
     ) -> Result<Vec<String>, StepError> {
         let failed = |reason: String| {
             let name = self.name();
             StepError::Check(format!(
-                "{reason}\nThe package `{name}` was not built. --packages selects the packages to build."
+                "{reason}\nThe package `{name}` was not built. `cargo xtask dist --packages` selects the packages to build."
             ))
         };
-        let mut script = Command::new(root.join(self.script()));
-        script.args([binary, notices, dist]);
+        let mut script = binary.passed_to(&root.join(self.script()));
+        script.args([notices, dist]);
         if self.is_test_broker() {
-            let (os, arch) = binary::platform(binary).map_err(|error| failed(error.to_string()))?;
-            script.args([&binary::version(binary)?, os, arch]);
+            let (os, arch) =
+                binary::platform(&binary.path).map_err(|error| failed(error.to_string()))?;
+            script.args([&binary.version, os, arch]);
         }
         let names = output(&mut script).map_err(|error| failed(error.to_string()))?;
         if names.is_empty() {

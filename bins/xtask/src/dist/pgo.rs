@@ -15,14 +15,19 @@ const SEPARATOR: &str = "\x1f";
 /// Parts of symbols that only the nodes of one of the training's clusters run: compaction, replication, and a TLS server.
 const WITNESSES: [&str; 3] = ["OffsetMap3put", "append_fetched", "ExpectClientHello"];
 
-/// Builds the binary in `target/pgo`, and returns its path.
-pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
+/// Builds the binary in the target directory `directory`, and returns its path. Cargo gets `variables`.
+pub(super) fn build(
+    root: &Path,
+    directory: &Path,
+    variables: &[(String, String)],
+) -> Result<PathBuf, StepError> {
     let root = &root.canonicalize().map_err(io_error(root))?;
-    let (host, directory) = (steps::host(root)?, steps::target_dir(root).join("pgo"));
+    let host = steps::host(root)?;
     let profdata = profdata(root, &host)?;
     let binary = directory.join(&host).join("release/ottla");
     let cargo = |flags: &[&str]| {
         let mut cargo = steps::callers_cargo(root);
+        cargo.envs(variables.iter().cloned());
         let [encoded, plain] =
             ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"].map(|it| env::var_os(it)?.into_string().ok());
         // Cargo takes its flags from one source only, so these must join the caller's.
@@ -42,7 +47,7 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
             "--target",
             &host,
         ]);
-        cargo.arg("--target-dir").arg(&directory);
+        cargo.arg("--target-dir").arg(directory);
         cargo
     };
 
@@ -58,7 +63,7 @@ pub(super) fn build(root: &Path) -> Result<PathBuf, StepError> {
     fs::copy(&binary, &instrumented)
         .and_then(|_| fs::remove_file(&binary))
         .map_err(io_error(&binary))?;
-    let profile = train(root, &instrumented, &profdata, &directory)?;
+    let profile = train(root, &instrumented, &profdata, directory)?;
     let profile_use = format!("-Cprofile-use={}", profile.display());
     // A function that inlines code of an untrained crate differs between the builds, and is optimized without its counts.
     let mut flags = vec![profile_use.as_str(), "-Cllvm-args=-no-pgo-warn-mismatch"];

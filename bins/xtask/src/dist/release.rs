@@ -1,0 +1,222 @@
+//! `cargo xtask release`: builds and tests the binary of each platform, and writes all files of a release.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use super::{
+    binary::Binary,
+    dependencies, elf, notices,
+    package::Package,
+    pgo,
+    toolchain::{Platform, Toolchain},
+    write_checksums,
+};
+use crate::steps::{self, StepError, io_error, output};
+
+const USAGE: &str = "cargo xtask release [--rehearse | --no-pgo] [--platforms x86_64-linux,aarch64-linux,aarch64-macos]";
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The files of `packaging/monitoring` that a release has beside its packages.
+const MONITORING: [&str; 3] = ["dashboard.json", "alerts.yml", "mirror-alerts.yml"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Build {
+    /// The `release` profile, with profile-guided optimization for the platform that can run the training.
+    Trained,
+    /// The `release` profile alone.
+    Untrained,
+    /// The `dev` profile.
+    Rehearsal,
+}
+
+/// Makes a release in `target/releases`. Its directory appears only when it is complete.
+///
+/// # Errors
+/// When an argument is unknown, the checkout has uncommitted changes, or a step fails.
+pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
+    let (build, platforms) = parse(args).ok_or(StepError::Usage(USAGE))?;
+    let root = &root.canonicalize().map_err(io_error(root))?;
+    let is_real = build != Build::Rehearsal;
+    let commit = || is_real.then(|| clean_commit(root)).transpose();
+    let first_commit = commit()?;
+    let toolchain = Toolchain::install(root, &platforms)?;
+
+    let releases = steps::target_dir(root).join("releases");
+    fs::create_dir_all(&releases).map_err(io_error(&releases))?;
+    let work = tempfile::tempdir_in(&releases).map_err(io_error(&releases))?;
+    let files = work.path().join("files");
+    fs::create_dir(&files).map_err(io_error(&files))?;
+    let release = Release {
+        root,
+        toolchain,
+        build,
+        files: &files,
+    };
+    release.write(&platforms)?;
+    if commit()? != first_commit {
+        let reason = "another commit was checked out during the build";
+        return Err(StepError::Check(reason.to_owned()));
+    }
+
+    let finished = releases.join(if is_real { VERSION } else { "rehearsal" });
+    if finished.exists() {
+        fs::rename(&finished, work.path().join("replaced")).map_err(io_error(&finished))?;
+    }
+    fs::rename(&files, &finished).map_err(io_error(&finished))?;
+    eprintln!("{}", finished.display());
+    work.close().map_err(io_error(&releases))
+}
+
+struct Release<'a> {
+    root: &'a Path,
+    toolchain: Toolchain,
+    build: Build,
+    /// The directory that receives the files.
+    files: &'a Path,
+}
+
+impl Release<'_> {
+    fn write(&self, platforms: &[Platform]) -> Result<(), StepError> {
+        self.write_chart_and_monitoring()?;
+        let targets = Vec::from_iter(platforms.iter().map(|it| it.target()));
+        let crates = dependencies::collect(self.root, &targets)?;
+        let notices = notices::write(&crates, self.files)?;
+        let bill = dependencies::bill_of_materials(VERSION, &crates);
+        let path = self.files.join(format!("ottla-{VERSION}.cdx.json"));
+        fs::write(&path, format!("{bill:#}\n")).map_err(io_error(&path))?;
+
+        for &platform in platforms {
+            let binary = self.test(platform, self.compile(platform)?)?;
+            for package in Package::ALL {
+                if Platform::LINUX.contains(&platform) || package.is_test_broker() {
+                    let names = package.build(self.root, &binary, &notices, self.files)?;
+                    eprintln!("Packed {}", names.join(", "));
+                }
+            }
+        }
+        let names = fs::read_dir(self.files)
+            .and_then(|entries| entries.map(|it| Ok(it?.file_name())).collect());
+        let names: BTreeSet<_> = names.map_err(io_error(self.files))?;
+        write_checksums(self.files, names).map(drop)
+    }
+
+    fn write_chart_and_monitoring(&self) -> Result<(), StepError> {
+        let packaging = self.root.join("packaging");
+        for name in MONITORING {
+            let source = packaging.join("monitoring").join(name);
+            fs::copy(&source, self.files.join(name)).map_err(io_error(&source))?;
+        }
+        let mut helm = self.toolchain.helm();
+        helm.arg("package").arg(packaging.join("helm/ottla"));
+        helm.args(["--version", VERSION, "--app-version", VERSION]);
+        output(helm.arg("--destination").arg(self.files)).map(drop)
+    }
+
+    /// Builds a platform's binary in `target/cross`, and returns its path.
+    fn compile(&self, platform: Platform) -> Result<PathBuf, StepError> {
+        let directory = steps::target_dir(self.root).join("cross");
+        let variables = self.toolchain.variables(platform);
+        let (option, folder) = match self.build {
+            Build::Trained if platform == Platform::HOST => {
+                return pgo::build(self.root, &directory, &variables);
+            }
+            Build::Trained | Build::Untrained => ("--release", "release"),
+            Build::Rehearsal => ("--config=profile.dev.package.ottla.strip=true", "debug"),
+        };
+        let mut cargo = steps::callers_cargo(self.root);
+        cargo.args(["build", "--locked", "--package=ottla", option]);
+        cargo.args(["--target", platform.target(), "--target-dir"]);
+        steps::run(cargo.arg(&directory).envs(variables))?;
+        Ok(directory.join(platform.target()).join(folder).join("ottla"))
+    }
+
+    /// Tests a binary, if this machine can run it.
+    fn test(&self, platform: Platform, path: PathBuf) -> Result<Binary, StepError> {
+        if !Platform::LINUX.contains(&platform) {
+            eprintln!("{} is linked, but has not run", path.display());
+            return Ok(Binary {
+                path,
+                version: VERSION.to_owned(),
+                runner: String::new(),
+            });
+        }
+        elf::check(&path)?;
+        let binary = Binary::inspect(&path, &self.toolchain.runner(platform)?)?;
+        steps::run(&mut binary.passed_to(&self.toolchain.script("recovery.py")))?;
+        Ok(binary)
+    }
+}
+
+/// The commit of a checkout without changes. The binary names this commit, so it must be built from nothing else.
+fn clean_commit(root: &Path) -> Result<String, StepError> {
+    let git = |args: [&str; 2]| output(Command::new("git").current_dir(root).args(args));
+    let changes = git(["status", "--porcelain"])?;
+    if !changes.is_empty() {
+        return Err(StepError::Check(format!(
+            "a release is made from a commit. Commit these changes, or use --rehearse:\n{changes}"
+        )));
+    }
+    git(["rev-parse", "HEAD"])
+}
+
+fn parse(args: &[String]) -> Option<(Build, Vec<Platform>)> {
+    let (mut build, mut platforms) = (Build::Trained, None);
+    let mut args = args.iter();
+    while let Some(arg) = args.next() {
+        match arg.as_str() {
+            "--rehearse" if build == Build::Trained => build = Build::Rehearsal,
+            "--no-pgo" if build == Build::Trained => build = Build::Untrained,
+            "--platforms" if platforms.is_none() => {
+                let named = args.next()?.split(',').map(Platform::named);
+                platforms = Some(named.collect::<Option<BTreeSet<_>>>()?);
+            }
+            _ => return None,
+        }
+    }
+    let platforms = platforms.unwrap_or_else(|| Platform::LINUX.into());
+    Some((build, Vec::from_iter(platforms)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{super::tests::words, Platform::*, *};
+
+    #[test]
+    fn macos_is_built_only_on_request() {
+        assert_eq!(parse(&[]), Some((Build::Trained, vec![X86Linux, ArmLinux])));
+        let args = words("--rehearse --platforms aarch64-macos,aarch64-macos");
+        assert_eq!(parse(&args), Some((Build::Rehearsal, vec![ArmMacos])));
+    }
+
+    #[test]
+    fn wrong_arguments_are_refused() {
+        for wrong in [
+            "--platforms",
+            "--platforms x86_64-linux,windows",
+            "--platforms x86_64-linux --platforms aarch64-linux",
+            "--rehearse --no-pgo",
+            "0.2.0",
+        ] {
+            assert_eq!(parse(&words(wrong)), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn uncommitted_changes_are_refused_by_name() {
+        let root = tempfile::tempdir().unwrap();
+        output(
+            Command::new("git")
+                .args(["init", "--quiet"])
+                .arg(root.path()),
+        )
+        .unwrap();
+        fs::write(root.path().join("draft.md"), "").unwrap();
+        let error = run(root.path(), &[]).unwrap_err().to_string();
+        assert!(error.contains("draft.md"), "{error}");
+    }
+}
