@@ -221,10 +221,12 @@ pub(crate) fn sources(
         None => None,
         Some(path) => {
             let bytes = fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-            Some(
-                Properties::decode(&bytes)
-                    .map_err(|error| format!("{}: {error}", path.display()))?,
-            )
+            Some(Properties::decode(&bytes).map_err(|error| match error {
+                ConfigError::MalformedEscape { line } => {
+                    format!("{}: {error} It is on line {line}.", path.display())
+                }
+                _ => format!("{}: {error}", path.display()),
+            })?)
         }
     };
     let mut overrides = Vec::new();

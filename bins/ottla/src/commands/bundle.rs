@@ -2,15 +2,15 @@
 
 mod node;
 mod secrets;
+mod tools;
 
 use std::{
-    ffi::OsString,
     fmt::Write as _,
     fs::File,
     io::{self, Write as _},
     os::unix::fs::OpenOptionsExt as _,
     path::PathBuf,
-    process::{Command, ExitCode, Stdio},
+    process::ExitCode,
 };
 
 use clap::{Parser, ValueHint};
@@ -18,24 +18,10 @@ use jiff::Timestamp;
 use ottla_cli::Io;
 use ottla_types::text::Escaped;
 
-use self::{node::Settings, secrets::Secrets};
+use self::node::Settings;
 
 /// The most bytes of one part. Of a log, the end is kept.
 const PART_MAX: u64 = 8 << 20;
-
-/// The tools that describe the cluster. Each only reads, and prints no record.
-const TOOLS: [(&str, &str, &str); 6] = [
-    ("quorum", "metadata-quorum", "describe --replication"),
-    ("features", "features", "describe"),
-    (
-        "dynamic settings",
-        "configs",
-        "--describe --entity-type brokers",
-    ),
-    ("topics", "topics", "--describe"),
-    ("log directories", "log-dirs", "--describe"),
-    ("groups", "groups", "--list"),
-];
 
 /// Collect health, settings, metrics and logs for a bug report
 ///
@@ -60,7 +46,13 @@ pub(crate) struct Arguments {
         default_value = "localhost:9092"
     )]
     bootstrap_server: String,
-    /// The client properties for --bootstrap-server
+    /// Ask these controllers about the quorum and the features, instead of the brokers
+    #[arg(long, value_name = "HOST:PORT")]
+    bootstrap_controller: Option<String>,
+    /// The time limit for the cluster's answers
+    #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(u64).range(1000..=600_000))]
+    timeout_ms: u64,
+    /// The client properties
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
     /// A log of the server, or - for standard input; may be repeated [default: the journal of the unit ottla]
@@ -81,13 +73,14 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<ExitCode, String> {
     let failed = |error: io::Error| format!("{}: {error}", path.display());
     // Without the configuration, its secrets could not be recognized in the other parts.
     let settings = Settings::read(arguments)?;
-    let secrets = Secrets::of(settings.all_values());
-    let mut file = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&path)
-        .map_err(failed)?;
+    let secrets = settings.secrets();
+    if path.exists() {
+        return Err(format!("{} exists already", path.display()));
+    }
+    io.err.line(format_args!(
+        "Collecting. The cluster has {} s to answer.",
+        arguments.timeout_ms / 1000
+    ));
 
     let mut parts = vec![
         ("system".to_owned(), Ok(node::system(now))),
@@ -95,7 +88,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<ExitCode, String> {
         ("metrics".to_owned(), settings.metrics()),
     ];
     parts.extend(node::logs(&arguments.log));
-    parts.extend(tool_parts(arguments));
+    parts.extend(tools::parts(arguments));
 
     let mut text = String::new();
     for (name, part) in &parts {
@@ -112,6 +105,12 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<ExitCode, String> {
         }
         writeln!(text, "===== {} =====\n{content}", Escaped(name)).unwrap_or_default();
     }
+    let mut file = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&path)
+        .map_err(failed)?;
     file.write_all(text.as_bytes())
         .and_then(|()| file.sync_all())
         .map_err(failed)?;
@@ -122,68 +121,4 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<ExitCode, String> {
         path.display()
     ));
     Ok(ExitCode::from(if complete == parts.len() { 0 } else { 3 }))
-}
-
-/// The outputs of `check`, `health` and the [`TOOLS`].
-fn tool_parts(arguments: &Arguments) -> Vec<Part> {
-    let mut local = Vec::from_iter(
-        arguments
-            .overrides
-            .iter()
-            .map(|it| OsString::from(format!("--override={it}"))),
-    );
-    local.extend(arguments.file.iter().map(OsString::from));
-    let mut cluster = vec![
-        "--bootstrap-server".into(),
-        OsString::from(&arguments.bootstrap_server),
-    ];
-    cluster.extend(
-        arguments
-            .command_config
-            .iter()
-            .flat_map(|it| ["--command-config".into(), it.into()]),
-    );
-    let health = tool("health", &cluster, "", &[0, 3, 4]);
-    let mut parts = vec![
-        (
-            "check".to_owned(),
-            tool("check", &local, "--production", &[0, 1, 3, 4]),
-        ),
-        ("health".to_owned(), health),
-    ];
-    // All at once, since each may wait a minute for a broken cluster.
-    std::thread::scope(|scope| {
-        let cluster = &cluster;
-        let running = TOOLS.map(|(part, name, words)| {
-            (part, scope.spawn(move || tool(name, cluster, words, &[0])))
-        });
-        for (part, thread) in running {
-            parts.push((
-                part.to_owned(),
-                thread
-                    .join()
-                    .unwrap_or_else(|_| Err("its thread has panicked".to_owned())),
-            ));
-        }
-    });
-    parts
-}
-
-/// The output of one of this program's commands, which is an error unless its exit code is among `answers`.
-fn tool(name: &str, options: &[OsString], words: &str, answers: &[i32]) -> Result<String, String> {
-    let program = std::env::current_exe().map_err(|error| error.to_string())?;
-    let mut command = Command::new(program);
-    command
-        .arg(name)
-        .args(options)
-        .args(words.split_whitespace());
-    // A profile has been expanded into the options already.
-    command.env("OTTLA_PROFILE", "").stdin(Stdio::null());
-    let output = command.output().map_err(|error| error.to_string())?;
-    let text = node::head(&[output.stdout, output.stderr].concat()[..])
-        .map_err(|error| error.to_string())?;
-    match output.status.code().is_some_and(|it| answers.contains(&it)) {
-        true => Ok(text),
-        false => Err(text),
-    }
 }

@@ -100,7 +100,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
     )
     .concat();
     let others = format!(
-        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
+        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nplugin.option={MARK}\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
     );
     write(
         "log",
@@ -117,7 +117,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
         format!("broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}", server.directory().display()),
         format!("plugin.option={MARK}\nsasl.oauthbearer.token.endpoint.url=https://a:{MARK}@localhost/?b={MARK}"),
         "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider".to_owned(),
-        format!("listener.name.a.ssl.key.password=${{env:PROVIDED}}\nlistener.name.a.ssl.keystore.key=pasted\n{MARK}line"),
+        format!("listener.name.a.ssl.key.password=${{env:PROVIDED}}\nlistener.name.a.ssl.keystore.key=pasted\n{MARK}line\n{MARK}.line"),
     ]);
     write("server.properties", settings.join("\n"));
 

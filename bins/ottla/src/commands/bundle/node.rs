@@ -14,7 +14,10 @@ use ottla_config::{BrokerConfig, ConfigMap, Properties};
 use ottla_login::{System, TlsRole};
 use ottla_types::{Saturate, text::Escaped};
 
-use super::{Arguments, PART_MAX, Part, secrets};
+use super::{
+    Arguments, PART_MAX, Part,
+    secrets::{self, Secrets},
+};
 use crate::{commands::console::properties, environment::Environment, server};
 
 const METRICS_TIMEOUT: Duration = Duration::from_secs(15);
@@ -57,11 +60,9 @@ impl Settings {
         })
     }
 
-    pub(super) fn all_values(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.others
-            .iter()
-            .map(|(key, value)| (&**key, &**value))
-            .chain(self.client.iter())
+    pub(super) fn secrets(&self) -> Secrets {
+        let others = self.others.iter().map(|(key, value)| (&**key, &**value));
+        Secrets::of(others.chain(self.client.iter())).with_unknown(&self.given)
     }
 
     pub(super) fn text(&self) -> String {
@@ -112,7 +113,7 @@ impl Settings {
             let url =
                 format!("{scheme}://{host}:{port}/metrics?style=core,jmx,extra,ottla,process");
             match fetch(&url) {
-                Ok(text) => return Ok(text),
+                Ok(text) => return Ok(format!("# From {host}:{port}\n{text}")),
                 Err(error) => errors.push(format!("{scheme}://{host}:{port}/metrics: {error}")),
             }
         }

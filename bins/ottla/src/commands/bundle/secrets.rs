@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use ottla_config::{Key, Scope, find};
+use ottla_config::{ConfigMap, Key, Scope, find};
 use ottla_types::text::Escaped;
 
 const HIDDEN: &str = "[hidden]";
@@ -48,18 +48,23 @@ fn is_secret(name: &str) -> bool {
     known(name).map_or(looks_secret, Key::is_sensitive)
 }
 
+fn is_public(name: &str) -> bool {
+    ["super.users", "allow.everyone.if.no.acl.found"].contains(&name)
+        || known(name).is_some_and(|it| !it.is_sensitive())
+}
+
+/// Whether a setting may be the continuation of a secret, such as a line of a pasted key.
+fn is_stray(name: &str, value: &str) -> bool {
+    !is_public(name)
+        && known(name).is_none()
+        && (value.is_empty() || !name.contains('.') || name.contains(char::is_uppercase))
+}
+
 /// A setting as a line (S1).
 pub(super) fn setting(name: &str, value: &str) -> String {
-    let is_authorizers = ["super.users", "allow.everyone.if.no.acl.found"].contains(&name);
-    match known(name) {
-        key if is_authorizers || key.is_some_and(|it| !it.is_sensitive()) => {
-            format!("{name}={value}")
-        }
-        // The lines of a pasted key or JAAS entry look like names.
-        None if !name.contains('.') || name.contains(char::is_uppercase) => {
-            "[an unknown setting]".to_owned()
-        }
-        _ => format!("{name}={HIDDEN}"),
+    match is_stray(name, value) {
+        true => "[an unknown setting]".to_owned(),
+        false => format!("{name}={}", if is_public(name) { value } else { HIDDEN }),
     }
 }
 
@@ -93,6 +98,22 @@ impl Secrets {
                 .map(str::to_owned)
                 .collect(),
         )
+    }
+
+    /// Adds what S1 hides of the server's other settings, since a start script may print the whole file.
+    pub(super) fn with_unknown(mut self, settings: &ConfigMap) -> Self {
+        for (name, value) in settings.iter().filter(|it| !is_public(it.0)) {
+            if is_stray(name, value) && !name.is_empty() {
+                self.0
+                    .extend([name.clone(), format!("{name} is not a known")]);
+            }
+            if !value.is_empty() {
+                self.0.insert(format!("{name}={value}"));
+                self.0
+                    .extend((value.len() >= MIN_LENGTH).then(|| format!("={value}")));
+            }
+        }
+        self
     }
 
     /// The lines of `text` without secrets (S2, S3) and control characters.
