@@ -84,6 +84,14 @@ fn each_risk_is_named_until_its_item_is_accepted() {
             "risk listeners: Listener PLAINTEXT admits other machines",
         ),
         (
+            "listeners=PLAINTEXT://:0,CONTROLLER://127.0.0.1:0 --override inter.broker.listener.name=PLAINTEXT \
+             --override listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT \
+             --override listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
+             org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+            "risk listeners: Listener PLAINTEXT accepts unsigned",
+        ),
+        ("broker.rack=a", "one rack would stop the metadata quorum"),
+        (
             "broker.rack=a",
             "one rack would stop the writes to these topics: orders.",
         ),

@@ -92,7 +92,32 @@ impl Cluster<'_> {
             return Ok(None);
         }
         let is_idle = !node.is_running() && !node.scope.skips_storage;
-        if let Some(other) = cluster.nodes.iter().find(|it| it.id == id && is_idle) {
+        let other = cluster.nodes.iter().find(|it| it.id == id && is_idle);
+        // Without a quorum, the session of a dead broker never expires.
+        let earlier = node
+            .run
+            .image
+            .as_ref()
+            .and_then(|it| it.cluster().broker(node.config.identity.node_id));
+        let is_own = other.zip(earlier).is_some_and(|(other, earlier)| {
+            let mut advertised = node.config.listeners.effective_advertised();
+            earlier
+                .listeners
+                .iter()
+                .any(|it| it.host == other.host && i32::from(it.port) == other.port)
+                && advertised.any(|it| {
+                    i32::from(it.port) == other.port
+                        && it
+                            .host
+                            .as_ref()
+                            .is_none_or(|it| it.is_empty() || *it == other.host)
+                })
+        });
+        if is_own {
+            report.advise(Kind::Warning,
+format_args!("Broker {id} is still registered at this node's address, so it has just crashed, or the quorum has no leader."),
+"Start the node, unless another process serves that address. It registers when the old session has ended.");
+        } else if let Some(other) = other {
             report.advise(
                 Kind::Obstacle,
                 format_args!(

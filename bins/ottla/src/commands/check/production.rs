@@ -33,6 +33,16 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], rep
             "The production checklist, since the configuration has errors.",
         );
     }
+    // The checklist is meant for a running node.
+    report.remove(Kind::InUse);
+    // An obstacle may be a refused setting, whose default would be judged in its place.
+    let is_blocked = report.has(Kind::Obstacle);
+    if is_blocked {
+        report.add(
+            Kind::NotChecked,
+            "Whether the items of the checklist hold, since there are obstacles.",
+        );
+    }
     let [shared, own] = stored
         .map(|it| it.broker_settings.clone())
         .unwrap_or_default();
@@ -45,7 +55,7 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], rep
             report,
             name: format!("{item:?}").to_lowercase(),
             is_accepted: accepted.contains(item),
-            holds: true,
+            holds: !is_blocked,
         };
         match item {
             Item::Replication => redundancy::replication(&mut review),

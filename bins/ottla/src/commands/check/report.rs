@@ -76,6 +76,14 @@ impl Report {
         self.0.iter().filter(move |it| it.kind == kind)
     }
 
+    pub(super) fn remove(&mut self, kind: Kind) {
+        self.0.retain(|it| it.kind != kind);
+    }
+
+    pub(super) fn has(&self, kind: Kind) -> bool {
+        self.of(kind).next().is_some()
+    }
+
     pub(super) fn exit_code(&self) -> u8 {
         self.status().1
     }

@@ -82,16 +82,11 @@ fn volume(review: &mut Review<'_>, directory: &str) -> io::Result<()> {
             format_args!("Keep {MIN_FREE_PERCENT}% free: grow the volume, shorten the retention, or add a broker."),
         );
     }
-    let mounts = fs::read("/proc/self/mounts")?;
-    let mounts = String::from_utf8_lossy(&mounts);
-    let kind = file_system(&mounts, &path)
-        .ok_or_else(|| io::Error::other("its mount point is not listed"))?;
-    let fault = if VOLATILE.contains(&kind) {
-        format!("is on {kind}, which loses its files with a reboot or with the container")
+    let kind = file_system_of(&path)?;
+    let fault = if let Some(fault) = volatility(&path, &kind) {
+        fault
     } else if REMOTE.iter().any(|it| kind.starts_with(it)) {
         format!("is on {kind}, on which Ottla's locks and syncs are not tested")
-    } else if path.starts_with("/tmp") || path.starts_with("/var/tmp") {
-        "is in a temporary directory, which the system may clean".to_owned()
     } else if device(directory)? == device("/")? {
         "shares the root file system, so other programs can fill it and delay its syncs".to_owned()
     } else {
@@ -102,6 +97,24 @@ fn volume(review: &mut Review<'_>, directory: &str) -> io::Result<()> {
         "Give it a volume of its own, with XFS or ext4.",
     );
     Ok(())
+}
+
+/// The reason why the files at `path`, on a file system of this kind, may vanish.
+fn volatility(path: &Path, kind: &str) -> Option<String> {
+    if VOLATILE.contains(&kind) {
+        return Some(format!(
+            "is on {kind}, which loses its files with a reboot or with the container"
+        ));
+    }
+    (path.starts_with("/tmp") || path.starts_with("/var/tmp"))
+        .then(|| "is in a temporary directory, which the system may clean".to_owned())
+}
+
+fn file_system_of(path: &Path) -> io::Result<String> {
+    let mounts = fs::read("/proc/self/mounts")?;
+    file_system(&String::from_utf8_lossy(&mounts), path)
+        .map(str::to_owned)
+        .ok_or_else(|| io::Error::other("its mount point is not listed"))
 }
 
 /// The type of the file system that has `path`, by a table in the format of `/proc/self/mounts`.
@@ -119,15 +132,31 @@ fn file_system<'a>(mounts: &'a str, path: &Path) -> Option<&'a str> {
 /// Reviews a bucket that is a local directory.
 pub(super) fn bucket(review: &mut Review<'_>) {
     let url = review.config.text("ottla.tiering.url").unwrap_or_default();
-    let Some(path) = url.strip_prefix("file://") else {
+    let plugin = review.config.remote_store_properties();
+    let Some(path) = url
+        .strip_prefix("file://")
+        .or_else(|| plugin.get("storage.root").map(String::as_str))
+    else {
         return;
     };
-    match device(path) {
-        Ok(own) if directories(review).iter().any(|it| device(it).is_ok_and(|it| it == own)) => review.risk(
-            format_args!("The bucket {path} is on the volume of a log directory, so one failure destroys both."),
+    let fault = || -> io::Result<_> {
+        let (real, own) = (fs::canonicalize(path)?, device(path)?);
+        let is_shared = directories(review)
+            .iter()
+            .any(|it| device(it).is_ok_and(|it| it == own));
+        Ok(match is_shared {
+            true => {
+                Some("is on the volume of a log directory, so one failure destroys both".to_owned())
+            }
+            false => volatility(&real, &file_system_of(&real)?),
+        })
+    };
+    match fault() {
+        Ok(Some(fault)) => review.risk(
+            format_args!("The bucket {path} {fault}."),
             "Use an object store, or a volume of another machine.",
         ),
-        Ok(_) => {}
+        Ok(None) => {}
         Err(error) => review.not_checked(format_args!("The volume of the bucket {path}: {error}")),
     }
 }

@@ -35,12 +35,12 @@ pub(super) fn replication(review: &mut Review<'_>) {
     let default = review.number(MIN_ISR);
     review.topics(
         "These topics have fewer than three replicas",
-        "Add replicas with ottla reassign-partitions.",
+        "With three brokers, run: ottla balance --topics NAME --replication-factor 3 --execute",
         |_, it| it.replicas.iter().any(|it| it.len() < COPIES),
     );
     review.topics(
         "These topics set min.insync.replicas=1, so a write may exist on one disk only",
-        "Set it to 2 with ottla configs.",
+        "Once they have three replicas, run: ottla configs --alter --topic NAME --add-config min.insync.replicas=2",
         |_, it| min_isr(it, 2) < 2,
     );
     review.topics(
@@ -96,7 +96,7 @@ fn defaults(review: &mut Review<'_>) {
     if review.number(MIN_ISR) < 2 {
         review.risk(
             "The default of min.insync.replicas is 1, so an acknowledged write may exist on one disk only.",
-            "Set it to 2 before the first start. Later, run: ottla configs --alter --broker-defaults --add-config min.insync.replicas=2",
+            "Set it to 2 before the first start. Later, once all topics have three replicas, run: ottla configs --alter --broker-defaults --add-config min.insync.replicas=2",
         );
     }
 }
@@ -132,7 +132,7 @@ pub(super) fn racks(review: &mut Review<'_>) {
         );
     }
     let voters = Vec::from_iter(review.node.run.voters.iter().map(|it| it.0));
-    if voters.len() >= COPIES && survivors(&voters, &racks) * 2 <= voters.len() {
+    if !voters.is_empty() && survivors(&voters, &racks) * 2 <= voters.len() {
         review.risk(
             "The loss of one rack would stop the metadata quorum.",
             "Spread the voters over three racks.",
@@ -151,14 +151,15 @@ pub(super) fn racks(review: &mut Review<'_>) {
     );
 }
 
-/// The number of `nodes` that remain after the loss of their most common rack. Pure controllers register no rack.
+/// The number of `nodes` that remain after the loss of their most common rack. Dedicated controllers register no rack, so each
+/// counts as one.
 fn survivors(nodes: &[i32], racks: &BTreeMap<i32, Option<String>>) -> usize {
     let known = || nodes.iter().filter_map(|it| racks.get(it));
     nodes.len()
         - known()
             .map(|rack| known().filter(|it| *it == rack).count())
             .max()
-            .unwrap_or(0)
+            .unwrap_or_else(|| nodes.len().min(1))
 }
 
 #[cfg(test)]
@@ -171,7 +172,7 @@ mod tests {
             BTreeMap::from_iter((1..).zip(["a", "a", "b", "c"].map(|it| Some(it.to_owned()))));
         assert_eq!(
             [[1, 2, 3], [1, 3, 4], [7, 8, 9]].map(|it| survivors(&it, &racks)),
-            [1, 2, 3]
+            [1, 2, 2]
         );
     }
 }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use ottla_config::BrokerConfig;
 use ottla_types::system_topics::SystemTopic;
 
 use super::Review;
@@ -26,6 +27,10 @@ pub(super) fn listeners(review: &mut Review<'_>) {
             protocol.uses_sasl() || needs_certificate,
             protocol.uses_tls(),
         ) {
+            _ if protocol.uses_sasl() && accepts_unsigned_tokens(config, name) => {
+                review.risk(format_args!("Listener {name} accepts unsigned OAuth tokens, so anyone can log in as any user."), "Verify the tokens; see guide/security.md.");
+                continue;
+            }
             (true, true) => continue,
             (true, false) => "is not encrypted",
             (false, true) => "admits other machines without authentication",
@@ -77,6 +82,14 @@ pub(super) fn listeners(review: &mut Review<'_>) {
             review.risk(message, remedy);
         }
     }
+}
+
+fn accepts_unsigned_tokens(config: &BrokerConfig, listener: &str) -> bool {
+    let prefix = format!("listener.name.{}.", listener.to_lowercase());
+    config.sasl().properties.iter().any(|(key, value)| {
+        (key.starts_with(&prefix) || key.starts_with("sasl."))
+            && value.contains("OAuthBearerUnsecuredValidatorCallbackHandler")
+    })
 }
 
 fn is_loopback(host: &str) -> bool {
