@@ -65,19 +65,30 @@ is_formatted() {
 
 # Prints the data directory of a node that names none. The argument is the one that Apache's image would use.
 default_directory() {
-  if [[ ${#with_data[@]} -gt 1 ]]; then
-    refuse "Both ${with_data[0]} and ${with_data[1]} have data, or cannot be read. Set KAFKA_LOG_DIRS to one of them."
-  elif [[ ${#with_data[@]} == 1 ]]; then
-    echo "${with_data[0]}"
+  local directory found=()
+  for directory in "${with_data[@]}"; do
+    [[ $directory -ef $(setting metadata.log.dir) ]] || found+=("$directory")
+  done
+  if [[ ${#found[@]} -gt 1 ]]; then
+    refuse "Both ${found[0]} and ${found[1]} have data, or cannot be read. Set KAFKA_LOG_DIRS to one of them."
+  elif [[ ${#found[@]} == 1 ]]; then
+    echo "${found[0]}"
   elif [[ -d $1 ]]; then
     echo "$1"
   elif mountpoint -q /bitnami || mountpoint -q $bitnami || mountpoint -q $bitnami/data; then
     echo $bitnami/data
-  elif [[ ${#file[@]} == 0 ]]; then
-    echo $volume
-  else
+  elif [[ ${file[*]} == /mnt/shared/* ]] && { [[ ! -w $volume ]] || mountpoint -q /tmp; }; then
     echo "$1"
+  else
+    echo $volume
   fi
+}
+
+# Whether the user has named the data directories. The line in the image's own files yields to a mount at the argument.
+names_directories() {
+  local paths
+  paths=$(setting log.dirs || setting log.dir) &&
+    [[ $(variable log.dirs) || ${file[*]} != /etc/kafka/* || $paths != "$volume" || ! -d $1 ]]
 }
 
 # Exports the default configuration, so that the server runs without a file, as it does with the user's own variables.
@@ -112,7 +123,7 @@ for directory in "${usual_directories[@]}"; do
   if may_have_data "$directory"; then with_data+=("$directory"); fi
 done
 
-if [[ ! $(setting log.dirs || setting log.dir) ]]; then
+if ! names_directories $apache_directory; then
   KAFKA_LOG_DIRS=$(default_directory $apache_directory)
   export KAFKA_LOG_DIRS
 elif [[ ${#with_data[@]} -gt 0 ]] && ! is_formatted; then

@@ -114,6 +114,28 @@ def existing_data(network: Network, image: Image) -> str:
     return f"{next(numbers) - 1} containers used the data or refused to start"
 
 
+def new_data(network: Network, image: Image) -> str:
+    """A node without `log.dirs` formats the mounted volume, and starts from it again."""
+    cases = [
+        (KRAFT, "/mnt/shared/config/server.properties", ">", DIRECTORIES[0]),
+        (KRAFT, "/mnt/shared/config/server.properties", ">", "/tmp"),
+        (KRAFT, "/opt/bitnami/kafka/config/server.properties", ">", DIRECTORIES[0]),
+        (KRAFT, "/etc/kafka/kafka.properties", ">", DIRECTORIES[0]),
+        (KRAFT, "/etc/kafka/kafka.properties", ">>", "/tmp/kafka-logs"),
+        ({}, "/etc/kafka/docker/server.properties", ">>", "/tmp/kraft-combined-logs"),
+        (KRAFT | {"KAFKA_METADATA_LOG_DIR": "/tmp/kraft-controller-logs"}, "/dev/null", ">", DIRECTORIES[0]),
+    ]
+    for number, (environment, file, redirection, target) in enumerate(cases):
+        data = image.volume(network.work / f"data-{number}").source
+        node = Container(network, image, f"kafka-{number}", environment, [Volume(data, target)])
+        node.machine.login().run("sh", "-c", f"echo num.partitions=2 {redirection}{file}")
+        for _ in range(2):
+            node.start().wait_for(STARTED)
+            node.server.stop()
+            expect(any(data.rglob("meta.properties")), f"with {file}, the data is in the volume at {target}")
+    return f"the data is in the volume in {len(cases)} configurations"
+
+
 def _expect_refusal(node: Container, text: str, command: Sequence[str] = ()) -> None:
     node.start(*command).wait(1)
     expect(text in node.server.output(), f"the error names {text}: {node.server.output()}")
