@@ -108,6 +108,10 @@ def warnings() -> str:
         notes = helm("install", values, "--dry-run=client").partition("\nNOTES:")[2]
         named = [line.split()[3] for line in notes.splitlines() if line.startswith("WARNING: The listener")]
         expect(named == expected, f"the notes for {values!r} warn of {expected}: {notes}")
+    for kind in ("ClusterIP", "NodePort", "LoadBalancer"):
+        notes = helm("install", f"{{service: {{type: {kind}}}, schemaRegistry: {{enabled: true}}}}", "--dry-run=client")
+        for part in ("CLIENT has no login and no encryption: everyone", "and the schema registry outside Kubernetes"):
+            expect((part in notes) == (kind != "ClusterIP"), f"the notes for {kind} have {part!r} only if the Service is published")
     return f"the notes name each listener without a login, in {len(cases)} configurations"
 
 

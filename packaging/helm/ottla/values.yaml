@@ -70,7 +70,7 @@ external:
 
 # The Service of the listener CLIENT and the schema registry.
 service:
-  # Empty means ClusterIP.
+  # Empty means ClusterIP. Another type opens both outside Kubernetes, even without a login.
   type: ""
   annotations: {}
 

@@ -22,6 +22,11 @@ true
 {{- include "ottla.text" (list "scram.existingSecret" (dig "existingSecret" "" (.Values.scram | default dict))) -}}
 {{- end -}}
 
+{{/* Not empty if the Service of the listener CLIENT can be reached from outside Kubernetes. */}}
+{{- define "ottla.publishesService" -}}
+{{- if ne "ClusterIP" ((.Values.service).type | default "ClusterIP") }}true{{ end -}}
+{{- end -}}
+
 {{/* A line for each listener that has no login or no encryption. */}}
 {{- define "ottla.listenerWarnings" -}}
 {{- $settings := include "ottla.givenSettings" . | fromJson -}}
@@ -38,7 +43,8 @@ true
 {{- range $name := $names -}}
 {{- $protocol := get $protocols $name -}}
 {{- $clientAuth := dig (printf "listener.name.%s.ssl.client.auth" (lower $name)) (get $settings "ssl.client.auth") $settings -}}
-{{- $who := ternary "everyone who reaches it" "every pod that reaches it" (eq $name "EXTERNAL") -}}
+{{- $isOutside := or (eq $name "EXTERNAL") (and (eq $name "CLIENT") (eq "true" (include "ottla.publishesService" $))) -}}
+{{- $who := ternary "everyone who reaches it" "every pod that reaches it" $isOutside -}}
 {{- if and (has $name (list "INTERNAL" "CONTROLLER")) (eq "true" (include "ottla.hasNetworkPolicy" $)) -}}
 {{- $who = "unless the network plugin enforces the NetworkPolicy, every pod" -}}
 {{- end -}}
