@@ -17,6 +17,7 @@ from lab import process
 from lab.apache import cache_folder
 from lab.packages import (
     archive,
+    chart_scripts,
     chart_values,
     compose,
     deb,
@@ -91,6 +92,7 @@ class Run:
         self._with_image("other-images", "Confluent's commands", other_images.confluent)
         self._with_image("other-images", "Bitnami's commands", other_images.bitnami)
         self._with_image("other-images", "existing data", other_images.existing_data)
+        self._with_image("other-images", "new data", other_images.new_data)
         for name, module in testcontainers.MODULES.items():
             self._with_image("testcontainers", name, partial(testcontainers.start, module=module))
         for mode in ("default", "kraft"):
@@ -103,6 +105,8 @@ class Run:
         self._row("helm", "plain values", chart_values.plain_values)
         self._row("helm", "warnings", chart_values.warnings)
         self._row("helm", "network policy", chart_values.network_policy)
+        self._with_image("helm", "updater", chart_scripts.updater)
+        self._with_image("helm", "scale check", chart_scripts.scale_check)
         self._with_image("helm", "a secured release", helm.secured)
         self._with_image("helm", "three nodes", partial(helm.cluster, controllers=3, brokers=0))
         self._with_image("helm", "a controller and two brokers", partial(helm.cluster, controllers=1, brokers=2))

@@ -68,5 +68,5 @@ tool() (
   output=$(ottla "$@" --output json --bootstrap-server "${CHART_BOOTSTRAP?}" --command-config "${CHART_COMMAND_CONFIG:-/run/ottla/client.properties}") || status=$?
   # The exit code of `health` repeats the verdict in its output.
   [[ $status == 0 || ($1 == health && -n $output) ]] || exit "$status"
-  printf '%s\n' "$output"
+  print_answer "ottla $1" "$output"
 )

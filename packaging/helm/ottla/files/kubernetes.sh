@@ -3,6 +3,12 @@
 set -euo pipefail
 shopt -s inherit_errexit
 
+# Takes SOURCE ANSWER, and prints the answer or fails if it is empty. jq would accept an empty input, and find no fault in it.
+print_answer() {
+  [[ $2 =~ [^[:space:]] ]] || { echo "$1 gave no answer." >&2 && return 1; }
+  printf '%s\n' "$2"
+}
+
 # Prints the response to METHOD PATH [BODY], or fails with the server's reason. The body of a PATCH is a merge patch.
 kubernetes() {
   local account=/var/run/secrets/kubernetes.io/serviceaccount host=${KUBERNETES_SERVICE_HOST?} type=json response
@@ -12,7 +18,7 @@ kubernetes() {
   if response=$(printf 'Authorization: Bearer %s\n' "$(<$account/token)" |
     curl --silent --show-error --fail-with-body --max-time 30 --noproxy '*' --cacert $account/ca.crt --header @- \
       --header "Content-Type: application/$type" --request "$1" ${3:+--data-raw "$3"} "https://$host:${KUBERNETES_SERVICE_PORT?}$2"); then
-    printf '%s\n' "$response"
+    print_answer "$1 $2" "$response"
   else
     echo "$1 $2 failed: $(jq --raw-output --raw-input --slurp '(fromjson? | .message) // .' <<<"$response")" >&2
     return 1

@@ -24,6 +24,7 @@ pods_of() {
         gone: (. == null or .metadata.deletionTimestamp != null),
         ready: any(.status.conditions[]?; .type == "Ready" and .status == "True"),
         running: any(.status.containerStatuses[]?; .name == "ottla" and .state.running != null),
+        serving: any(.status.containerStatuses[]?; .name == "ottla" and .ready),
         settled: ($set.status.availableReplicas == $set.spec.replicas),
         outdated: (.metadata.labels["controller-revision-hash"] != $set.status.updateRevision and ($voter or env.CHART_HOLD_BROKERS != "true"))
       })'
@@ -36,10 +37,11 @@ obstacle() {
   [[ -n $id && ${CHART_CONTROLLERS?}+${CHART_BROKERS?} != 1+0 ]] || return 0
   tool health --can-stop "$id" --timeout-ms 10000 | jq --raw-output --argjson pod "$1" --argjson pods "$2" '
     def found(causes): any(.findings[]; .cause | IN(causes));
-    # A pod that is not ready may still vote, or lead partitions.
+    # Without an answer, only the probes of the servers count: a sidecar can also make a pod unready.
+    def has_no_quorum: found("quorum-lost") or (found("no-broker") and all($pods[] | select(.voter); .gone or (.serving | not)));
+    # A pod that is not ready may still vote, or lead partitions. Only a new voter can restore the quorum, which a broker needs to start.
     def is_out: ($pod.ready | not) and (.health |
-      found("quorum-lost")
-      or (found("no-broker") and all($pods[]; .voter and .ready | not))
+      ($pod.voter and has_no_quorum)
       or (.voters != null and all(.voters.answering[]; . != $pod.id) and all(.brokers[]; .id != $pod.id or .state == "down")));
     # Every replica and voter works, so waiting cannot change the answer.
     def is_final: .notes == [] and (.health | .partitions.offline == 0 and .partitions.underReplicated == 0
