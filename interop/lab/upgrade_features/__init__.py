@@ -1,0 +1,1 @@
+"""The scenario upgrade-features: a rolling upgrade with security, schemas, tiered storage and the backup."""
