@@ -37,6 +37,9 @@ pub(super) fn check(seen: &Observations) -> Report {
             }
         }
     }
+    if !unchecked.is_empty() && !seen.brokers.keys().any(|id| seen.answers(*id)) {
+        report.skipped = Some("The brokers' services were not checked.".to_owned());
+    }
     check_problems(&mut report, &reports);
     check_clocks(&mut report, &reports, seen.at_ms);
     let count = report

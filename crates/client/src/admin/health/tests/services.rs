@@ -119,3 +119,10 @@ fn a_broker_without_the_clients_listener_is_not_called_down() {
         "Failing: broker 2 is not listed on this listener."
     );
 }
+
+#[test]
+fn services_are_not_healthy_if_no_broker_answers() {
+    let mut seen = cluster();
+    (1..=3).for_each(|id| seen.pause(id));
+    assert_contains(&seen.health().to_string(), "services were not checked");
+}
