@@ -128,8 +128,8 @@ impl Store {
                 .is_none()
         {
             warn!(
-                "The schema registry cannot protect the topic {name} and its ids against a deletion. That needs Ottla's \
-                 controllers, and AlterConfigs on the topic. {cause}"
+                "The schema registry cannot protect the topic {name} and its ids against a deletion. That needs Ottla 0.1.1 \
+                 or later on the controllers, and AlterConfigs on the topic. {cause}"
             );
         } else {
             debug!("The schema registry cannot claim the topic {name} yet: {cause}");
