@@ -239,12 +239,7 @@ impl Broker {
         }
         guard.0 = None;
         admin.set_serving();
-        let id = config.identity.node_id.0;
-        if config.text("zookeeper.connect").is_some() {
-            // Scripts for brokers with ZooKeeper wait for this line.
-            info!("[KafkaServer id={id}] started");
-        }
-        info!("[KafkaRaftServer nodeId={id}] Kafka Server started");
+        log_started(config);
         Ok(Self {
             addresses,
             running,
@@ -337,6 +332,15 @@ impl Broker {
     pub(crate) const fn failure(&self) -> &Failure {
         &self.running.dispatch.failed
     }
+}
+
+fn log_started(config: &BrokerConfig) {
+    let id = config.identity.node_id.0;
+    if config.text("zookeeper.connect").is_some() {
+        // Scripts for brokers with ZooKeeper wait for this line.
+        info!("[KafkaServer id={id}] started");
+    }
+    info!("[KafkaRaftServer nodeId={id}] Kafka Server started");
 }
 
 /// Reads the credentials, keys and stores of the static configuration.

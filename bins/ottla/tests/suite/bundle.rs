@@ -53,6 +53,20 @@ fn secrets() -> Vec<(String, String)> {
         .collect()
 }
 
+/// Log lines that a start script, or a fault of the server, might print.
+fn leaks() -> String {
+    let leaks = Vec::from_iter(
+        secrets()
+            .into_iter()
+            .map(|it| format!("[1] WARN It is {}.\n", it.1)),
+    )
+    .concat();
+    let others = format!(
+        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nplugin.option={MARK}\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
+    );
+    leaks + &others
+}
+
 #[test]
 fn a_bundle_has_all_parts_and_no_secret_or_record() {
     let (work, data, admin) = (
@@ -92,22 +106,9 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
         "configs --alter --broker 1 --add-config plugin.password={MARK},log.cleaner.threads=2"
     )));
 
-    // The log has what a start script, or a fault of the server, might print.
-    let leaks = Vec::from_iter(
-        secrets()
-            .into_iter()
-            .map(|it| format!("[1] WARN It is {}.\n", it.1)),
-    )
-    .concat();
-    let others = format!(
-        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nplugin.option={MARK}\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
-    );
     write(
         "log",
-        format!(
-            "{leaks}{others}{}\n",
-            server.wait_for("Kafka Server started")
-        ),
+        format!("{}{}\n", leaks(), server.wait_for("Kafka Server started")),
     );
     write(
         "client",
