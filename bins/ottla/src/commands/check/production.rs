@@ -53,7 +53,11 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], rep
             config: &config,
             stored,
             report,
-            name: format!("{item:?}").to_lowercase(),
+            name: item
+                .to_possible_value()
+                .unwrap_or_default()
+                .get_name()
+                .to_owned(),
             is_accepted: accepted.contains(item),
             holds: !is_blocked,
         };
