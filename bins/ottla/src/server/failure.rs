@@ -33,7 +33,7 @@ pub(super) fn is_permanent(error: &StartError) -> bool {
         | StartError::Unsupported(_)
         | StartError::Tls { .. }
         | StartError::Tiering { .. } => true,
-        // These two have their cause only as text.
+        // SASL and admin listener errors have their cause only as text.
         StartError::Sasl(error) => !error.key.contains("jwks") && !error.reason.contains("://"),
         StartError::Admin { reason, .. } => {
             !reason.contains("os error") && !reason.contains("lookup")

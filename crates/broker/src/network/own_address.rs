@@ -59,6 +59,7 @@ impl OwnAddress {
             return Ok(vec![bound]);
         }
         // The target is also the source of the connection, and ACLs may name the advertised host.
+        // A failed lookup is no error: the name may exist only outside, and loopback works then.
         let advertised = names::resolve_first(host, port).ok();
         let local = advertised.filter(|it| UdpSocket::bind((it.ip(), 0)).is_ok());
         Ok(vec![

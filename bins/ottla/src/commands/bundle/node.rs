@@ -109,7 +109,7 @@ impl Settings {
         };
         let (scheme, mut errors) = (if config.admin.tls { "https" } else { "http" }, Vec::new());
         for host in hosts {
-            // The other styles repeat the same values.
+            // The omitted naming styles repeat the same values under other names.
             let url =
                 format!("{scheme}://{host}:{port}/metrics?style=core,jmx,extra,ottla,process");
             match fetch(&url) {

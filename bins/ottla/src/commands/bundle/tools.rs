@@ -46,7 +46,7 @@ pub(super) fn parts(arguments: &Arguments) -> Vec<Part> {
         .bootstrap_controller
         .as_deref()
         .map_or(brokers, |it| ("--bootstrap-controller", it));
-    // These two report what they could not reach, so their own limits must end first.
+    // `health` and `check` report what they could not reach, so their own limits must end first.
     let health = line("health", brokers, &format!("--timeout-ms {}", limit_ms / 2));
     let mut check = line(
         "check",

@@ -66,7 +66,7 @@ fn device(path: &str) -> io::Result<u64> {
 fn volume(review: &mut Review<'_>, directory: &str) -> io::Result<()> {
     let path = existing(directory)?;
     let space = rustix::fs::statvfs(&path)?;
-    // As in df, reserved blocks count neither as used nor as free.
+    // Reserved blocks count neither as used nor as free, as in df.
     let usable = space
         .f_blocks
         .saturating_sub(space.f_bfree)
