@@ -3,7 +3,8 @@
 //!
 //! Every record gets the next offset, and keeps it. The log is a directory of segment files; old
 //! records are deleted by age, by size or on demand. Nothing runs in the background: this crate has
-//! no threads, clock or network. One [`Log`] can be shared by any number of threads.
+//! no threads, clock or network, except that the real file system frees large deleted files on a short-lived thread.
+//! One [`Log`] can be shared by any number of threads.
 //!
 //! Start with [`Log::open_dir`], [`Log::append`], [`Log::flush`] and [`Log::replay`]. The crate's
 //! README has a complete program.
