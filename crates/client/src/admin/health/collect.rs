@@ -134,6 +134,7 @@ impl Monitor {
             known,
             lists_replicas,
             known_from: eighths(1),
+            control_interval: self.limit / 8,
             fenced_until: eighths(2),
             until: eighths(5),
         };

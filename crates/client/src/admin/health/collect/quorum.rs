@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     pool::{Address, Pool},
-    survey::{POLL_INTERVAL, Survey, describe_quorum},
+    survey::{POLL_INTERVAL, Survey, describe_quorum, too_slow},
     topics::Source,
 };
 use crate::{
@@ -23,6 +23,8 @@ use crate::{
 
 /// The time without a fetch after which a node is not waited for. An idle node fetches every 500 ms.
 const SILENCE_MS: i64 = 2500;
+/// The shortest watch in which the absence of a fetch is evidence of a fault.
+const LEAST_WATCH_MS: i64 = 750;
 
 pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> QuorumView {
     let answers = survey.quorums.iter();
@@ -58,7 +60,16 @@ pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> Qu
             },
         }
     }
-    view(first, latest)
+    match is_conclusive(first, &latest, &brokers) {
+        true => view(first, latest),
+        false => QuorumView::Skipped(too_slow("Its leader")),
+    }
+}
+
+/// Whether every working node has had the time to fetch.
+fn is_conclusive(first: &Quorum, latest: &Quorum, brokers: &[i32]) -> bool {
+    is_settled(first, latest, brokers)
+        || latest.received_at_ms.saturating_sub(first.received_at_ms) >= LEAST_WATCH_MS
 }
 
 fn view(first: &Quorum, latest: Quorum) -> QuorumView {
@@ -172,7 +183,7 @@ mod tests {
             high_watermark: 100,
             voters,
             observers: Vec::new(),
-            received_at_ms: 0,
+            received_at_ms: now,
         }
     }
 
@@ -199,6 +210,15 @@ mod tests {
         assert!(is_settled(&at(10_000), &at(10_100), &[1, 2]));
         assert!(!is_settled(&at(10_000), &at(10_100), &[4]));
         assert!(is_settled(&at(10_000), &at(12_500), &[4]));
+    }
+
+    #[test]
+    fn a_watch_between_two_fetches_proves_no_silence() {
+        let at = |now| quorum(1, now, [(Some(9_990), 100); 2]);
+        assert!(!is_conclusive(&at(10_000), &at(10_300), &[]));
+        assert!(is_conclusive(&at(10_000), &at(11_000), &[]));
+        let fetched = quorum(1, 10_100, [(Some(10_050), 100); 2]);
+        assert!(is_conclusive(&at(10_000), &fetched, &[]));
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! The first phase of a check: finds the brokers, and asks each of them for the quorum and its log directories.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::{
     FutureExt as _, StreamExt as _,
-    future::{BoxFuture, join},
+    future::{BoxFuture, Either, join, select},
     stream::FuturesUnordered,
 };
 use ottla_protocol::{
@@ -39,6 +39,8 @@ pub(super) struct Plan {
     pub(super) lists_replicas: bool,
     /// The time from which `known` is tried in addition to the bootstrap addresses.
     pub(super) known_from: Instant,
+    /// The pause before each request that tests whether a broker with overdue answers is responsive.
+    pub(super) control_interval: Duration,
     /// The deadline for the first answer of a fenced broker, which is probably down.
     pub(super) fenced_until: Instant,
     pub(super) until: Instant,
@@ -178,9 +180,44 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
             services(&reply),
         ))
     };
-    let (quorum, directories) =
-        join(describe_quorum(pool, &address, plan.until), directories).await;
-    Event::Described(id, quorum, Box::new(directories))
+    let questions = pin!(join(
+        describe_quorum(pool, &address, plan.until),
+        directories
+    ));
+    let control = pin!(is_responsive(pool, plan, &address));
+    let ((quorum, directories), is_responsive) = match select(questions, control).await {
+        Either::Left((answers, _)) => (answers, false),
+        Either::Right((is_responsive, questions)) => (questions.await, is_responsive),
+    };
+    let explain = |error| match error {
+        ClientError::Timeout(_) if !is_responsive => too_slow(&format!("Broker {id}")),
+        error => error,
+    };
+    Event::Described(
+        id,
+        quorum.map_err(explain),
+        Box::new(directories.map_err(explain)),
+    )
+}
+
+/// Whether a broker keeps answering requests that need neither a disk nor the controller. Only then does the timeout
+/// of another request point to one of those, and not to an overloaded machine or a slow network.
+async fn is_responsive(pool: &Pool, plan: &Plan, address: &Address) -> bool {
+    for _ in 0..2 {
+        sleep(plan.control_interval).await;
+        if pool.with(address, plan.until, greet).await.is_err() {
+            return false;
+        }
+    }
+    true
+}
+
+/// The reason for skipping a check for which `subject` has left too little time.
+pub(super) fn too_slow(subject: &str) -> ClientError {
+    let text = format!(
+        "{subject} answered too slowly. Check the load of the machines, or raise --timeout-ms of ottla health."
+    );
+    ClientError::Config(text.into())
 }
 
 /// The health report in a DescribeLogDirs response, if it has one.

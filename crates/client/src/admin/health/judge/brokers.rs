@@ -137,6 +137,10 @@ fn is_unreachable(seen: &Observations, broker: i32) -> Finding {
         ))
     });
     let advice = match seen.quorum.progress(broker) {
+        None if !seen.brokers.keys().any(|id| seen.answers(*id)) => {
+            "A bootstrap address has answered, but no advertised one. Unless the machines are overloaded, check that \
+             this client can reach the addresses in advertised.listeners."
+        }
         None | Some(Progress::Silent) => "Check its process, its host and the network.",
         Some(_) => {
             "It has contact with the quorum. Unless it is starting, check its advertised.listeners, and the network \

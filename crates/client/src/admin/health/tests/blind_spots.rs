@@ -108,4 +108,9 @@ fn a_single_check_that_was_not_made_is_unknown() {
     }
     assert_eq!(status(&seen, Check::Certificates), Status::Unknown);
     assert!(!seen.health().has_log_dirs());
+    seen.quorum = QuorumView::Skipped(timeout());
+    assert_contains(
+        &seen.health().to_string(),
+        "A bootstrap address has answered, but no advertised one.",
+    );
 }
