@@ -169,12 +169,16 @@ class Shell:
     def expect(self, command: str, shown: str, patience_s: int) -> None:
         self.commands += 1
         deadline = time.monotonic() + patience_s
+        results = []
         while True:
             code, output = self._run(command)
             if code == 0 and matches(shown, output):
                 return
+            results.append(f"ended with code {code}, and printed{process.last_lines(output, 20)}")
             if time.monotonic() > deadline:
-                raise Failure(f"`{command}` ended with code {code}, and printed{process.last_lines(output, 20)}")
+                # The first run of a command that changes something has the cause.
+                first = "" if results[0] == results[-1] else f"\nIts first run {results[0]}"
+                raise Failure(f"`{command}` {results[-1]}{first}")
             time.sleep(1)
 
     def _run(self, command: str) -> tuple[int, str]:
