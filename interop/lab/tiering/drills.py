@@ -103,7 +103,11 @@ class Drills:
             shutil.rmtree(place.data)
             shutil.rmtree(self._cluster.metadata_directory(id))
         self._cluster.create()
-        self._follow("A lost cluster")
+        # The producer ran until the end, so segments may be newer than the last backup. The restore must report no other loss.
+        self._follow("A lost cluster", ALLOWED_EXIT="3")
+        for line in (self._work / "guide.log").read_text().splitlines():
+            if re.search("(MISSING|DAMAGED|BLOCKED):", line) and "after this backup" not in line:
+                raise Failure(f"the restore reports a loss: {line}")
         return saved
 
     def check(self, saved: set[str]) -> str:
@@ -126,11 +130,11 @@ class Drills:
         return f"the counts agree with {len(records)} input records, which include all {len(saved)} that had to survive"
 
     def _follow(self, heading: str, **variables: str) -> None:
-        """Runs the first block of commands under a heading of the guide. Each must exit with 0."""
+        """Runs the first block of commands under a heading of the guide. Each must exit with 0 or `ALLOWED_EXIT`."""
         section = GUIDE.read_text().partition(f"### {heading}\n")[2].partition("\n##")[0]
         if not (block := re.search(r"```sh\n(.*?)```", section, re.DOTALL)):
             raise Failure(f"{GUIDE.name} has no commands under {heading!r}")
-        script = f'ottla() {{ echo "\\$ ottla $*"; "$OTTLA" "$@"; }}\n{block[1]}'
+        script = f'ottla() {{ echo "\\$ ottla $*"; "$OTTLA" "$@" || {{ code=$?; [ $code = "${{ALLOWED_EXIT:-}}" ] || return $code; }}; }}\n{block[1]}'
         environment = os.environ | variables | {"B": self._cluster.bootstrap, "OTTLA": str(self._ottla)}
         with (self._work / "guide.log").open("ab") as log:
             process.run(["bash", "-ec", script], PATIENCE_S, stdout=log, env=environment, cwd=self._work)
