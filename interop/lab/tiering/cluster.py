@@ -48,6 +48,7 @@ rlmm.config.remote.log.metadata.topic.num.partitions={metadata_partitions}
 remote.log.manager.task.interval.ms=1000
 log.retention.check.interval.ms=1000
 log.initial.task.delay.ms=1000
+ottla.deleted.topic.retention.ms=5000
 """
 # Small segments, which leave the disk as soon as they are uploaded. `segment.bytes` cannot be below 1 MiB.
 TIERED = {"remote.storage.enable": "true", "internal.segment.bytes": "65536", "index.interval.bytes": "1024", "retention.ms": "-1",

@@ -156,7 +156,7 @@ class Azurite(Store):
         """Only settings of Aiven's plugin."""
         azure = [f"container.name={BUCKET}", f"account.name={USER}", f"account.key={self._key}", f"upload.block.size={PART_BYTES}",
                  f"endpoint.url=http://127.0.0.1:{port or self.port}/{USER}"]
-        return ["remote.log.storage.system.enable=true", "ottla.deleted.topic.retention.ms=0",
+        return ["remote.log.storage.system.enable=true",
                 f"remote.log.storage.manager.class.name={PLUGIN}.RemoteStorageManager",
                 f"rsm.config.key.prefix={PREFIX}", "rsm.config.chunk.size=4194304",
                 f"rsm.config.storage.backend.class={PLUGIN}.storage.azure.AzureBlobStorage",
