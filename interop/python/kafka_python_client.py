@@ -35,6 +35,9 @@ class Member:
             enable_auto_commit=False,
             heartbeat_interval_ms=300,
         )
+        # A leader without metadata joins a second time. kafka-python 3.0 never completes that join if a poll ends during it.
+        if not self.consumer.partitions_for_topic(topic):
+            raise SystemExit(f"the metadata has no partitions of {topic}")
 
     def assigned(self):
         return self.consumer.assignment()
