@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
 import time
 from collections import Counter
@@ -90,9 +91,16 @@ class Comparison:
             self.counts["refused only by Ottla for a future nbf"] += 1
         elif of_ottla is None and self.has_no_name(login):
             self.counts["refused only by Ottla for a null or empty name"] += 1
+        elif of_ottla is None and self.tests_missing_item(login):
+            self.counts["refused only by Ottla for an index beyond a list"] += 1
         else:
             self.faults.append(f"Apache Kafka {of_apache!r}, Ottla {of_ottla!r}: {login.way[:40]!r} with {self.sets[login.listener]}, "
                                f"{claims}, {login.token.user_info}")
+
+    def tests_missing_item(self, login: Login) -> bool:
+        """Whether the claim check tests that an item of an empty list exists, which Strimzi finds true."""
+        conditions = re.split(r"&&|\|\|", self.sets[login.listener].get("custom.claim.check", ""))
+        return login.token.claims.get("p") == [] and any(it.strip(" !()") == "@.p[0]" for it in conditions)
 
     def has_no_name(self, login: Login) -> bool:
         """Whether Strimzi reads the user name from a claim that is null, or from a `sub` without text."""
