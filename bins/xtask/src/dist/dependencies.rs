@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use serde_json::{Value, json};
@@ -61,8 +62,15 @@ fn name_and_version(line: &str) -> Option<(&str, &str)> {
     Some((words.next()?, words.next()?.strip_prefix('v')?))
 }
 
+/// The version of the compiler, and so of the standard library.
+pub(super) fn rust_version(root: &Path) -> Result<String, StepError> {
+    let line = output(Command::new("rustc").current_dir(root).arg("--version"))?;
+    let version = line.split(' ').nth(1).map(str::to_owned);
+    version.ok_or_else(|| StepError::Check(format!("rustc names no version: {line}")))
+}
+
 /// The bill of materials of a version of Ottla, in the CycloneDX format.
-pub(super) fn bill_of_materials(version: &str, crates: &[Crate]) -> Value {
+pub(super) fn bill_of_materials(version: &str, rust: &str, crates: &[Crate]) -> Value {
     let component = |it: &Crate| {
         // Older manifests separate alternatives with a slash, which SPDX does not allow.
         let licence = Vec::from_iter(it.licence.split('/').map(str::trim)).join(" OR ");
@@ -74,12 +82,18 @@ pub(super) fn bill_of_materials(version: &str, crates: &[Crate]) -> Value {
             "licenses": [{"expression": licence}],
         })
     };
+    let standard_library = json!({
+        "type": "library",
+        "name": "rust-std",
+        "version": rust,
+        "licenses": [{"expression": "MIT OR Apache-2.0"}],
+    });
     json!({
         "bomFormat": "CycloneDX",
         "specVersion": "1.5",
         "version": 1,
         "metadata": {"component": {"type": "application", "name": "ottla", "version": version}},
-        "components": Vec::from_iter(crates.iter().map(component)),
+        "components": Vec::from_iter(crates.iter().map(component).chain([standard_library])),
     })
 }
 
@@ -91,8 +105,9 @@ mod tests {
     fn the_bill_has_each_crate_once_in_standard_spelling() {
         let package = json!({"name": "z", "version": "2.0.0+c.1", "source": "registry", "license": "MIT / Zlib", "manifest_path": "z/Cargo.toml"});
         let crates = select("z v2.0.0+c.1\n\nz v2.0.0+c.1 (*)", &[package]).unwrap();
-        let components = &bill_of_materials("1.0.0", &crates)["components"];
-        assert_eq!(components.as_array().unwrap().len(), 1);
+        let components = &bill_of_materials("1.0.0", "1.95.0", &crates)["components"];
+        assert_eq!(components.as_array().unwrap().len(), 2);
+        assert_eq!(components[1]["version"], "1.95.0");
         assert_eq!(components[0]["purl"], "pkg:cargo/z@2.0.0%2Bc.1");
         assert_eq!(components[0]["licenses"][0]["expression"], "MIT OR Zlib");
     }

@@ -2,6 +2,8 @@
 
 use std::{
     collections::BTreeSet,
+    env,
+    ffi::OsString,
     fs,
     path::{Path, PathBuf},
     process::Command,
@@ -37,18 +39,30 @@ enum Build {
 /// Makes a release in `target/releases`. Its directory appears only when it is complete.
 ///
 /// # Errors
-/// When an argument is unknown, the checkout has uncommitted changes, or a step fails.
+/// When an argument is unknown, the checkout has uncommitted changes, the release exists, or a step fails.
 pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let (build, platforms) = parse(args).ok_or(StepError::Usage(USAGE))?;
     let root = &root.canonicalize().map_err(io_error(root))?;
     let is_real = build != Build::Rehearsal;
     let commit = || is_real.then(|| clean_commit(root)).transpose();
     let first_commit = commit()?;
+    let releases = steps::target_dir(root).join("releases");
+    let name = if is_real { VERSION } else { "rehearsal" };
+    let finished = releases.join(name);
+    if is_real {
+        check_variables(env::vars_os().filter(|it| !it.1.is_empty()).map(|it| it.0))?;
+        check_absent(&finished)?;
+        if env::var_os("DEBEMAIL").is_none() {
+            eprintln!(
+                "warning: DEBEMAIL is not set, so the Debian packages name no real maintainer"
+            );
+        }
+    }
     let toolchain = Toolchain::install(root, &platforms)?;
 
-    let releases = steps::target_dir(root).join("releases");
     fs::create_dir_all(&releases).map_err(io_error(&releases))?;
-    let work = tempfile::tempdir_in(&releases).map_err(io_error(&releases))?;
+    let work =
+        tempfile::TempDir::with_prefix_in("unfinished-", &releases).map_err(io_error(&releases))?;
     let files = work.path().join("files");
     fs::create_dir(&files).map_err(io_error(&files))?;
     let release = Release {
@@ -63,8 +77,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
         return Err(StepError::Check(reason.to_owned()));
     }
 
-    let finished = releases.join(if is_real { VERSION } else { "rehearsal" });
-    if finished.exists() {
+    if !is_real && finished.exists() {
         fs::rename(&finished, work.path().join("replaced")).map_err(io_error(&finished))?;
     }
     fs::rename(&files, &finished).map_err(io_error(&finished))?;
@@ -86,7 +99,8 @@ impl Release<'_> {
         let targets = Vec::from_iter(platforms.iter().map(|it| it.target()));
         let crates = dependencies::collect(self.root, &targets)?;
         let notices = notices::write(&crates, self.files)?;
-        let bill = dependencies::bill_of_materials(VERSION, &crates);
+        let rust = dependencies::rust_version(self.root)?;
+        let bill = dependencies::bill_of_materials(VERSION, &rust, &crates);
         let path = self.files.join(format!("ottla-{VERSION}.cdx.json"));
         fs::write(&path, format!("{bill:#}\n")).map_err(io_error(&path))?;
 
@@ -152,16 +166,52 @@ impl Release<'_> {
     }
 }
 
+/// Refuses environment variables that would change the binaries without a trace in the commit.
+fn check_variables(names: impl IntoIterator<Item = OsString>) -> Result<(), StepError> {
+    for name in names {
+        let name = name.to_string_lossy();
+        let is_flags = name
+            .split('_')
+            .any(|word| matches!(word, "RUSTFLAGS" | "CFLAGS"));
+        if is_flags || name == "OTTLA_COMMIT" || name.starts_with("CARGO_PROFILE_RELEASE_") {
+            return Err(StepError::Check(format!(
+                "{name} would change the released binaries. Unset it."
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to replace a release, which may have been signed or published.
+fn check_absent(release: &Path) -> Result<(), StepError> {
+    match release.try_exists().map_err(io_error(release))? {
+        true => Err(StepError::Check(format!(
+            "{} exists. Raise the version, or move that directory away.",
+            release.display()
+        ))),
+        false => Ok(()),
+    }
+}
+
 /// The commit of a checkout without changes. The binary names this commit, so it must be built from nothing else.
 fn clean_commit(root: &Path) -> Result<String, StepError> {
-    let git = |args: [&str; 2]| output(Command::new("git").current_dir(root).args(args));
-    let changes = git(["status", "--porcelain"])?;
+    let git = |args: &str| output(Command::new("git").current_dir(root).args(args.split(' ')));
+    // Packages copy whole directories, including the files that Git ignores.
+    let ignored = git(
+        "ls-files --others --ignored --exclude-standard -- config docs packaging :!*/__pycache__/*",
+    )?;
+    if !ignored.is_empty() {
+        return Err(StepError::Check(format!(
+            "these ignored files could get into the packages. Move them away:\n{ignored}"
+        )));
+    }
+    let changes = git("status --porcelain --untracked-files=normal")?;
     if !changes.is_empty() {
         return Err(StepError::Check(format!(
             "a release is made from a commit. Commit these changes, or use --rehearse:\n{changes}"
         )));
     }
-    git(["rev-parse", "HEAD"])
+    git("rev-parse HEAD")
 }
 
 fn parse(args: &[String]) -> Option<(Build, Vec<Platform>)> {
@@ -218,5 +268,33 @@ mod tests {
         fs::write(root.path().join("draft.md"), "").unwrap();
         let error = run(root.path(), &[]).unwrap_err().to_string();
         assert!(error.contains("draft.md"), "{error}");
+
+        fs::write(root.path().join(".gitignore"), "*").unwrap();
+        fs::create_dir(root.path().join("packaging")).unwrap();
+        fs::write(root.path().join("packaging/secret.yaml"), "").unwrap();
+        let error = run(root.path(), &[]).unwrap_err().to_string();
+        assert!(error.contains("packaging/secret.yaml"), "{error}");
+    }
+
+    #[test]
+    fn a_finished_release_is_not_replaced() {
+        let releases = tempfile::tempdir().unwrap();
+        assert!(check_absent(&releases.path().join(VERSION)).is_ok());
+        assert!(check_absent(releases.path()).is_err());
+    }
+
+    #[test]
+    fn variables_that_change_the_binaries_are_refused() {
+        assert!(check_variables(["PATH".into(), "CARGO_BUILD_JOBS".into()]).is_ok());
+        for name in [
+            "RUSTFLAGS",
+            "CARGO_ENCODED_RUSTFLAGS",
+            "CFLAGS_aarch64",
+            "OTTLA_COMMIT",
+            "CARGO_PROFILE_RELEASE_LTO",
+        ] {
+            let error = check_variables([name.into()]).unwrap_err();
+            assert!(error.to_string().contains(name), "{error}");
+        }
     }
 }
