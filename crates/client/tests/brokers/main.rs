@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod consuming;
+mod health;
 mod model;
 mod overdue;
 mod producing;
@@ -43,14 +44,16 @@ use ottla_types::ErrorCode;
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
 
-/// The APIs that a [`FakeBroker`] serves, each at one version.
-const SERVED: [(ApiKey, i16); 6] = [
+/// The APIs that a [`FakeBroker`] accepts, each at one version. It never answers the last two.
+const SERVED: [(ApiKey, i16); 8] = [
     (ApiKey::API_VERSIONS, 3),
     (ApiKey::METADATA, 12),
     (ApiKey::PRODUCE, 9),
     (ApiKey::FETCH, 12),
     (ApiKey::LIST_OFFSETS, 7),
     (ApiKey::FIND_COORDINATOR, 4),
+    (ApiKey::DESCRIBE_QUORUM, 2),
+    (ApiKey::DESCRIBE_LOG_DIRS, 4),
 ];
 
 /// A broker that knows one topic and accepts every record. Every fetch returns one record at offset
@@ -73,6 +76,9 @@ struct FakeBroker {
     /// Whether a fetch returns only partition 0, as if that had used up `fetch.max.bytes`.
     truncates_fetches: bool,
     ignores_metadata: bool,
+    /// The number of Metadata requests after which it ignores the others.
+    metadata_limit: Option<usize>,
+    metadata_requests: AtomicUsize,
     metadata_requested: tokio::sync::Notify,
 }
 
@@ -101,7 +107,12 @@ impl FakeBroker {
             let answer = match ApiKey(header.request_api_key) {
                 ApiKey::API_VERSIONS => encode_response(version, id, &versions(SERVED)),
                 ApiKey::METADATA if self.ignores_metadata => continue,
+                ApiKey::DESCRIBE_QUORUM | ApiKey::DESCRIBE_LOG_DIRS => continue,
                 ApiKey::METADATA => {
+                    let earlier = self.metadata_requests.fetch_add(1, Ordering::AcqRel);
+                    if self.metadata_limit.is_some_and(|it| earlier >= it) {
+                        continue;
+                    }
                     self.metadata_requested.notify_waiters();
                     encode_response(version, id, &self.metadata())
                 }
