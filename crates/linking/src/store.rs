@@ -5,8 +5,8 @@ mod records;
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    TopicPartition,
+    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Isolation, Notices,
+    OffsetSpec, TopicPartition,
     relay::{BatchFetcher, FetchPosition, produce_once},
 };
 use ottla_records::{BatchBuilder, Compression, RecordDraft, WallMs};
@@ -45,7 +45,9 @@ pub(crate) struct Store {
 }
 
 impl Store {
-    pub(crate) fn new(connector: Connector, records: Shared) -> Self {
+    pub(crate) fn new(mut connector: Connector, records: Shared) -> Self {
+        // Retries are normal while brokers learn of the new topic, and a lasting failure is returned.
+        connector.config.notices = Notices::new(|notice| tracing::debug!("{}", notice.text));
         let config = ConsumerConfig {
             fetch_max_wait: Duration::ZERO,
             ..ConsumerConfig::default()
