@@ -134,7 +134,7 @@ impl Monitor {
             known,
             lists_replicas,
             known_from: eighths(1),
-            control_interval: self.limit / 8,
+            control_after: self.limit / 4,
             fenced_until: eighths(2),
             until: eighths(5),
         };

@@ -43,6 +43,8 @@ pub(super) struct Broker {
     pub(super) node: BrokerNode,
     /// The reason why the broker gave no answer.
     pub(super) silence: Option<ClientError>,
+    /// Whether the broker answered simple requests while a question was open. A timeout proves no fault without this.
+    pub(super) is_responsive: bool,
     pub(super) directories: Result<Vec<LogDir>, ClientError>,
     /// The state of tiered storage, if the broker reports it.
     pub(super) tiering: Result<Option<TieringReport>, ClientError>,
@@ -111,6 +113,12 @@ pub(super) struct Transactions {
     pub(super) omission: Option<ClientError>,
     /// The time between the search and this check.
     pub(super) age: Duration,
+}
+
+/// The reason for skipping a check for which late answers have left too little time.
+pub(super) fn too_slow() -> ClientError {
+    let text = "Answers came too slowly. Check the load of the machines, or raise --timeout-ms of ottla health.";
+    ClientError::Timeout(text.into())
 }
 
 /// The smallest majority of `voters`.

@@ -58,6 +58,7 @@ fn broker(id: i32) -> Broker {
             is_fenced: false,
         },
         silence: None,
+        is_responsive: true,
         directories: Ok(vec![disk(50 * GIB)]),
         tiering: Ok(None),
         scrub: Ok(None),

@@ -44,6 +44,12 @@ pub(super) fn obstacle(
         // The first sentence names the cause. Later ones have remedies, and times that change with each check.
         return finding.text.split_inclusive(". ").next().map(str::to_owned);
     }
+    let mut present = health.brokers.keys().filter(|id| !absent.contains(id));
+    if let Some(id) = present.find(|id| health.hangs_on_directories(**id)) {
+        return Some(format!(
+            "Broker {id} has not described its log directories in time."
+        ));
+    }
     // The disks of an absent broker cannot be checked. A plan fails if those of a running one cannot.
     let needed = [Check::Quorum, Check::Brokers, Check::Partitions];
     let mut checks = health.checks.iter().filter(|it| needed.contains(&it.check));

@@ -10,14 +10,14 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     pool::{Address, Pool},
-    survey::{POLL_INTERVAL, Survey, describe_quorum, too_slow},
+    survey::{POLL_INTERVAL, Survey, describe_quorum},
     topics::Source,
 };
 use crate::{
     ClientError, ConfigResource,
     admin::{
         cluster::{Quorum, QuorumReplica},
-        health::observations::{Progress, QuorumView},
+        health::observations::{Progress, QuorumView, too_slow},
     },
 };
 
@@ -32,12 +32,7 @@ pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> Qu
     let mut described = Vec::from_iter(described);
     described.sort_by_key(|(_, it)| it.leader_epoch);
     let Some((mut address, first)) = described.pop() else {
-        let mut errors = survey.quorums.values().filter_map(|it| it.as_ref().err());
-        return match errors.find(|it| !it.is_transient()) {
-            Some(refusal) => QuorumView::Skipped(refusal.clone()),
-            None if survey.quorums.is_empty() => QuorumView::Skipped(survey.failure()),
-            None => QuorumView::Leaderless(BTreeMap::new()),
-        };
+        return without_description(survey);
     };
     // Kafka reports the times of fetches since 3.3.
     if first.leader.last_fetch_ms.is_none() {
@@ -62,14 +57,34 @@ pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> Qu
     }
     match is_conclusive(first, &latest, &brokers) {
         true => view(first, latest),
-        false => QuorumView::Skipped(too_slow("Its leader")),
+        false => QuorumView::Skipped(too_slow()),
+    }
+}
+
+/// The view if no broker has described the quorum.
+fn without_description(survey: &Survey) -> QuorumView {
+    let mut errors = survey.quorums.values().filter_map(|it| it.as_ref().err());
+    let reaches_no_leader = |(id, answer): (&i32, &Result<_, _>)| {
+        survey.responsive.contains(id) || !matches!(answer, Err(ClientError::Timeout(_)))
+    };
+    match errors.find(|it| !it.is_transient()) {
+        Some(refusal) => QuorumView::Skipped(refusal.clone()),
+        None if survey.quorums.is_empty() => QuorumView::Skipped(survey.failure()),
+        None if survey.quorums.iter().any(reaches_no_leader) => {
+            QuorumView::Leaderless(BTreeMap::new())
+        }
+        None => QuorumView::Skipped(too_slow()),
     }
 }
 
 /// Whether every working node has had the time to fetch.
 fn is_conclusive(first: &Quorum, latest: &Quorum, brokers: &[i32]) -> bool {
-    is_settled(first, latest, brokers)
-        || latest.received_at_ms.saturating_sub(first.received_at_ms) >= LEAST_WATCH_MS
+    // A response may be delayed, so this client's clock serves only between two leaders.
+    let [start, end] = [first, latest].map(|it| match first.leader.id == latest.leader.id {
+        true => it.leader.last_fetch_ms.unwrap_or(0),
+        false => it.received_at_ms,
+    });
+    is_settled(first, latest, brokers) || end.saturating_sub(start) >= LEAST_WATCH_MS
 }
 
 fn view(first: &Quorum, latest: Quorum) -> QuorumView {
@@ -215,10 +230,25 @@ mod tests {
     #[test]
     fn a_watch_between_two_fetches_proves_no_silence() {
         let at = |now| quorum(1, now, [(Some(9_990), 100); 2]);
-        assert!(!is_conclusive(&at(10_000), &at(10_300), &[]));
+        let delayed = Quorum {
+            received_at_ms: 12_000,
+            ..at(10_300)
+        };
+        assert!(!is_conclusive(&at(10_000), &delayed, &[]));
         assert!(is_conclusive(&at(10_000), &at(11_000), &[]));
         let fetched = quorum(1, 10_100, [(Some(10_050), 100); 2]);
         assert!(is_conclusive(&at(10_000), &fetched, &[]));
+    }
+
+    #[test]
+    fn one_responsive_broker_shows_a_lost_quorum_beside_slow_ones() {
+        let mut survey = Survey::default();
+        survey
+            .quorums
+            .extend([1, 2].map(|id| (id, Err(super::super::pool::overdue()))));
+        assert!(!without_description(&survey).is_lost());
+        survey.responsive.insert(2);
+        assert!(without_description(&survey).is_lost());
     }
 
     #[test]

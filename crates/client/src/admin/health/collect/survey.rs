@@ -1,6 +1,11 @@
 //! The first phase of a check: finds the brokers, and asks each of them for the quorum and its log directories.
 
-use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    pin::pin,
+    sync::Arc,
+    time::Duration,
+};
 
 use futures_util::{
     FutureExt as _, StreamExt as _,
@@ -39,8 +44,8 @@ pub(super) struct Plan {
     pub(super) lists_replicas: bool,
     /// The time from which `known` is tried in addition to the bootstrap addresses.
     pub(super) known_from: Instant,
-    /// The pause before each request that tests whether a broker with overdue answers is responsive.
-    pub(super) control_interval: Duration,
+    /// The time after which a broker with open questions must still answer a simple request, or count as slow.
+    pub(super) control_after: Duration,
     /// The deadline for the first answer of a fenced broker, which is probably down.
     pub(super) fenced_until: Instant,
     pub(super) until: Instant,
@@ -53,6 +58,8 @@ pub(super) struct Survey {
     greetings: BTreeMap<i32, Result<Greeting, ClientError>>,
     pub(super) quorums: BTreeMap<i32, Result<Quorum, ClientError>>,
     directories: BTreeMap<i32, Result<Storage, ClientError>>,
+    /// The brokers that answered simple requests while a question was open.
+    pub(super) responsive: BTreeSet<i32>,
     /// The most telling error of a bootstrap address.
     failure: Option<ClientError>,
 }
@@ -74,11 +81,13 @@ type Storage = (
 
 enum Event {
     Greeted(i32, Result<Greeting, ClientError>),
-    Described(
-        i32,
-        Result<Quorum, ClientError>,
-        Box<Result<Storage, ClientError>>,
-    ),
+    Described(i32, Box<Description>),
+}
+
+struct Description {
+    quorum: Result<Quorum, ClientError>,
+    directories: Result<Storage, ClientError>,
+    is_responsive: bool,
 }
 
 pub(super) async fn run(pool: &Pool, plan: &Plan) -> Survey {
@@ -97,9 +106,12 @@ pub(super) async fn run(pool: &Pool, plan: &Plan) -> Survey {
                 }
                 survey.greetings.insert(id, greeting);
             }
-            Event::Described(id, quorum, directories) => {
-                survey.quorums.insert(id, quorum);
-                survey.directories.insert(id, *directories);
+            Event::Described(id, described) => {
+                survey.quorums.insert(id, described.quorum);
+                survey.directories.insert(id, described.directories);
+                survey
+                    .responsive
+                    .extend(described.is_responsive.then_some(id));
             }
         }
     }
@@ -189,35 +201,28 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
         Either::Left((answers, _)) => (answers, false),
         Either::Right((is_responsive, questions)) => (questions.await, is_responsive),
     };
-    let explain = |error| match error {
-        ClientError::Timeout(_) if !is_responsive => too_slow(&format!("Broker {id}")),
-        error => error,
-    };
     Event::Described(
         id,
-        quorum.map_err(explain),
-        Box::new(directories.map_err(explain)),
+        Box::new(Description {
+            quorum,
+            directories,
+            is_responsive,
+        }),
     )
 }
 
 /// Whether a broker keeps answering requests that need neither a disk nor the controller. Only then does the timeout
 /// of another request point to one of those, and not to an overloaded machine or a slow network.
 async fn is_responsive(pool: &Pool, plan: &Plan, address: &Address) -> bool {
-    for _ in 0..2 {
-        sleep(plan.control_interval).await;
+    let asked = Instant::now();
+    // The first request opens a connection for the second.
+    for pause in [POLL_INTERVAL, plan.control_after] {
+        sleep_until(asked + pause).await;
         if pool.with(address, plan.until, greet).await.is_err() {
             return false;
         }
     }
     true
-}
-
-/// The reason for skipping a check for which `subject` has left too little time.
-pub(super) fn too_slow(subject: &str) -> ClientError {
-    let text = format!(
-        "{subject} answered too slowly. Check the load of the machines, or raise --timeout-ms of ottla health."
-    );
-    ClientError::Config(text.into())
 }
 
 /// The health report in a DescribeLogDirs response, if it has one.
@@ -324,6 +329,7 @@ impl Survey {
                 let broker = Broker {
                     node: node.clone(),
                     silence: greeting.as_ref().err().cloned(),
+                    is_responsive: self.responsive.contains(id),
                     directories,
                     tiering,
                     scrub,

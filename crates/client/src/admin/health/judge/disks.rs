@@ -8,7 +8,10 @@ use super::{BrokerStates, Report, scrub};
 use crate::{
     ClientError,
     admin::{
-        health::{BrokerState, Status, observations::Observations},
+        health::{
+            BrokerState, Status,
+            observations::{Observations, too_slow},
+        },
         partitions::LogDir,
         why::{
             Cause, Finding,
@@ -38,6 +41,12 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
                         )
                     });
                 }
+            }
+            Err(ClientError::Timeout(_)) if !broker.is_responsive => {
+                report.skip(
+                    &format!("The disks of broker {id} were not checked"),
+                    &too_slow(),
+                );
             }
             Err(ClientError::Timeout(_)) => {
                 let text = format!(

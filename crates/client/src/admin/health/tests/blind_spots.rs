@@ -114,3 +114,13 @@ fn a_single_check_that_was_not_made_is_unknown() {
         "A bootstrap address has answered, but no advertised one.",
     );
 }
+
+#[test]
+fn the_disks_of_a_slow_broker_are_unknown() {
+    let mut seen = cluster();
+    seen.broker(3).directories = Err(timeout());
+    seen.broker(3).is_responsive = false;
+    assert_eq!(status(&seen, Check::Disks), Status::Unknown);
+    assert_eq!(seen.health().can_stop(2).answer, Answer::Unknown);
+    assert!(seen.health().hangs_on_directories(3));
+}
