@@ -21,6 +21,14 @@ conda_install() {
   PATH=$PATH:$home/bin
 }
 
+# with_shells COMMAND...: runs a command with zsh and fish, against which the tests check the quoting of displayed commands.
+with_shells() {
+  if ! command -v zsh >/dev/null || ! command -v fish >/dev/null; then
+    conda_install fish fish zsh
+  fi
+  "$@"
+}
+
 # Ends the remaining processes of the current step. They get 20 seconds to stop their own servers, or until a second Ctrl-C.
 end_processes() {
   if kill -TERM -- "-$group" 2>/dev/null; then
