@@ -4,7 +4,8 @@
 transactional ones take turns; the transactions of one are long enough to span segments. It prints the outcome and the records of each
 transaction. `write-plain` runs only the idempotent producer.
 
-`read BOOTSTRAP TOPIC PARTITIONS` reads with `read_committed` from the beginning to the end. It prints each record, and each partition's end.
+`read BOOTSTRAP TOPIC PARTITIONS [END...]` reads with `read_committed` from the beginning to the end. It prints each record, and each partition's end.
+It leaves a partition beyond its offset END, since it may never catch up with a writer.
 """
 
 from __future__ import annotations
@@ -121,7 +122,7 @@ def write(command: str, bootstrap: str, topic: str, partitions: str, name: str, 
         writer.finish()
 
 
-def read(bootstrap: str, topic: str, partitions: str) -> None:
+def read(bootstrap: str, topic: str, partitions: str, *ends: str) -> None:
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False, "check.crcs": True,
                          "isolation.level": "read_committed", "auto.offset.reset": "error", "enable.partition.eof": True,
                          "reconnect.backoff.max.ms": 1000})
@@ -134,7 +135,7 @@ def read(bootstrap: str, topic: str, partitions: str) -> None:
                 sys.exit(f"the consumer has got an error for partition {index}: {error}")
             if index not in left:
                 continue
-            if error:
+            if error or (ends and message.offset() > int(ends[index])):
                 note(index, message.offset())
                 left.remove(index)
             elif message.value() == value_of(label := message.key().decode(), len(message.value())):

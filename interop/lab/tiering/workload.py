@@ -91,7 +91,7 @@ class Workload:
         starts, leaders = self.offsets(EARLIEST), [self.cluster.state(self.topic, index).leader for index in range(self.partitions)]
         local_starts = [self.cluster.first_segment(id, self.topic, index) for index, id in enumerate(leaders)]
         self._readers += 1
-        return Reading(self._client(f"{self.topic}-reader-{self._readers}", "read"), starts, local_starts)
+        return Reading(self._client(f"{self.topic}-reader-{self._readers}", "read", *map(str, self.offsets(LATEST))), starts, local_starts)
 
     def read(self) -> Reading:
         reading = self.start_reading()
