@@ -45,6 +45,8 @@ struct World {
     candidates: BTreeSet<i64>,
     /// The records that must get a letter.
     given_up: BTreeSet<i64>,
+    /// The offsets at which the member has reported a gap.
+    gaps: BTreeSet<i64>,
     letters: BTreeSet<i64>,
 }
 
@@ -65,6 +67,7 @@ impl World {
             acknowledgements: Vec::new(),
             candidates: BTreeSet::new(),
             given_up: BTreeSet::new(),
+            gaps: BTreeSet::new(),
             letters: BTreeSet::new(),
         }
     }
@@ -80,8 +83,14 @@ impl World {
                     token,
                     code: ErrorCode::NONE,
                 } => {
-                    self.given_up
-                        .extend(self.acknowledgements[usize::try_from(token.0).unwrap()]);
+                    // A stored gap is final, even if its write was reported as failed and the member then rejects the offset.
+                    let is_gap = |it: i64| {
+                        self.gaps.contains(&it)
+                            && self.stored_state(it) == Some(DeliveryState::ARCHIVED)
+                    };
+                    let offset = self.acknowledgements[usize::try_from(token.0).unwrap()];
+                    let offset = offset.filter(|it| !is_gap(*it));
+                    self.given_up.extend(offset);
                 }
                 _ => {}
             }
@@ -129,6 +138,7 @@ impl World {
         let gives_up = (kind == REJECT || kind == RELEASE && is_last)
             && offset >= self.partition.start_offset().0;
         self.candidates.extend(gives_up.then_some(offset));
+        self.gaps.extend((kind == GAP).then_some(offset));
         let request = Acknowledge {
             token: RequestToken(self.acknowledgements.len().try_into().unwrap()),
             member: "a".into(),
