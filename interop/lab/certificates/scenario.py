@@ -20,7 +20,9 @@ CHAINS = 2000
 # The kinds of chains that only Ottla may refuse: their rows in the page of differences, and parts of their refusals.
 OUTSIDE_ITS_DATES = "A certificate that is itself in the trust store"
 PERMITTED_AND_EXCLUDED = "A subtree that one issuer permits and another excludes"
+WILDCARD_COMMON_NAME = "A common name with a wildcard"
 ONLY_OTTLA = {
+    WILDCARD_COMMON_NAME: (),
     PERMITTED_AND_EXCLUDED: (),
     OUTSIDE_ITS_DATES: (),
     "A malformed extension": ("malformed",),
@@ -30,6 +32,9 @@ ONLY_OTTLA = {
     "An intermediate authority of X.509 version 1": ("its version is below 3",),
     "A partial wildcard for an international host name": ("not for the host xn--",),
 }
+
+# The row of the chains on which the JDK fails with an internal error, so that it has no verdict.
+MIXED_FAMILIES = "Name constraints with both IPv4 and IPv6 ranges"
 
 Record = dict[str, Any]
 
@@ -54,7 +59,7 @@ def run(apache: Apache, work: Path, seed: int, table: Table) -> None:
 def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
     """Returns the counts, or fails. `report` gets every case that fails."""
     documented = (ROOT / "docs" / "reference" / "differences-security.md").read_text()
-    for kind in ONLY_OTTLA:
+    for kind in (MIXED_FAMILIES, *ONLY_OTTLA):
         if f"| {kind}" not in documented:
             raise Failure(f"the page of differences has no row that begins with {kind!r}")
 
@@ -62,7 +67,7 @@ def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
     wrong = [
         {"fault": found, "jdk": verdict, **case}
         for found, case, verdict in zip(outcomes, cases, verdicts)
-        if found not in ("admitted", "refused", *ONLY_OTTLA)
+        if found not in ("admitted", "refused", MIXED_FAMILIES, *ONLY_OTTLA)
     ]
     report.write_text("".join(json.dumps(case) + "\n" for case in wrong))
     if wrong:
@@ -74,22 +79,28 @@ def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
         if not {(topic, "admitted"), (topic, "refused")} <= seen:
             raise Failure(f"the chains about {topic} are all admitted or all refused")
     counts = Counter(outcomes)
-    admitted, refused = counts.pop("admitted"), counts.pop("refused")
+    admitted, refused, unjudged = counts.pop("admitted"), counts.pop("refused"), counts.pop(MIXED_FAMILIES, 0)
     return (
         f"of {len(cases)} chains, both admit {admitted} and both refuse {refused}; "
-        f"only Ottla refuses {sum(counts.values())}, of {len(counts)} documented kinds"
+        f"only Ottla refuses {sum(counts.values())}, of {len(counts)} documented kinds; Ottla admits {unjudged} on which the JDK fails"
     )
 
 
 def outcome(case: Record, verdict: Record) -> str:
-    """`admitted` or `refused` by both, a key of ONLY_OTTLA, or a fault."""
+    """`admitted` or `refused` by both, MIXED_FAMILIES, a key of ONLY_OTTLA, or a fault."""
+    constraints = [change for change in case["description"] if "constraints " in change]
     if "refusal" in verdict:
+        families = {":" in address for address in re.findall("ip:([^/]+)/", " ".join(constraints))}
+        if not case["refusal"] and len(families) == 2 and "ArrayIndexOutOfBoundsException" in verdict["refusal"]:
+            return MIXED_FAMILIES
         return "refused" if case["refusal"] else "admitted only by Ottla"
     if case["refusal"]:
         kinds = (kind for kind, parts in ONLY_OTTLA.items() if any(part in case["refusal"] for part in parts))
         if case["chain"][0] in case["trusted"] and re.search("it expired on|it is not valid before", case["refusal"]):
             return OUTSIDE_ITS_DATES
-        constraints = [change for change in case["description"] if "constraints " in change]
+        name = re.search(r"it has the name DNS:(\S*\*\S*), which is (outside|excluded by) the name constraints", case["refusal"])
+        if name and f"CN={name[1]}" in case["refusal"] and not any(f"dns:{name[1]}" in change for change in case["description"] if change.startswith("0: ")):
+            return WILDCARD_COMMON_NAME
         excludes = any(re.search("[ ,]-", change) for change in constraints)
         if "is outside the name constraints of \"" in case["refusal"] and len(constraints) > 1 and excludes:
             return PERMITTED_AND_EXCLUDED
