@@ -11,7 +11,7 @@ use crate::steps::{StepError, io_error};
 
 const HEADER: &str = "\
 Ottla contains the Rust standard library (MIT OR Apache-2.0), and is built from the crates below.
-Their licence texts and notices follow the list. A crate that ships no text has it in its repository.
+Their licence texts and notices follow the list. For a crate that ships no text, see its repository.
 ";
 
 /// The beginnings of the names of files with a licence or a notice.

@@ -43,7 +43,7 @@ pub(super) struct Broker {
     pub(super) node: BrokerNode,
     /// The reason why the broker gave no answer.
     pub(super) silence: Option<ClientError>,
-    /// Whether the broker answered simple requests while a question was open. A timeout proves no fault without this.
+    /// Whether the broker answered simple requests while its quorum or disk request was pending. A timeout proves no fault without this.
     pub(super) is_responsive: bool,
     pub(super) directories: Result<Vec<LogDir>, ClientError>,
     /// The state of tiered storage, if the broker reports it.

@@ -44,7 +44,7 @@ pub(super) struct Plan {
     pub(super) lists_replicas: bool,
     /// The time from which `known` is tried in addition to the bootstrap addresses.
     pub(super) known_from: Instant,
-    /// The time after which a broker with open questions must still answer a simple request, or count as slow.
+    /// The time after which a broker with pending requests must still answer a simple request, or count as slow.
     pub(super) control_after: Duration,
     /// The deadline for the first answer of a fenced broker, which is probably down.
     pub(super) fenced_until: Instant,
@@ -58,7 +58,7 @@ pub(super) struct Survey {
     greetings: BTreeMap<i32, Result<Greeting, ClientError>>,
     pub(super) quorums: BTreeMap<i32, Result<Quorum, ClientError>>,
     directories: BTreeMap<i32, Result<Storage, ClientError>>,
-    /// The brokers that answered simple requests while a question was open.
+    /// The brokers that answered simple requests while their quorum or disk request was pending.
     pub(super) responsive: BTreeSet<i32>,
     /// The most telling error of a bootstrap address.
     failure: Option<ClientError>,
