@@ -117,7 +117,7 @@ pub(super) struct Transactions {
 
 /// The reason for skipping a check for which late answers have left too little time.
 pub(super) fn too_slow() -> ClientError {
-    let text = "Answers came too slowly. Check the load of the machines, or raise --timeout-ms of ottla health.";
+    let text = "Answers came too late, as in an election or under overload. Check again, or raise --timeout-ms of ottla health.";
     ClientError::Timeout(text.into())
 }
 
