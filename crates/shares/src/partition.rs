@@ -37,7 +37,7 @@ use crate::{
     batch::{DeliveryState, StateBatch, cut, merge},
     request::{StateWrite, StoredState},
 };
-use in_flight::{InFlight, Lock, Outcome, Record, RecordState, len};
+use in_flight::{InFlight, Lock, Outcome, Record, RecordState};
 
 /// The settings of a share group that its partitions need. The default is Apache Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -164,9 +164,9 @@ impl SharePartition {
         cut(&mut batches, start);
         for batch in batches {
             let (first, end) = (batch.first_offset, batch.last_offset.next());
-            let gap = len(&(records.end()..first));
+            let gap = records.end()..first;
             records.extend(first, Record::available(0, gap));
-            let mut record = Record::available(batch.delivery_count, len(&(first..end)));
+            let mut record = Record::available(batch.delivery_count, first..end);
             record.set(stored_outcome(&config, batch), true);
             records.extend(end, record);
         }

@@ -70,7 +70,16 @@ struct Selection {
     limits: AcquireLimits,
     count: i64,
     ranges: Vec<AcquiredRecords>,
+    /// Set if the first selected record is isolated.
+    part: Option<Part>,
     is_complete: bool,
+}
+
+/// The limits of one delivery from an isolated batch.
+#[derive(Clone, Copy)]
+struct Part {
+    max_records: i64,
+    batch_end: Offset,
 }
 
 impl Selection {
@@ -130,6 +139,7 @@ impl SharePartition {
             limits,
             count: 0,
             ranges: Vec::new(),
+            part: None,
             is_complete: limits.max_records <= 0 || self.is_closed,
         };
         let mut read_end = read.from;
@@ -183,8 +193,8 @@ impl SharePartition {
                     self.end_group(group);
                     *group = known..known;
                 }
-                self.records.extend(first, Record::available(0, 0));
-                self.records.extend(end, Record::available(0, 0));
+                self.records.extend(first, Record::NEW);
+                self.records.extend(end, Record::NEW);
                 group.end = end;
                 if limits.mode == AcquireMode::RecordLimit {
                     most = self.records.start().plus(self.config.max_record_locks);
@@ -199,12 +209,11 @@ impl SharePartition {
         most
     }
 
-    /// Notes the size of a batch that was acquired for the first time.
+    /// Notes the offsets of a batch that was acquired for the first time.
     fn end_group(&mut self, group: &Range<Offset>) {
-        let batch_len = len(group);
         self.records.update(group.clone(), |record| {
             if record.state != RecordState::Finished {
-                record.batch_len = batch_len;
+                record.batch = group.clone();
             }
         });
     }
@@ -225,23 +234,38 @@ impl SharePartition {
                 continue;
             }
             let alone = self.isolated_len(record);
-            if alone.is_some() && selection.count > 0 {
+            let may_join = match selection.part {
+                Some(part) => range.start < part.batch_end && !self.is_last_attempt(record),
+                None => alone.is_none(),
+            };
+            if selection.count == 0 {
+                selection.part = alone.map(|max_records| Part {
+                    max_records,
+                    batch_end: record.batch.end,
+                });
+            } else if !may_join {
                 selection.is_complete = true;
                 return;
             }
-            let room = match selection.limits.mode {
+            let most = match selection.limits.mode {
                 AcquireMode::BatchOptimized => i64::MAX,
-                AcquireMode::RecordLimit => max_records - selection.count,
+                AcquireMode::RecordLimit => max_records,
             };
-            let count = len(&range).min(room).min(alone.unwrap_or(i64::MAX));
+            let most = selection.part.map_or(most, |it| it.max_records.min(most));
+            let count = len(&range).min(most - selection.count);
             let selected = range.start..range.start.plus(count);
             selection.add(&selected, record.delivery_count.saturating_add(1), batch);
-            if alone.is_some() || count < len(&range) {
+            if selection.count >= most {
                 selection.is_complete = true;
                 return;
             }
         }
-        selection.is_complete |= selection.count >= max_records;
+        selection.is_complete |=
+            selection.count >= max_records || selection.part.is_some_and(|it| it.batch_end <= end);
+    }
+
+    const fn is_last_attempt(&self, record: &Record) -> bool {
+        record.delivery_count >= self.config.delivery_count_limit - 1
     }
 
     /// How many records of an often delivered batch are delivered together, without any others; `None` if it is
@@ -252,12 +276,10 @@ impl SharePartition {
         let excess = record.delivery_count.checked_sub(threshold)?;
         if excess < 0 {
             None
-        } else if record.delivery_count >= limit - 1 {
+        } else if self.is_last_attempt(record) {
             Some(1)
         } else {
-            let part = record
-                .batch_len
-                .checked_shr(u32::from(excess.unsigned_abs()) + 1);
+            let part = len(&record.batch).checked_shr(u32::from(excess.unsigned_abs()) + 1);
             Some(part.unwrap_or(0).max(1))
         }
     }

@@ -70,22 +70,26 @@ impl Outcome {
 pub(crate) struct Record {
     pub(crate) state: RecordState,
     pub(crate) delivery_count: i16,
-    /// Number of records in the batch with which the record was first acquired, or stored.
-    pub(crate) batch_len: i64,
+    /// The offsets with which the record was first acquired, or stored. They can span several log batches.
+    pub(crate) batch: Range<Offset>,
 }
+
+const NO_BATCH: Range<Offset> = Offset(0)..Offset(0);
 
 impl Record {
     pub(crate) const FINISHED: Self = Self {
         state: RecordState::Finished,
         delivery_count: 0,
-        batch_len: 0,
+        batch: NO_BATCH,
     };
+    /// A record that was just read from the log.
+    pub(crate) const NEW: Self = Self::available(0, NO_BATCH);
 
-    pub(crate) const fn available(delivery_count: i16, batch_len: i64) -> Self {
+    pub(crate) const fn available(delivery_count: i16, batch: Range<Offset>) -> Self {
         Self {
             state: RecordState::Available,
             delivery_count,
-            batch_len,
+            batch,
         }
     }
 

@@ -25,6 +25,8 @@ struct Record {
     count: i16,
     /// Size of the batch with which it came.
     batch_len: i64,
+    /// Last offset of that batch.
+    batch_last: i64,
 }
 
 struct Model {
@@ -224,6 +226,7 @@ impl Model {
         let mut group = Vec::new();
         // How many records may be taken, once that is known from the first one.
         let mut most = None;
+        let mut previous: Option<Record> = None;
         'read: for batch in read {
             if acquired.len() >= max {
                 break;
@@ -240,6 +243,7 @@ impl Model {
                         state: State::Available,
                         count: 0,
                         batch_len: 0,
+                        batch_last: 0,
                     };
                     self.records.insert(offset, record);
                     group.push(offset);
@@ -255,28 +259,23 @@ impl Model {
                     record.state = State::Finished;
                 }
             }
-            let mut previous: Option<Record> = None;
             for offset in batch.first_offset.0..=last {
                 let Some(record) = self.records.get(&offset).copied() else {
                     continue;
                 };
                 if record.state != State::Available {
-                    // Isolated records are delivered as one contiguous range.
-                    if most.is_some() && !acquired.is_empty() {
-                        break 'read;
-                    }
                     continue;
                 }
                 let is_over = is_exact && acquired.len() >= max;
                 let is_beyond = is_exact && offset >= known && offset >= self.start + self.locks;
                 let alone = self.isolated(record);
-                let differs = previous.is_some_and(|previous| {
-                    (previous.count, previous.batch_len) != (record.count, record.batch_len)
+                let is_apart = previous.is_some_and(|previous| {
+                    previous.batch_last != record.batch_last || record.count >= self.limit - 1
                 });
                 if is_over
                     || is_beyond
                     || (alone.is_some() && most.is_none() && !acquired.is_empty())
-                    || (most.is_some() && differs)
+                    || (most.is_some() && is_apart)
                     || most.is_some_and(|most| acquired.len() >= most)
                 {
                     break 'read;
@@ -285,7 +284,9 @@ impl Model {
                 acquired.push((offset, record.count + 1));
                 previous = Some(record);
             }
-            if most.is_some() || (last >= known && !has_room) {
+            let ends_batch = previous.is_some_and(|it| it.batch_last <= last);
+            let ends_part = most.is_some_and(|most| acquired.len() >= most || ends_batch);
+            if ends_part || (last >= known && !has_room) {
                 break;
             }
             read_end = read_end.max(last + 1);
@@ -301,8 +302,10 @@ impl Model {
 
     fn end_group(&mut self, group: &mut Vec<i64>) {
         let batch_len = i64::try_from(group.len()).unwrap();
+        let batch_last = group.last().copied().unwrap_or(0);
         for offset in group.drain(..) {
-            self.records.get_mut(&offset).unwrap().batch_len = batch_len;
+            let record = self.records.get_mut(&offset).unwrap();
+            (record.batch_len, record.batch_last) = (batch_len, batch_last);
         }
     }
 
