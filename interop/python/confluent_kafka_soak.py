@@ -34,7 +34,8 @@ class Producer:
 
     def send_offsets(self, topic: str, ends: list[Any], consumer: int) -> None:
         offsets = [kafka.TopicPartition(topic, *end) for end in ends]
-        send_offsets(self._producer, offsets, clients[consumer].group_metadata())
+        # A hang must be known well before the soak counts it as a stall.
+        send_offsets(self._producer, offsets, clients[consumer].group_metadata(), timeout_s=6)
 
     def init(self) -> None:
         self._producer.init_transactions(TIMEOUT_S)
