@@ -16,7 +16,7 @@ use std::{
 use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_metadata::{Image, supported_features};
 use ottla_node::open_storage;
-use ottla_quorum::check_feature_level;
+use ottla_quorum::{METADATA_DIRECTORY, check_feature_level};
 use ottla_storage::{
     directory::{DirectoryError, Layout},
     fs::{FileSystem, OsFileSystem},
@@ -141,7 +141,16 @@ impl DryRun {
     }
 
     fn open(&mut self, options: &Options, clock: Clock) -> Result<(), StartError> {
-        let fs: Arc<dyn FileSystem> = Arc::new(Overlay::default());
+        let overlay = Overlay::default();
+        // The mark is read before any segment. One that is newer than their lengths would show a loss of records.
+        let directory = Layout::of(&options.config)
+            .metadata()
+            .join(METADATA_DIRECTORY);
+        if let Err(error) = overlay.freeze(&directory.join("ottla.log-end")) {
+            // The steps below report it, unless the file may be missing.
+            tracing::debug!("The end mark of the metadata log cannot be read: {error}");
+        }
+        let fs: Arc<dyn FileSystem> = Arc::new(overlay);
         let (id, now) = (options.cluster_id.as_deref(), clock.now().wall);
         let opened = open_storage(&fs, &options.config, id, now, entropy::number()?)?;
         self.formats = opened.is_new;

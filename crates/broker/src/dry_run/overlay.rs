@@ -89,6 +89,13 @@ fn take_below(entries: &mut Entries, path: &Path) -> Vec<(PathBuf, Entry)> {
 }
 
 impl Overlay {
+    /// Keeps the current content of a small file that a running server overwrites in place.
+    pub(super) fn freeze(&self, path: &Path) -> io::Result<()> {
+        let bytes = self.read(path)?;
+        self.open(path, Access::Read)?
+            .write_at(&[IoSlice::new(&bytes)], 0)
+    }
+
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut entries = self.entries.lock();
         metadata(&resolve(&entries, path))?;
@@ -362,6 +369,16 @@ mod tests {
             _ => fs.remove_dir_all(&directory(8)),
         };
         outcome.ok().map(|()| bytes)
+    }
+
+    #[test]
+    fn a_frozen_file_hides_later_writes_of_a_server() {
+        let (directory, overlay) = (tempfile::tempdir().unwrap(), Overlay::default());
+        let path = directory.path().join("mark");
+        std::fs::write(&path, "1").unwrap();
+        overlay.freeze(&path).unwrap();
+        std::fs::write(&path, "2").unwrap();
+        assert_eq!(overlay.read(&path).unwrap(), b"1");
     }
 
     #[test]
