@@ -213,6 +213,10 @@ fn unanswered(seen: &Observations, error: &ClientError) -> Vec<Report> {
     };
     let (verb, advice) = match error.is_authentication_failure() {
         true => ("accepts this client", "Check its TLS and SASL settings"),
+        false if matches!(error, ClientError::Timeout(_)) => (
+            "answers",
+            "Check the addresses, and that the brokers run. Under overload, raise --timeout-ms of ottla health",
+        ),
         false => ("answers", "Check the addresses, and that the brokers run"),
     };
     let brief = format!("no broker {verb} at {}", Escaped(&seen.bootstrap));

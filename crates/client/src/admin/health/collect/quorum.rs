@@ -27,8 +27,11 @@ const SILENCE_MS: i64 = 2500;
 const LEAST_WATCH_MS: i64 = 750;
 
 pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> QuorumView {
-    let answers = survey.quorums.iter();
-    let described = answers.filter_map(|(id, it)| Some((survey.address(*id)?, it.as_ref().ok()?)));
+    let mut answers = Vec::from_iter(&survey.quorums);
+    answers.sort_by_key(|(id, _)| !survey.slow.contains(id));
+    let described = answers
+        .into_iter()
+        .filter_map(|(id, it)| Some((survey.address(*id)?, it.as_ref().ok()?)));
     let mut described = Vec::from_iter(described);
     described.sort_by_key(|(_, it)| it.leader_epoch);
     let Some((mut address, first)) = described.pop() else {
@@ -51,6 +54,9 @@ pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> Qu
             // The broker may have stopped since its first answer.
             Err(error) => match described.pop() {
                 Some((other, _)) if Instant::now() < deadline => address = other,
+                _ if matches!(error, ClientError::Timeout(_)) => {
+                    return QuorumView::Skipped(too_slow());
+                }
                 _ => return QuorumView::Skipped(error),
             },
         }
@@ -64,14 +70,20 @@ pub(super) async fn watch(pool: &Pool, survey: &Survey, deadline: Instant) -> Qu
 /// The view if no broker has described the quorum.
 fn without_description(survey: &Survey) -> QuorumView {
     let mut errors = survey.quorums.values().filter_map(|it| it.as_ref().err());
-    let reaches_no_leader = |(id, answer): (&i32, &Result<_, _>)| {
-        survey.responsive.contains(id) || !matches!(answer, Err(ClientError::Timeout(_)))
+    let reaches_no_leader = |(id, answer): (&i32, &Result<_, ClientError>)| match answer {
+        Err(ClientError::Timeout(_)) => survey.responsive.contains(id),
+        // A closed connection says nothing about the quorum.
+        _ => answer.as_ref().is_err_and(|it| it.code().is_some()),
     };
+    let is_closed = |it: &Result<_, _>| matches!(it, Err(ClientError::Disconnected));
     match errors.find(|it| !it.is_transient()) {
         Some(refusal) => QuorumView::Skipped(refusal.clone()),
         None if survey.quorums.is_empty() => QuorumView::Skipped(survey.failure()),
         None if survey.quorums.iter().any(reaches_no_leader) => {
             QuorumView::Leaderless(BTreeMap::new())
+        }
+        None if survey.quorums.values().all(is_closed) => {
+            QuorumView::Skipped(ClientError::Disconnected)
         }
         None => QuorumView::Skipped(too_slow()),
     }
@@ -135,7 +147,7 @@ fn is_settled(first: &Quorum, latest: &Quorum, brokers: &[i32]) -> bool {
     is_past(first.leader.last_fetch_ms) || (are_listed && replicas.all(is_decided))
 }
 
-/// The answering broker that has the newest metadata.
+/// The answering broker that has the newest metadata. Among those that have caught up, a quick one is preferred.
 pub(super) fn most_current(survey: &Survey, view: &QuorumView) -> Option<(i32, Address)> {
     let end = |id: i32| match view {
         QuorumView::Led { quorum, .. } => {
@@ -148,7 +160,11 @@ pub(super) fn most_current(survey: &Survey, view: &QuorumView) -> Option<(i32, A
         _ => None,
     };
     let brokers = survey.quorums.iter();
-    let (id, _) = brokers.max_by_key(|(id, it)| (view.progress(**id), it.is_ok(), end(**id)))?;
+    let (id, _) = brokers.max_by_key(|(id, it)| {
+        let (progress, is_quick) = (view.progress(**id), !survey.slow.contains(id));
+        let is_preferred = is_quick && progress == Some(Progress::CaughtUp);
+        (progress, it.is_ok(), is_preferred, end(**id), is_quick)
+    })?;
     Some((*id, survey.address(*id)?))
 }
 
@@ -248,6 +264,17 @@ mod tests {
             .extend([1, 2].map(|id| (id, Err(super::super::pool::overdue()))));
         assert!(!without_description(&survey).is_lost());
         survey.responsive.insert(2);
+        assert!(without_description(&survey).is_lost());
+    }
+
+    #[test]
+    fn a_closed_connection_shows_no_lost_quorum_but_an_error_code_does() {
+        let mut survey = Survey::default();
+        survey.quorums.insert(1, Err(ClientError::Disconnected));
+        survey.responsive.insert(1);
+        assert!(!without_description(&survey).is_lost());
+        let refusal = ClientError::api(crate::ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        survey.quorums.insert(2, Err(refusal));
         assert!(without_description(&survey).is_lost());
     }
 

@@ -37,6 +37,9 @@ use crate::{
 /// The pause between two requests for the state of the quorum.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The time to describe the quorum and the disks beyond which a broker could use up the rest of a check.
+const SLOW_ANSWER: Duration = Duration::from_millis(250);
+
 pub(super) struct Plan {
     /// The brokers of an earlier check.
     pub(super) known: Vec<Address>,
@@ -60,6 +63,8 @@ pub(super) struct Survey {
     directories: BTreeMap<i32, Result<Storage, ClientError>>,
     /// The brokers that answered simple requests while their quorum or disk request was pending.
     pub(super) responsive: BTreeSet<i32>,
+    /// The brokers that needed more than [`SLOW_ANSWER`]. Later phases ask others if they can.
+    pub(super) slow: BTreeSet<i32>,
     /// The most telling error of a bootstrap address.
     failure: Option<ClientError>,
 }
@@ -88,6 +93,7 @@ struct Description {
     quorum: Result<Quorum, ClientError>,
     directories: Result<Storage, ClientError>,
     is_responsive: bool,
+    is_slow: bool,
 }
 
 pub(super) async fn run(pool: &Pool, plan: &Plan) -> Survey {
@@ -109,6 +115,7 @@ pub(super) async fn run(pool: &Pool, plan: &Plan) -> Survey {
             Event::Described(id, described) => {
                 survey.quorums.insert(id, described.quorum);
                 survey.directories.insert(id, described.directories);
+                survey.slow.extend(described.is_slow.then_some(id));
                 survey
                     .responsive
                     .extend(described.is_responsive.then_some(id));
@@ -173,6 +180,7 @@ async fn greet(connection: Arc<Connection>) -> Result<Greeting, ClientError> {
 }
 
 async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event {
+    let asked = Instant::now();
     let directories = async {
         let mut request = tiering::request((!plan.lists_replicas).then(Vec::new));
         scrub::ask(&mut request);
@@ -207,6 +215,7 @@ async fn describe(pool: &Pool, plan: &Plan, id: i32, address: Address) -> Event 
             quorum,
             directories,
             is_responsive,
+            is_slow: asked.elapsed() > SLOW_ANSWER,
         }),
     )
 }
