@@ -74,6 +74,6 @@ async fn execute(action: Action, parsed: &Parsed, admin: &Admin, io: &Io) -> Res
         Action::Alter => commands::alter(admin, parsed, err).await,
         Action::List => commands::list(admin, parsed, format, out).await,
         Action::Delete => commands::delete(admin, parsed, err).await,
-        Action::Describe => describe::describe(admin, parsed, format, out).await,
+        Action::Describe => describe::describe(admin, parsed, format, io).await,
     }
 }

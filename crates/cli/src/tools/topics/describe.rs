@@ -1,10 +1,10 @@
 //! The command `--describe`.
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ConfigEntry, ConfigResource, DescribedPartition, DescribedTopic, Reassignment,
-    TopicListing,
+    Admin, ClientError, ConfigEntry, ConfigResource, DescribedPartition, DescribedTopic,
+    Reassignment, TopicListing,
 };
 use ottla_types::{ErrorCode, Uuid, java::string_hash};
 use serde_json::{Map, Value, json};
@@ -12,20 +12,41 @@ use serde_json::{Map, Value, json};
 use super::commands::{ensure_found, keep_matching, listed, number, text};
 use crate::{
     args::options::Parsed,
-    io::Sink,
+    io::{Io, Sink},
     java::{exception::Exception, java_map::JavaMap},
     print::output::{self, Format},
 };
 
 /// Default number of partitions in one response (`--partition-size-limit-per-response`).
 const PAGE: i32 = 2000;
+/// The wait for the reassignments. Unlike the rest of a description, they need an active controller.
+const CONTROLLER_WAIT: Duration = Duration::from_secs(10);
+
+/// The reassignments under way. Like Kafka's tool, it does without them if the user may not list them, or the broker cannot.
+async fn moves(admin: &Admin, err: &Sink) -> Moves {
+    let reason = match tokio::time::timeout(CONTROLLER_WAIT, admin.reassignments()).await {
+        Ok(Ok(moves)) => return moves,
+        Ok(Err(ClientError::UnsupportedApi(_))) => return Moves::new(),
+        Ok(Err(error)) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+            return Moves::new();
+        }
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "The active controller does not answer, so leaders and ISRs may be out of date."
+            .to_owned(),
+    };
+    err.line(format_args!(
+        "Warning: Reassignments are not shown. {reason}"
+    ));
+    Moves::new()
+}
 
 pub(super) async fn describe(
     admin: &Admin,
     parsed: &Parsed,
     format: Format,
-    out: &Sink,
+    io: &Io,
 ) -> Result<(), Exception> {
+    let out = &io.out;
     let topics = match text(parsed, "topic-id")?.map(parse_id).transpose()? {
         Some(id) if !id.is_zero() => by_id(admin, parsed, id).await?,
         _ => by_name(admin, parsed).await?,
@@ -43,8 +64,9 @@ pub(super) async fn describe(
         .into_iter()
         .map(|(resource, entries)| (resource.name, entries))
         .collect();
-    let moves = admin.reassignments().await.unwrap_or_default();
     let brokers = admin.brokers().await?;
+    // This request is the last, since an unanswered one blocks its connection.
+    let moves = moves(admin, &io.err).await;
     let live: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
     let filters = Filters::of(parsed);
     let selected = topics.iter().filter_map(|topic| {
