@@ -77,7 +77,7 @@ pub(super) fn parts(arguments: &Arguments) -> Vec<Part> {
                 .map_err(|it| it.to_string())?
             {
                 (Some(code), text) if answers.contains(&code) => Ok(text),
-                (Some(code), text) => Err(format!("the command has exited with {code}.\n{text}")),
+                (Some(code), text) => Err(format!("the command has exited with {code}. {text}")),
                 (None, text) => Err(format!(
                     "the command did not end within {limit_ms} ms.\n{text}"
                 )),
