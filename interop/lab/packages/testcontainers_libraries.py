@@ -23,7 +23,9 @@ IMAGE = "ottla:8.0.0"
 
 
 def python(network: Network, image: Image, mode: str) -> str:
-    home = _install(f"python-{PYTHON_VERSION}", [sys.executable, "-m", "pip", "install", f"testcontainers=={PYTHON_VERSION}", "--target"])
+    # The library imports `packaging` without declaring it.
+    packages = [f"testcontainers=={PYTHON_VERSION}", "packaging"]
+    home = _install(f"pip-{PYTHON_VERSION}", [sys.executable, "-m", "pip", "install", *packages, "--target"])
     recorder = str(REPOSITORY / "interop/python/testcontainers_start.py")
     return _start(network, image, ["env", f"PYTHONPATH={home}", sys.executable, recorder, IMAGE, str(PUBLISHED), mode])
 
