@@ -62,7 +62,7 @@ fn leaks() -> String {
     )
     .concat();
     let others = format!(
-        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nplugin.option={MARK}\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
+        "It is {MARK}-provided\nIt is {MARK}-variable\nIt is {MARK}-client\nIt is {MARK}-jaas\nuser_old=\"{MARK}\"\nplugin.option={MARK}\nOLD_PASSWORD={MARK}\n[1] DEBUG {MARK}\n"
     );
     leaks + &others
 }
@@ -114,6 +114,10 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
         "client",
         format!("sasl.jaas.config=Module required password=\"{MARK}-client\";\n"),
     );
+    write(
+        "jaas.conf",
+        format!("Other {{ Module required\n user_alice=\"{MARK}-jaas\"; }};\n"),
+    );
     settings.extend([
         format!("broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}", server.directory().display()),
         format!("plugin.option={MARK}\nsasl.oauthbearer.token.endpoint.url=https://a:{MARK}@localhost/?b={MARK}"),
@@ -124,6 +128,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
 
     let mut command = run("bundle server.properties --command-config client --log log --to bundle");
     command
+        .env("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas.conf")
         .env("PROVIDED", format!("{MARK}-provided"))
         .env("AWS_SECRET_ACCESS_KEY", format!("{MARK}-variable"));
     let (output, path) = (succeed(&mut command), work.path().join("bundle"));

@@ -12,6 +12,7 @@ use std::{
 use jiff::Timestamp;
 use ottla_config::{BrokerConfig, ConfigMap, Properties};
 use ottla_login::{System, TlsRole};
+use ottla_security::{jvm, sasl::Host as _};
 use ottla_types::{Saturate, text::Escaped};
 
 use super::{
@@ -26,7 +27,7 @@ const METRICS_TIMEOUT: Duration = Duration::from_secs(15);
 pub(super) struct Settings {
     /// The server's settings as written, with unresolved references to config providers.
     given: ConfigMap,
-    /// Further names and values that may be secret: variables, resolved references and overridden settings.
+    /// Further names and values that may be secret: variables, resolved references, overridden settings and the JAAS file.
     others: Vec<(String, String)>,
     client: Properties,
     config: Option<BrokerConfig>,
@@ -52,6 +53,7 @@ impl Settings {
             Properties::from_pairs(given.clone()).resolve_with(&sources.environment, &system);
         others.extend(resolved.iter().flat_map(Properties::iter).map(owned));
         others.extend(sources.environment.iter().cloned());
+        others.extend(jaas_file(&system)?.map(|text| (String::new(), text)));
         Ok(Self {
             given,
             others,
@@ -118,6 +120,20 @@ impl Settings {
             }
         }
         Err(errors.join("; "))
+    }
+}
+
+/// The text of the JAAS file that the JVM options name. The part of `ottla check` reports a wrong or missing one.
+fn jaas_file(system: &System) -> Result<Option<String>, String> {
+    let property = |name: &str| system.system_property(name);
+    let location = property("java.security.auth.login.config");
+    let Some(Ok(path)) = location.map(|it| jvm::file_path(&it, &property)) else {
+        return Ok(None);
+    };
+    match system.read_file(&path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(format!("{path}: {error}")),
     }
 }
 

@@ -62,10 +62,24 @@ fn is_stray(name: &str, value: &str) -> bool {
 
 /// A setting as a line (S1).
 pub(super) fn setting(name: &str, value: &str) -> String {
-    match is_stray(name, value) {
-        true => "[an unknown setting]".to_owned(),
-        false => format!("{name}={}", if is_public(name) { value } else { HIDDEN }),
+    if is_stray(name, value) {
+        return "[an unknown setting]".to_owned();
     }
+    match (is_public(name), url_login(name, value)) {
+        (false, _) => format!("{name}={HIDDEN}"),
+        (true, Some(login)) => format!("{name}={}", value.replacen(login, "[hidden]@", 1)),
+        (true, None) => format!("{name}={value}"),
+    }
+}
+
+/// The `user:password@` in the value of a URL setting. The value may be malformed, as that of a node which does not start.
+fn url_login<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+    let name = name.to_lowercase();
+    let end = value
+        .rfind('@')
+        .filter(|_| name.ends_with("url") || name.ends_with("uri"))?;
+    let login = &value[..=end];
+    Some(login.split_once("://").map_or(login, |it| it.1))
 }
 
 /// The secret values, line by line.
@@ -78,6 +92,7 @@ impl Secrets {
             if is_secret(name) {
                 values.extend(value.lines());
             }
+            values.extend(url_login(name, value));
             // JAAS entries, JVM options and connection strings.
             values.extend(
                 assignments(value)
@@ -120,8 +135,9 @@ impl Secrets {
     pub(super) fn remove_from(&self, text: &str) -> String {
         let mut clean = String::new();
         for line in text.lines() {
+            let has_secret = self.0.iter().any(|it| has_value(line, it));
             let line = without_url_secrets(line).replace('\t', "  ");
-            match self.0.iter().any(|it| has_value(&line, it)) || assigns_password(&line) {
+            match has_secret || assigns_password(&line) {
                 true => clean.push_str("[a line that may have a secret is left out]\n"),
                 false => writeln!(clean, "{}", Escaped(&line)).unwrap_or_default(),
             }
@@ -154,7 +170,9 @@ fn assigns_password(line: &str) -> bool {
             "jaas_config",
         ]
         .iter()
-        .any(|it| name.ends_with(it));
+        .any(|it| name.ends_with(it))
+            // The users of SASL/PLAIN.
+            || name.starts_with("user_");
         is_password && !["", "null", HIDDEN].contains(&value.trim_end_matches([',', '}']))
     })
 }
@@ -204,6 +222,24 @@ mod tests {
             without_url_secrets("at https://a:b@c/d?sig=e, A://f:1,B://g:2 or http://a:b?c@d"),
             "at https://[hidden]@c/d?[hidden] A://f:1,B://g:2 or http://[hidden]?[hidden]"
         );
+    }
+
+    #[test]
+    fn a_malformed_url_loses_its_login_too() {
+        let name = "ottla.console.schema.registry.url";
+        for login in [
+            "alice:m4rked",
+            "https://alice:m4rked m4rked",
+            "https://alice:m4rked@m4rked m4rked",
+        ] {
+            let value = format!("{login}@localhost:1");
+            let text = format!("{}\n{value} is no URL", setting(name, &value));
+            let text = Secrets::of([(name, &*value)].into_iter()).remove_from(&text);
+            assert!(
+                text.contains("[hidden]@localhost:1\n") && !text.contains("m4rked"),
+                "{text}"
+            );
+        }
     }
 
     #[test]
