@@ -35,7 +35,7 @@ pub(super) struct Topic {
     pub(super) settings: ConfigMap,
     /// Whether this node has the only replica of a partition.
     pub(super) has_only_replica: bool,
-    /// The replicas of each partition.
+    /// The replicas of each partition. A node's own log leaves out those that a reassignment is removing.
     pub(super) replicas: Vec<Vec<i32>>,
 }
 
@@ -56,9 +56,11 @@ impl Stored {
         let mut topics: BTreeMap<_, _> = image.topics().iter().map(topic).collect();
         for (topic, _, partition) in image.topics().partitions() {
             if let Some(topic) = topics.get_mut(&*topic.name) {
-                topic
+                let staying = partition
                     .replicas
-                    .push(partition.replicas.iter().map(|it| it.0).collect());
+                    .iter()
+                    .filter(|it| !partition.removing_replicas.contains(it));
+                topic.replicas.push(staying.map(|it| it.0).collect());
                 topic.has_only_replica |=
                     partition.replicas.len() == 1 && partition.replicas.contains(&id);
             }
@@ -347,6 +349,51 @@ fn check_settings<'a>(
                 "The {noun} setting {cause} It is set for {}.",
                 some_of(&names)
             ),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_config::Sources;
+    use ottla_metadata::Position;
+    use ottla_protocol::metadata::{
+        FeatureLevelRecord, MetadataRecord, PartitionRecord, TopicRecord,
+    };
+    use ottla_types::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_reassignment_does_not_raise_the_number_of_replicas() {
+        let topic_id: Uuid = "MkU3OEVBNTcwNTJENDM2Qg".parse().unwrap();
+        let mut image = Image::default();
+        for record in [
+            MetadataRecord::FeatureLevelRecord(FeatureLevelRecord {
+                name: MetadataVersion::FEATURE.into(),
+                feature_level: 21,
+                ..FeatureLevelRecord::default()
+            }),
+            MetadataRecord::TopicRecord(TopicRecord {
+                name: "two".into(),
+                topic_id,
+                ..TopicRecord::default()
+            }),
+            MetadataRecord::PartitionRecord(PartitionRecord {
+                topic_id,
+                replicas: vec![1, 3, 2],
+                isr: vec![1, 2],
+                adding_replicas: vec![3],
+                removing_replicas: vec![2],
+                ..PartitionRecord::default()
+            }),
+        ] {
+            image.apply(Position::NONE, &record).unwrap();
+        }
+        let config = Sources::default().load().unwrap().config;
+        assert_eq!(
+            Stored::of(&config, &image).unwrap().topics["two"].replicas,
+            [[1, 3]]
         );
     }
 }
