@@ -1,6 +1,6 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
-mod arguments;
+pub(crate) mod arguments;
 pub(crate) mod container;
 mod failure;
 mod notify;

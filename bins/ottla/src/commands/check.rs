@@ -47,7 +47,7 @@ pub(crate) struct Arguments {
         requires = "production"
     )]
     accept: Vec<production::Item>,
-    /// The time limit of each request to the cluster
+    /// The time limit of each request to the cluster, and of the wait for a new metadata record
     #[arg(long, value_name = "MS", default_value_t = 15_000, value_parser = clap::value_parser!(u64).range(1..=3_600_000))]
     timeout_ms: u64,
     /// The format of the findings
@@ -86,7 +86,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
         }
         replication::check(&node, stored.as_ref(), &mut report);
         if arguments.production {
-            production::check(&node, stored.as_ref(), &arguments.accept, &mut report);
+            production::check(&node, stored.as_ref(), arguments, &mut report);
         } else {
             changes::list(&node, stored.as_ref(), &mut report);
         }

@@ -1,6 +1,6 @@
 //! `ottla check --production`.
 
-use std::process::Command;
+use std::{fs, process::Command};
 
 use tempfile::TempDir;
 
@@ -106,4 +106,56 @@ fn each_risk_is_named_until_its_item_is_accepted() {
         code == 0 && text.contains("accepted backup: The backup is off"),
         "{text}"
     );
+}
+
+#[test]
+fn nothing_holds_while_the_running_server_may_have_other_settings() {
+    let (directory, work) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let file = work.path().join("server.properties");
+    let settings =
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n";
+    fs::write(&file, format!("{settings}replica.lag.time.max.ms=30000\n")).unwrap();
+    let [command, mut start] = [(); 2].map(|()| {
+        let mut command = server::command(directory.path(), "127.0.0.1:0");
+        command
+            .arg(&file)
+            .env("CLUSTER_ID", "MkU3OEVBNTcwNTJENDM2Qg");
+        command
+    });
+    start.env("KAFKA_NUM_PARTITIONS", "2");
+    let _server = Server::spawn(start, directory);
+
+    let (_, text) = check(&command, "");
+    assert!(
+        text.contains("it has other values of num.partitions.") && !text.contains("\nmet "),
+        "{text}"
+    );
+    let (_, text) = check(&command, "--override num.partitions=2");
+    assert!(
+        text.contains("risk failover: ") && text.contains("met listeners\n"),
+        "{text}"
+    );
+
+    fs::write(&file, settings).unwrap();
+    let (code, text) = check(
+        &command,
+        "--override num.partitions=2 --accept replication,racks,disks,limits,backup",
+    );
+    assert!(
+        text.contains("server.properties has changed since") && !text.contains("\nmet "),
+        "{text}"
+    );
+    assert_eq!(code, 1, "{text}");
+}
+
+#[test]
+fn the_metadata_of_a_hanging_node_is_not_taken_as_current() {
+    let server = Server::start_new();
+    let command = server::command(server.directory(), "127.0.0.1:0");
+    let (_, text) = check(&command, "");
+    assert!(!text.contains("not-checked replication"), "{text}");
+    server.signal("STOP");
+    let (_, text) = check(&command, "--timeout-ms 100");
+    let line = "not-checked replication: The cluster's current brokers and topics. This node's metadata log got no record";
+    assert!(text.contains(line), "{text}");
 }

@@ -16,8 +16,12 @@ use crate::{
     server::{self, chain, container},
 };
 
+/// How often the dry run is made beside a running server before a logged error counts. The server may delete a file meanwhile.
+const ATTEMPTS: usize = 4;
+
 /// What the checks on this machine have found out about the node.
 pub(super) struct Node {
+    pub(super) sources: Sources,
     pub(super) config: BrokerConfig,
     pub(super) scope: DryRunScope,
     pub(super) run: DryRun,
@@ -26,9 +30,24 @@ pub(super) struct Node {
 impl Node {
     /// Whether a server has locked the log directories.
     pub(super) fn is_running(&self) -> bool {
-        let mut errors = self.run.in_use.iter();
-        errors.any(|it| matches!(it, StartError::Storage(_)))
+        is_locked(&self.run)
     }
+}
+
+fn is_locked(run: &DryRun) -> bool {
+    let mut errors = run.in_use.iter();
+    errors.any(|it| matches!(it, StartError::Storage(_)))
+}
+
+/// Makes up to [`ATTEMPTS`] dry runs, and returns the last with the lines that it has logged.
+fn repeat<T>(attempt: impl Fn() -> T, is_locked: fn(&T) -> bool) -> (T, Vec<(Level, String)>) {
+    for _ in 1..ATTEMPTS {
+        let (run, lines) = log::capture(&attempt);
+        if !is_locked(&run) || lines.iter().all(|it| it.0 != Level::ERROR) {
+            return (run, lines);
+        }
+    }
+    log::capture(attempt)
 }
 
 /// `None` if the configuration cannot be read at all.
@@ -71,7 +90,7 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         scope(&inspection, report),
         server::admin_defaults(&system, arguments.file.is_some()),
     );
-    let (run, lines) = log::capture(|| DryRun::of(&options, &defaults, scope));
+    let (run, lines) = repeat(|| DryRun::of(&options, &defaults, scope), is_locked);
     let stored = run
         .image
         .as_ref()
@@ -93,7 +112,12 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         }
     }
     let config = options.config;
-    Some(Node { config, scope, run })
+    Some(Node {
+        sources,
+        config,
+        scope,
+        run,
+    })
 }
 
 fn report_errors(inspection: &Inspection, sources: &Sources, report: &mut Report) {
@@ -231,6 +255,31 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
             Kind::Warning,
             "The log directories are empty, so the start would format them.",
             "If this node has data, mount its disks, or correct log.dirs.",
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[test]
+    fn beside_a_running_server_only_a_lasting_error_counts() {
+        let errors = |is_running: bool, failures: usize| {
+            let attempts = Cell::new(0);
+            let attempt = || {
+                if attempts.replace(attempts.get() + 1) < failures {
+                    tracing::error!("A directory has vanished");
+                }
+                is_running
+            };
+            repeat(attempt, |it| *it).1.len()
+        };
+        assert_eq!(
+            [errors(true, 2), errors(true, ATTEMPTS), errors(false, 1)],
+            [0, 1, 1]
         );
     }
 }

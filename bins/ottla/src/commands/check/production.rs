@@ -2,6 +2,7 @@
 
 mod machine;
 mod redundancy;
+mod running;
 mod settings;
 
 use std::fmt::Display;
@@ -9,7 +10,9 @@ use std::fmt::Display;
 use clap::ValueEnum;
 use ottla_config::BrokerConfig;
 
+use self::running::Process;
 use super::{
+    Arguments,
     node::Node,
     report::{Kind, Report, some_of},
     stored::{Stored, Topic},
@@ -26,7 +29,12 @@ pub(super) enum Item {
     Failover,
 }
 
-pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], report: &mut Report) {
+pub(super) fn check(
+    node: &Node,
+    stored: Option<&Stored>,
+    arguments: &Arguments,
+    report: &mut Report,
+) {
     if node.scope.skips_listeners || node.scope.skips_storage {
         return report.add(
             Kind::NotChecked,
@@ -43,6 +51,27 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], rep
             "Whether the items of the checklist hold, since there are obstacles.",
         );
     }
+    let process = Process::of(node);
+    let settings = match &process {
+        Some(process) => process.confirm_settings(&node.sources),
+        None if node.is_running() => Err(
+            "its process cannot be seen. Run the check as its user, and in its container."
+                .to_owned(),
+        ),
+        None => Ok(()),
+    };
+    if let Err(reason) = &settings {
+        report.add(
+            Kind::NotChecked,
+            format_args!(
+                "Whether the items of the checklist hold for the running server, since {reason}"
+            ),
+        );
+    }
+    let metadata = match stored.is_some_and(|it| it.is_own_log) && node.is_running() {
+        true => running::confirm_metadata(node, arguments.timeout_ms),
+        false => Err("Run the check again beside the running node.".to_owned()),
+    };
     let [shared, own] = stored
         .map(|it| it.broker_settings.clone())
         .unwrap_or_default();
@@ -51,15 +80,17 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, accepted: &[Item], rep
         let mut review = Review {
             node,
             config: &config,
+            process: process.as_ref(),
             stored,
+            outdated: metadata.as_ref().err().map(String::as_str),
             report,
             name: item
                 .to_possible_value()
                 .unwrap_or_default()
                 .get_name()
                 .to_owned(),
-            is_accepted: accepted.contains(item),
-            holds: !is_blocked,
+            is_accepted: arguments.accept.contains(item),
+            holds: !is_blocked && settings.is_ok(),
         };
         match item {
             Item::Replication => redundancy::replication(&mut review),
@@ -82,7 +113,10 @@ struct Review<'a> {
     node: &'a Node,
     /// The node's configuration with its dynamic settings.
     config: &'a BrokerConfig,
+    process: Option<&'a Process>,
     stored: Option<&'a Stored>,
+    /// The reason why `stored` may be outdated or incomplete.
+    outdated: Option<&'a str>,
     report: &'a mut Report,
     name: String,
     is_accepted: bool,
@@ -112,10 +146,12 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// The cluster's metadata. An item that reads it holds only if it is the whole log of a running node.
+    /// The cluster's metadata. An item that reads it holds only if it is the whole and current log of a running node.
     fn cluster(&mut self) -> Option<&'a Stored> {
-        if !(self.stored.is_some_and(|it| it.is_own_log) && self.node.is_running()) {
-            self.not_checked("The cluster's current brokers and topics. Run the check again beside the running node.");
+        if let Some(reason) = self.outdated {
+            self.not_checked(format_args!(
+                "The cluster's current brokers and topics. {reason}"
+            ));
         }
         self.stored
     }

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::Review;
+use super::{Process, Review};
 
 /// The file systems that do not outlast a reboot or a container.
 const VOLATILE: [&str; 3] = ["tmpfs", "ramfs", "overlay"];
@@ -162,8 +162,7 @@ pub(super) fn bucket(review: &mut Review<'_>) {
 }
 
 pub(super) fn limits(review: &mut Review<'_>) {
-    let lock = Path::new(&review.config.metadata_log.dir).join(".lock");
-    let Some(limit) = open_files_of_holder(&lock) else {
+    let Some(limit) = review.process.and_then(Process::open_files) else {
         return review.not_checked(
             "The server's limit of open files. Run the check beside the running node, as its user.",
         );
@@ -183,29 +182,6 @@ pub(super) fn limits(review: &mut Review<'_>) {
             "Raise the hard limit, with LimitNOFILE in systemd or --ulimit nofile in a container.",
         );
     }
-}
-
-/// The hard limit of open files of the process that has `file` open. The limit of this shell may be another.
-fn open_files_of_holder(file: &Path) -> Option<usize> {
-    let file = fs::canonicalize(file).ok()?;
-    let entries = |path: &Path| {
-        fs::read_dir(path)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|it| it.path())
-    };
-    let holder = entries(Path::new("/proc")).find(|it| {
-        entries(&it.join("fd")).any(|it| fs::read_link(it).is_ok_and(|it| it == file))
-    })?;
-    let limits = fs::read_to_string(holder.join("limits")).ok()?;
-    limits
-        .lines()
-        .find_map(|it| it.strip_prefix("Max open files"))?
-        .split_whitespace()
-        .nth(1)?
-        .parse()
-        .ok()
 }
 
 #[cfg(test)]
