@@ -153,7 +153,10 @@ impl Stage {
                     .disk(id)
                     .metadata(Path::new(CLEAN_SHUTDOWN))
                     .is_ok();
-            if needs_operator || !self.has_other_copy(id, index, &offsets) {
+            // No checksum covers a base offset, so a batch that moves within a gap leaves a valid log.
+            let may_move_within_gap = offsets != batch.offsets
+                && harm == Harm::FlippedBit(batch.bytes.start + BASE_OFFSET.end - 1);
+            if needs_operator || may_move_within_gap || !self.has_other_copy(id, index, &offsets) {
                 continue;
             }
             self.has_torn_end |= offsets.end == last.offsets.end;
