@@ -77,7 +77,10 @@ pub(super) fn parts(arguments: &Arguments) -> Vec<Part> {
                 .map_err(|it| it.to_string())?
             {
                 (Some(code), text) if answers.contains(&code) => Ok(text),
-                (Some(code), text) => Err(format!("the command has exited with {code}. {text}")),
+                (Some(code), text) => Err(format!(
+                    "the command has exited with {code}. {}\n{text}",
+                    error_in(&text)
+                )),
                 (None, text) => Err(format!(
                     "the command did not end within {limit_ms} ms.\n{text}"
                 )),
@@ -90,6 +93,20 @@ pub(super) fn parts(arguments: &Arguments) -> Vec<Part> {
             .map(|(part, thread)| (part, thread.join().unwrap_or_else(panicked)))
             .collect()
     })
+}
+
+/// The line that best explains the failure of a command, which may have printed progress and warnings before it.
+fn error_in(output: &str) -> &str {
+    let lines = || output.lines().filter(|it| !it.trim().is_empty());
+    let is_error = |line: &&str| {
+        ["Error", "ERROR", "Exception"]
+            .iter()
+            .any(|it| line.contains(it))
+    };
+    lines()
+        .find(is_error)
+        .or_else(|| lines().next_back())
+        .unwrap_or_default()
 }
 
 /// Runs this program with other arguments. Returns its exit code, unless it was ended, and its output.
@@ -113,4 +130,18 @@ fn output(line: &[OsString], limit: Duration) -> io::Result<(Option<i32>, String
         read.recv().map_err(io::Error::other)
     })?;
     Ok((child.wait()?.code(), text?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reason_of_a_failure_is_not_its_progress() {
+        assert_eq!(
+            error_in("Querying\nError: denied\nSee the manual\n"),
+            "Error: denied"
+        );
+        assert_eq!(error_in("WARN no effect\nNo such file\n\n"), "No such file");
+    }
 }
