@@ -77,6 +77,8 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> ExitCode {
             (Some(mut live), Some(own)) => {
                 let [_, settings] = own.broker_settings;
                 live.broker_settings[1] = settings;
+                // The brokers do not list those that are stopped.
+                live.broker_count = live.broker_count.max(own.broker_count);
                 Some(live)
             }
             (live, own) => live.or(own),

@@ -172,3 +172,65 @@ fn a_damaged_or_missing_partition_is_an_obstacle() {
     fs::remove_dir_all(partition).unwrap();
     assert_obstacle("stay offline");
 }
+
+#[test]
+fn a_node_with_a_new_disk_is_judged_by_the_metadata_of_the_brokers() {
+    const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+    let directory = TempDir::new().unwrap();
+    let mut command = server::command(directory.path(), "127.0.0.1:0");
+    command.env("CLUSTER_ID", CLUSTER_ID);
+    let server = Server::spawn(command, directory);
+    let address = server.address();
+    let create = format!("topics --bootstrap-server {address} --create --topic t");
+    assert_eq!(ottla(&create).0, Some(0));
+
+    let check = |id: i32, kind: &str| {
+        let work = TempDir::new().unwrap();
+        let (file, data) = (work.path().join("file"), work.path().join("data"));
+        let settings = format!(
+            "node.id={id}\nprocess.roles=broker\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}\n\
+             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={address}\n",
+            data.display()
+        );
+        fs::write(&file, settings).unwrap();
+        let format = format!(
+            "storage format --cluster-id {CLUSTER_ID} --config {}",
+            file.display()
+        );
+        assert_eq!(ottla(&format).0, Some(0));
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+        command.arg("server-start").arg(file);
+        let (_, findings) = server::check(&command, &["--bootstrap-server", address]);
+        messages(&findings, kind).join("\n")
+    };
+    let obstacles = check(1, "obstacle");
+    assert!(
+        obstacles.contains("their only replica are missing: t-0."),
+        "{obstacles}"
+    );
+    let warnings = check(2, "warning");
+    assert!(
+        warnings.contains("the number of known brokers is 2,"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn contradicting_settings_are_not_blamed_on_the_dynamic_ones() {
+    let server = Server::start_new();
+    let alter = "--alter --broker-defaults --add-config log.cleaner.threads=2";
+    let alter = format!("configs --bootstrap-server {} {alter}", server.address());
+    assert_eq!(ottla(&alter).0, Some(0));
+    let command = server::command(server.directory(), server.address());
+    let (code, findings) = server::check(
+        &command,
+        &["--override", "replica.fetch.wait.max.ms=999999"],
+    );
+    let text = format!("{findings:#?}");
+    assert!(
+        code == 3
+            && text.contains("The dynamic broker settings, since")
+            && !text.contains("would be skipped"),
+        "{text}"
+    );
+}

@@ -1,6 +1,6 @@
 //! The checks that ask the running cluster. All of its requests only read.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use ottla_client::{
     Admin, ClientConfig, ClientError, ConfigEntry, ConfigResource, Connector, ErrorCode,
@@ -8,7 +8,7 @@ use ottla_client::{
 };
 use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_login::{System, TlsRole};
-use ottla_metadata::MetadataVersion;
+use ottla_metadata::{Image, MetadataVersion};
 use ottla_quorum::check_feature_level;
 use ottla_types::cluster_mirror::{MirrorState, STATE};
 
@@ -129,9 +129,13 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
         }
         let levels = self.admin.describe_features(None).await?.levels.into_iter();
         let levels = levels.filter(|(_, it)| it.finalized != 0);
+        // The list lacks this node while it is stopped. A new node is counted where it matters.
+        let is_unlisted = node.config.identity.roles.broker
+            && !node.run.formats
+            && cluster.nodes.iter().all(|it| it.id != id);
         let mut stored = Stored {
             features: levels.map(|(name, it)| (name, it.finalized)).collect(),
-            broker_count: cluster.nodes.len(),
+            broker_count: cluster.nodes.len() + usize::from(is_unlisted),
             racks: cluster
                 .nodes
                 .iter()
@@ -169,7 +173,7 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
             .await?
             .into_iter()
             .map(|it| it.name);
-        let mut behind = Vec::new();
+        let (mut behind, mut only) = (Vec::new(), Vec::new());
         for names in Vec::from_iter(names).chunks(PAGE.into()) {
             for topic in self.admin.describe_topics(names, PAGE.into()).await? {
                 let topic = match topic {
@@ -185,6 +189,8 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
                 let others_lag =
                     own().any(|it| it.replicas.iter().any(|r| *r != id && !it.isr.contains(r)));
                 behind.extend(others_lag.then(|| topic.name.clone()));
+                let single = own().filter(|it| it.replicas.len() == 1);
+                only.extend(single.map(|it| format!("{}-{}", topic.name, it.index)));
                 let found = Topic {
                     replicas: topic
                         .partitions
@@ -204,7 +210,31 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
                 format_args!("Stop this node only when ottla health --can-stop {id} succeeds."),
             );
         }
+        self.check_files(only, report);
         Ok(())
+    }
+
+    /// Looks for the partitions whose only replica is on this node. With a metadata log, the dry run has done that.
+    fn check_files(&self, mut partitions: Vec<String>, report: &mut Report) {
+        let Node { config, run, .. } = self.node;
+        let is_empty = |image: &Image| image.features().iter().next().is_none();
+        if !run.image.as_ref().is_some_and(is_empty) {
+            return;
+        }
+        partitions.retain(|name| {
+            config
+                .logs
+                .dirs
+                .iter()
+                .all(|it| !Path::new(it).join(name).exists())
+        });
+        if !partitions.is_empty() {
+            report.advise(
+                Kind::Obstacle,
+                format_args!("These partitions would stay offline, since the files of their only replica are missing: {}.", some_of(&partitions)),
+                "Mount the disk or put the directories back; operate/disks.md covers a real loss.",
+            );
+        }
     }
 
     async fn read_settings(&self, stored: &mut Stored, report: &mut Report) {

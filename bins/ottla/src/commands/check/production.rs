@@ -15,7 +15,7 @@ use super::{
     Arguments,
     node::Node,
     report::{Kind, Report, some_of},
-    stored::{Stored, Topic},
+    stored::{Stored, Topic, refuses_dynamic_settings},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -35,7 +35,10 @@ pub(super) fn check(
     arguments: &Arguments,
     report: &mut Report,
 ) {
-    if node.scope.skips_listeners || node.scope.skips_storage {
+    if node.scope.skips_listeners
+        || node.scope.skips_storage
+        || refuses_dynamic_settings(&node.config)
+    {
         return report.add(
             Kind::NotChecked,
             "The production checklist, since the configuration has errors.",

@@ -136,6 +136,12 @@ impl Stored {
 
     fn check_broker_settings(&self, config: &BrokerConfig, report: &mut Report) {
         let [shared, own] = &self.broker_settings;
+        if refuses_dynamic_settings(config) {
+            return report.add(
+                Kind::NotChecked,
+                "The dynamic broker settings, since the configuration has errors.",
+            );
+        }
         let (effective, skipped) = config.with_dynamic_lenient(shared, own);
         let remedy = "Correct or delete it with ottla configs --entity-type brokers.";
         for key in &skipped {
@@ -305,6 +311,13 @@ impl Stored {
             );
         }
     }
+}
+
+/// Whether static settings contradict each other, so that every dynamic one would seem invalid.
+pub(super) fn refuses_dynamic_settings(config: &BrokerConfig) -> bool {
+    config
+        .with_dynamic(&ConfigMap::new(), &ConfigMap::new())
+        .is_err()
 }
 
 fn is_on(settings: &ConfigMap, key: &str) -> bool {
