@@ -122,7 +122,7 @@ fn section(
     else {
         return Err("Expected the name of a section and '{'".to_owned());
     };
-    let expand = |key: &str, value: String| {
+    let expand = |option: &str, value: String| {
         let fault = match jvm::expand(&value, property) {
             Some(expanded) if value.is_empty() || !expanded.expose().is_empty() => {
                 return Ok(expanded);
@@ -130,9 +130,8 @@ fn section(
             Some(_) => "empty",
             None => "not set",
         };
-        let key = Escaped(&key);
         Err(format!(
-            "The value of '{key}' names a system property that is {fault}"
+            "The value of {option} names a system property that is {fault}"
         ))
     };
     let mut modules = Vec::new();
@@ -145,7 +144,7 @@ fn section(
     Ok((name, modules))
 }
 
-/// Turns the key and the text of an option into its value.
+/// Turns the text of an option into its value. The first argument names the option in an error.
 type Expand<'a> = &'a dyn Fn(&str, String) -> Result<Secret, String>;
 
 /// Parses the rest of `class flag key=value ... ;`.
@@ -179,41 +178,34 @@ fn options(
     tokens: &mut Tokens<'_>,
     expand: Expand<'_>,
 ) -> Result<BTreeMap<String, Secret>, String> {
-    let no_value = |key: &str| {
-        let key = Escaped(&key);
-        format!("Value not specified for key '{key}' in JAAS config")
-    };
-    let mut options = BTreeMap::new();
-    let mut previous: Option<String> = None;
+    let no_value = |name: &str| format!("Value not specified for {name} in JAAS config");
+    let (mut options, mut count) = (BTreeMap::new(), 0);
     loop {
         let key = match tokens.next() {
             None => return Err("JAAS config entry not terminated by semi-colon".to_owned()),
             Some(Token::Symbol(';')) => return Ok(options),
             Some(Token::Text(key)) => key,
-            Some(_) => return Err(no_value("null")),
+            Some(_) => return Err(no_value("key 'null'")),
+        };
+        count += 1;
+        // A later key may be a part of a badly quoted password, so only its position is shown.
+        let name = match count {
+            1 => format!("key '{}'", Escaped(&key)),
+            _ => format!("option {count}"),
         };
         if tokens.next() != Some(Token::Symbol('=')) {
-            // The word may be the rest of a badly quoted password, so it is not shown.
-            return Err(match previous {
-                Some(previous) => format!(
-                    "Value not specified for the key after '{}' in JAAS config",
-                    Escaped(&previous)
-                ),
-                None => no_value(&key),
-            });
+            return Err(no_value(&name));
         }
         let value = match tokens.next() {
             Some(Token::Text(value)) => value,
             Some(Token::SingleQuoted(_)) => {
-                let key = Escaped(&key);
                 return Err(format!(
-                    "The value of '{key}' needs double quotes in a JAAS file"
+                    "The value of {name} needs double quotes in a JAAS file"
                 ));
             }
-            _ => return Err(no_value(&key)),
+            _ => return Err(no_value(&name)),
         };
-        options.insert(key.clone(), expand(&key, value)?);
-        previous = Some(key);
+        options.insert(key, expand(&name, value)?);
     }
 }
 

@@ -105,7 +105,7 @@ fn jaas_settings_are_parsed_as_recorded() {
             Err(message) if message.contains("'break'") => {
                 assert_eq!(
                     parsed.unwrap_err(),
-                    "Value not specified for the key after 'a' in JAAS config"
+                    "Value not specified for option 2 in JAAS config"
                 );
             }
             Err(message) => assert_eq!(parsed.unwrap_err(), message),
@@ -128,6 +128,8 @@ fn a_jaas_file_has_sections_comments_and_properties() {
     );
     for (text, line) in [
         ("A {\n a.B required password=\"pen\" cil;\n};", 2),
+        ("A { a.B required password=\"pen\"cil=x y; };", 1),
+        ("A { a.B required password=\"pen\"cil=; };", 1),
         ("A {\n a.B required key=\"${pencil}\";\n};", 2),
         ("A { a.B required; };\n\nA { a.B required; };", 3),
         ("A { a.B required; }", 1),
