@@ -120,17 +120,17 @@ pub enum Warning {
         /// The variable.
         name: String,
     },
+    /// Apache Kafka reads another value from the configuration file, or does not find the key.
+    UnlikeJava {
+        /// The key.
+        key: String,
+    },
     /// A key has another value than the one that is written, or than its usual default.
     Implied {
         /// The key.
         key: &'static str,
         /// The value, and the reason for it.
         meaning: &'static str,
-    },
-    /// Apache Kafka reads another value from the configuration file, or does not find the key.
-    UnlikeJava {
-        /// The key.
-        key: String,
     },
 }
 

@@ -69,12 +69,6 @@ macro_rules! causes {
 causes! {
     /// A partition has no leader.
     NoLeader = "no-leader",
-    /// An internal topic that the group needs cannot be created.
-    NoCoordinatorTopic = "no-coordinator-topic",
-    /// The group stands still while the cluster has a fault that can stop consumers.
-    ClusterFault = "cluster-fault",
-    /// A share group's dead-letter topic is missing, or cannot take letters.
-    DeadLetterTopic = "dead-letter-topic",
     /// The group has no members.
     NoMembers = "no-members",
     /// The group is rebalancing.
@@ -105,8 +99,6 @@ causes! {
     DiskFull = "disk-full",
     /// A follower's log does not grow.
     NotFetching = "not-fetching",
-    /// A follower cannot fetch past offsets that are lost.
-    BlockedByDamage = "blocked-by-damage",
     /// A replication throttle slows a follower.
     Throttled = "throttled",
     /// A reassignment is adding replicas.
@@ -205,6 +197,28 @@ causes! {
     ClockSkew = "clock-skew",
     /// A write, read, offset commit or transaction of the probe has failed.
     ProbeFailed = "probe-failed",
+    /// An internal topic that the group needs cannot be created.
+    NoCoordinatorTopic = "no-coordinator-topic",
+    /// The group stands still while the cluster has a fault that can stop consumers.
+    ClusterFault = "cluster-fault",
+    /// A share group's dead-letter topic is missing, or cannot take letters.
+    DeadLetterTopic = "dead-letter-topic",
+    /// A follower cannot fetch past offsets that are lost.
+    BlockedByDamage = "blocked-by-damage",
+}
+
+impl Cause {
+    /// The key by which findings are sorted. Released variants keep their discriminants, so a new one is declared last, and
+    /// names the variant that it follows here.
+    pub(super) const fn rank(self) -> (Self, Self) {
+        let place = match self {
+            Self::NoCoordinatorTopic | Self::ClusterFault | Self::DeadLetterTopic => Self::NoLeader,
+            Self::RemoteRead => Self::Stalled,
+            Self::BlockedByDamage => Self::NotFetching,
+            _ => self,
+        };
+        (place, self)
+    }
 }
 
 impl Diagnosis {
@@ -219,10 +233,7 @@ impl Diagnosis {
     }
 
     pub(super) fn new(summary: String, mut findings: Vec<Finding>) -> Self {
-        findings.sort_by_key(|finding| match finding.cause {
-            Cause::RemoteRead => Cause::Stalled,
-            cause => cause,
-        });
+        findings.sort_by_key(|finding| finding.cause.rank());
         Self {
             summary,
             findings,
