@@ -155,7 +155,7 @@ fn entries(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// Returns the reason if the node's metadata log may be outdated. An active controller appends a record every 500 ms by
-/// default, so the log of a node that hangs, or has lost the quorum, is the only one that stands still.
+/// default, so a log stands still only if its node hangs, or has lost the quorum.
 #[expect(clippy::disallowed_methods, reason = "another process writes the log")]
 pub(super) fn confirm_metadata(node: &Node, timeout_ms: u64) -> Result<(), String> {
     let directory = Path::new(&node.config.metadata_log.dir).join(METADATA_DIRECTORY);
