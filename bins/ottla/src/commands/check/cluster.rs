@@ -129,7 +129,7 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
         }
         let levels = self.admin.describe_features(None).await?.levels.into_iter();
         let levels = levels.filter(|(_, it)| it.finalized != 0);
-        // The list lacks this node while it is stopped. A new node is counted where it matters.
+        // The list lacks this node while it is stopped. `replication::check` adds a node that is not formatted yet.
         let is_unlisted = node.config.identity.roles.broker
             && !node.run.formats
             && cluster.nodes.iter().all(|it| it.id != id);
