@@ -62,7 +62,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     fs::create_dir_all(&dist).map_err(io_error(&dist))?;
     let dist = dist.canonicalize().map_err(io_error(&dist))?;
     let crates = dependencies::collect(root, &[&steps::host(root)?])?;
-    let notices = notices::write(&crates, &dist)?;
+    let notices = notices::write(root, &crates, &dist)?;
 
     let mut files = Vec::new();
     for &package in &options.packages {

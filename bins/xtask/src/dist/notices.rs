@@ -11,7 +11,7 @@ use crate::steps::{StepError, io_error};
 
 const HEADER: &str = "\
 Ottla contains the Rust standard library (MIT OR Apache-2.0), and is built from the crates below.
-Their licence texts and notices follow the list. For a crate that ships no text, see its repository.
+Their licence texts and notices follow the list.
 ";
 
 /// The beginnings of the names of files with a licence or a notice.
@@ -27,28 +27,31 @@ const NAMES: [&str; 6] = [
 /// How many levels of a crate's subdirectories are searched. Bundled C libraries have their own licence files.
 const DEPTH: usize = 3;
 
+/// The licence files that are only in a crate's repository, in a directory per crate.
+const UNSHIPPED: &str = "packaging/licences";
+
 /// Writes `THIRD-PARTY-NOTICES` into a directory, and returns its path.
-pub(super) fn write(crates: &[Crate], directory: &Path) -> Result<PathBuf, StepError> {
+pub(super) fn write(root: &Path, crates: &[Crate], directory: &Path) -> Result<PathBuf, StepError> {
     let path = directory.join("THIRD-PARTY-NOTICES");
-    fs::write(&path, render(crates)?).map_err(io_error(&path))?;
+    fs::write(&path, render(root, crates)?).map_err(io_error(&path))?;
     Ok(path)
 }
 
-fn render(crates: &[Crate]) -> Result<String, StepError> {
+fn render(root: &Path, crates: &[Crate]) -> Result<String, StepError> {
     let mut list = String::new();
     // Many crates have the same text.
     let mut texts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for Crate {
-        name,
-        version,
-        licence,
-        repository,
-        directory,
-    } in crates
-    {
+    for it in crates {
+        let Crate {
+            name,
+            version,
+            licence,
+            repository,
+            ..
+        } = it;
         list += format!("{name} {version} ({licence}) {repository}").trim_end();
         list.push('\n');
-        for path in licence_files(directory, DEPTH)? {
+        for path in files_for(root, it, crates)? {
             let bytes = fs::read(&path).map_err(io_error(&path))?;
             let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
             let owners = texts.entry(text.trim_end().to_owned()).or_default();
@@ -62,6 +65,31 @@ fn render(crates: &[Crate]) -> Result<String, StepError> {
     }));
     sections.sort();
     Ok(format!("{HEADER}\n{list}{}", sections.concat()))
+}
+
+/// The crate's own licence files, or else our copies, or else those of a crate with the same repository and licence.
+fn files_for(root: &Path, wanted: &Crate, all: &[Crate]) -> Result<Vec<PathBuf>, StepError> {
+    let copies = root.join(UNSHIPPED).join(&wanted.name);
+    // Older manifests write `MIT/Apache-2.0`.
+    let licence = |it: &Crate| it.licence.replace('/', " OR ");
+    let siblings = all.iter().filter(|it| {
+        !it.repository.is_empty()
+            && it.repository == wanted.repository
+            && licence(it) == licence(wanted)
+    });
+    let mut places = vec![(&wanted.directory, DEPTH)];
+    places.extend(copies.is_dir().then_some((&copies, 0)));
+    places.extend(siblings.map(|it| (&it.directory, 0)));
+    for (directory, depth) in places {
+        let files = licence_files(directory, depth)?;
+        if !files.is_empty() {
+            return Ok(files);
+        }
+    }
+    Err(StepError::Check(format!(
+        "{0} {1} ships no licence text. Copy it from the crate's repository to {UNSHIPPED}/{0}/LICENSE.",
+        wanted.name, wanted.version
+    )))
 }
 
 fn licence_files(directory: &Path, depth: usize) -> Result<Vec<PathBuf>, StepError> {
@@ -105,11 +133,38 @@ mod tests {
             package("unused", "LICENSE", "unused text"),
         ];
         let crates = select("ottla v0.1.0 (/x)\na v1.0.0\nb v1.0.0 (*)", &packages).unwrap();
-        let text = render(&crates).unwrap();
+        let text = render(home.path(), &crates).unwrap();
         assert!(text.contains("a 1.0.0 (MIT)\nb 1.0.0 (MIT)\n"), "{text}");
         assert!(text.contains("=\na 1.0.0\nb 1.0.0\n="), "{text}");
         assert_eq!(text.matches("shared text").count(), 1);
         assert!(!text.contains("unused"));
         assert!(select("missing v1.0.0", &packages).is_err());
+    }
+
+    #[test]
+    fn every_crate_needs_a_text() {
+        let home = tempfile::TempDir::new().unwrap();
+        let write = |path: &str, text: &str| {
+            let path = home.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        };
+        let crates = [("a", "MIT"), ("b", "MIT"), ("c", "ISC")].map(|(name, licence)| {
+            write(&format!("{name}/Cargo.toml"), "");
+            Crate {
+                name: name.to_owned(),
+                version: "1".to_owned(),
+                licence: licence.to_owned(),
+                repository: "shared".to_owned(),
+                directory: home.path().join(name),
+            }
+        });
+        write("a/LICENSE", "shipped");
+        let error = render(home.path(), &crates).unwrap_err().to_string();
+        assert!(error.contains("c 1 ships no licence text"), "{error}");
+        write("packaging/licences/c/LICENSE", "copied");
+        let text = render(home.path(), &crates).unwrap().replace('=', "");
+        assert!(text.contains("a 1\nb 1\n\n\nshipped"), "{text}");
+        assert!(text.contains("c 1\n\n\ncopied"), "{text}");
     }
 }

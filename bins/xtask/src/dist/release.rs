@@ -98,7 +98,7 @@ impl Release<'_> {
         self.write_chart_and_monitoring()?;
         let targets = Vec::from_iter(platforms.iter().map(|it| it.target()));
         let crates = dependencies::collect(self.root, &targets)?;
-        let notices = notices::write(&crates, self.files)?;
+        let notices = notices::write(self.root, &crates, self.files)?;
         let rust = dependencies::rust_version(self.root)?;
         let bill = dependencies::bill_of_materials(VERSION, &rust, &crates);
         let path = self.files.join(format!("ottla-{VERSION}.cdx.json"));
