@@ -170,3 +170,41 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
     let text = fs::read_to_string(work.path().join("second")).unwrap();
     assert!(text.contains("MISSING: this is not the text") && !text.contains(MARK));
 }
+
+#[test]
+fn a_bundle_does_not_take_the_metrics_of_another_node() {
+    let listener = format!("ottla.admin.listener={}", free_address());
+    let server = Server::start_with(TempDir::new().unwrap(), &[&listener]);
+    let metrics = |node: i32, data: &Path| {
+        let work = TempDir::new().unwrap();
+        let settings = format!(
+            "broker.id={node}\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}\n{listener}",
+            data.display()
+        );
+        fs::write(work.path().join("file"), settings).unwrap();
+        let line = format!(
+            "bundle file --log - --to bundle --bootstrap-server {}",
+            server.address()
+        );
+        ottla(work.path(), &line).output().unwrap();
+        let text = fs::read_to_string(work.path().join("bundle")).unwrap();
+        let (_, part) = text.split_once("===== metrics =====\n").unwrap();
+        String::from_iter(part.lines().take(2))
+    };
+    let own = metrics(1, server.directory());
+    assert!(
+        own.starts_with("# From") && !own.contains("another node"),
+        "{own}"
+    );
+
+    let other = TempDir::new().unwrap();
+    let expect = |node: i32, text: &str| {
+        let part = metrics(node, other.path());
+        assert!(part.contains(text), "{part}");
+    };
+    expect(2, "serves node 1, not node 2.");
+    expect(1, "# These may be another node's metrics");
+    let identity = "version=1\nnode.id=1\ncluster.id=other\n";
+    fs::write(other.path().join("meta.properties"), identity).unwrap();
+    expect(1, "not cluster other.");
+}

@@ -7,7 +7,7 @@ use axum::{
     extract::{Query, RawQuery, Request, State},
     http::{StatusCode, header, uri::Authority},
     middleware::{Next, from_fn_with_state},
-    response::{IntoResponse, Response},
+    response::{AppendHeaders, IntoResponse, Response},
     routing::get,
 };
 use ottla_console::Exporter;
@@ -190,6 +190,7 @@ async fn of_node(
     parameters: Parameters,
 ) -> Result<Response, Refusal> {
     let mut scrape = Scrape::new(metrics.selection(&parameters)?);
+    let identity = AppendHeaders(identity_headers(&metrics.shared));
     let permit = Arc::clone(&metrics.scrapes).acquire_owned().await;
     let text = spawn_blocking(move || {
         let _permit = permit;
@@ -202,7 +203,17 @@ async fn of_node(
         }
     });
     let text = text.await.map_err(Refusal::unavailable)?;
-    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], text).into_response())
+    Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], identity, text).into_response())
+}
+
+/// The headers by which `ottla bundle` tells the nodes of one machine apart. A starting node does not know its cluster yet.
+fn identity_headers(shared: &Shared) -> Vec<(&'static str, String)> {
+    let mut headers = vec![("ottla-node-id", shared.config.identity.node_id.to_string())];
+    if let Some(node) = shared.node() {
+        let id = node.cluster_id().escape_default();
+        headers.push(("ottla-cluster-id", id.to_string()));
+    }
+    headers
 }
 
 async fn of_cluster(

@@ -107,7 +107,12 @@ impl Settings {
             let response = ottla_tls::https_agent(&tls, METRICS_TIMEOUT)?
                 .get(url)
                 .call()?;
-            Ok(head(response.into_body().into_reader())?)
+            let header = |name: &str| response.headers().get(name)?.to_str().ok();
+            let doubt =
+                check_identity(config, header("ottla-node-id"), header("ottla-cluster-id"))?;
+            let comment =
+                doubt.map(|it| format!("# These may be another node's metrics: {}\n", Escaped(it)));
+            Ok(comment.unwrap_or_default() + &head(response.into_body().into_reader())?)
         };
         let (scheme, mut errors) = (if config.admin.tls { "https" } else { "http" }, Vec::new());
         for host in hosts {
@@ -121,6 +126,35 @@ impl Settings {
         }
         Err(errors.join("; "))
     }
+}
+
+/// Fails if the ids that a server has sent are not those of the node of `config`. Returns the reason if they cannot be compared.
+fn check_identity(
+    config: &BrokerConfig,
+    node_id: Option<&str>,
+    cluster_id: Option<&str>,
+) -> Result<Option<String>, String> {
+    let compare = |kind: &str, sent: Option<&str>, own: String| match sent {
+        None => Ok(Some(format!("the server does not name its {kind}"))),
+        Some(sent) if sent == own => Ok(None),
+        Some(sent) => Err(format!(
+            "this address serves {kind} {}, not {kind} {own}. Give each node its own ottla.admin.listener.",
+            Escaped(sent)
+        )),
+    };
+    let node_doubt = compare("node", node_id, config.identity.node_id.to_string())?;
+    let path = Path::new(&config.metadata_log.dir).join("meta.properties");
+    let cluster_doubt = match stored_cluster_id(&path) {
+        Ok(own) => compare("cluster", cluster_id, own.escape_default().to_string())?,
+        Err(error) => Some(format!("{}: {error}", path.display())),
+    };
+    Ok(node_doubt.or(cluster_doubt))
+}
+
+fn stored_cluster_id(path: &Path) -> Result<String, Box<dyn std::error::Error>> {
+    let properties = Properties::parse(&fs::read(path)?)?;
+    let id = properties.get("cluster.id").ok_or("it has no cluster.id")?;
+    Ok(id.to_owned())
 }
 
 /// The text of the JAAS file that the JVM options name. The part of `ottla check` reports a wrong or missing one.
