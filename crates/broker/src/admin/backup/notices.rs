@@ -12,6 +12,7 @@ use tracing::{info, warn};
 
 use super::first_of;
 
+const LIST: &str = "ottla backup list --server-config server.properties";
 const PROTECT: &str = "Set ottla.backup.all.topics=true on all brokers, or remote.storage.enable=true and \
                        remote.log.copy.disable=false for the topics that need it.";
 
@@ -63,7 +64,7 @@ fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
     let mut all = Vec::new();
     if let Some(time) = outcome.marks.iter().filter_map(|it| it.before_loss).min() {
         let text = format!(
-            "The cluster has lost data that an earlier backup still has. Run ottla backup list for the details, and ottla \
+            "The cluster has lost data that an earlier backup still has. Run {LIST} for the details, and ottla \
              restore with --backup {id}/{} before that backup expires.",
             time.0
         );
@@ -73,7 +74,7 @@ fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
     let kinds = BTreeSet::from_iter(others.map(|it| it.kind));
     if !kinds.is_empty() {
         let text = format!(
-            "The newest backup is marked: {}. Run ottla backup list for the reasons and the last good backup.",
+            "The newest backup is marked: {}. Run {LIST} for the reasons and the last good backup.",
             joined(&kinds)
         );
         all.push(("the newest backup is marked", text));

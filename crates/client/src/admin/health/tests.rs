@@ -243,6 +243,7 @@ fn a_lost_quorum_overrides_metadata_that_looks_healthy() {
     seen.quorum = QuorumView::Leaderless([1, 2, 3].map(|id| (id, None)).into());
     let text = seen.expect("Failing: the metadata quorum has no leader.", &causes);
     assert_contains(&text, "It needs 2 of the voters 1, 2 and 3.");
+    assert_contains(&text, "No answer came from voters 2 and 3.");
     assert_contains(&text, "Leaders and ISRs may be out of date.");
     let counts = seen.health().partitions.unwrap();
     assert_eq!(
@@ -253,6 +254,15 @@ fn a_lost_quorum_overrides_metadata_that_looks_healthy() {
         ),
         (2, 1, 1)
     );
+}
+
+#[test]
+fn voters_that_were_not_asked_are_not_called_silent() {
+    let mut seen = cluster();
+    seen.pause(3);
+    seen.quorum = QuorumView::Leaderless([7, 8, 9].map(|id| (id, None)).into());
+    let text = seen.health().to_string();
+    assert_contains(&text, "the voters 7, 8 and 9. Leaders");
 }
 
 #[test]
@@ -399,6 +409,7 @@ fn an_unclean_election_is_offered_only_if_a_replica_can_win_it() {
         &[Cause::ReplicasLost],
     );
     assert_contains(&text, "the disks of brokers 2 and 3 were replaced");
+    assert_contains(&text, "ottla backup list --server-config");
     assert_contains(
         &text,
         "--entity-name t --add-config unclean.leader.election.enable=true",

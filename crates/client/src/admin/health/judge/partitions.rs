@@ -170,7 +170,8 @@ fn all_replicas_lost(lost: &[&Partition]) -> Option<Finding> {
     let brokers = Vec::from_iter(brokers.into_iter().copied());
     let mut text = format!(
         "All replicas of {} are lost: the disks of {} were replaced, or the logs were deleted. An election cannot \
-         help. To keep the records, stop a broker and restore its old disk.",
+         help. To keep the records, stop a broker and restore its old disk. If the cluster has a backup, \
+         `ottla backup list --server-config server.properties` shows the points that `ottla restore` can bring back.",
         names(lost),
         named("broker", &brokers)
     );

@@ -13,7 +13,7 @@ use crate::admin::{
     },
     why::{
         Cause, Finding,
-        text::{counted, enumerated, roughly},
+        text::{counted, enumerated, named, roughly},
     },
 };
 
@@ -43,20 +43,25 @@ pub(super) fn check(seen: &Observations) -> Report {
     match &seen.quorum {
         QuorumView::Skipped(error) => report.skip("The quorum was not checked", error),
         QuorumView::Leaderless(voters) => {
-            let named = voters.iter().map(|(id, address)| match address {
+            let addresses = voters.iter().map(|(id, address)| match address {
                 Some(address) => format!("{id} at {}", Escaped(address)),
                 None => id.to_string(),
             });
             let mut evidence = match voters.len() {
                 0 => String::new(),
-                1 => format!(" Its only voter is node {}.", enumerated(named)),
+                1 => format!(" Its only voter is node {}.", enumerated(addresses)),
                 all => format!(
                     " It needs {} of the voters {}.",
                     majority(all),
-                    enumerated(named)
+                    enumerated(addresses)
                 ),
             };
             let others = Vec::from_iter(seen.brokers.keys().filter(|id| !seen.answers(**id)));
+            // A voter that is only a controller is not asked, so its state is unknown.
+            let silent = Vec::from_iter(voters.keys().copied().filter(|id| others.contains(&id)));
+            if !silent.is_empty() {
+                evidence += &format!(" No answer came from {}.", named("voter", &silent));
+            }
             if !others.is_empty()
                 && others.len() + 1 == seen.brokers.len()
                 && others.iter().all(|id| seen.times_out(**id))
