@@ -29,53 +29,64 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--screenshots", default=os.environ.get("OTTLA_SCREENSHOTS"), help="a directory for screenshots")
 
 
-@pytest.fixture(scope="session")
-def cleanup() -> Iterator[ExitStack]:
-    with ExitStack() as stack:
-        yield stack
+class Servers(ExitStack):
+    """Starts clusters and consoles, and stops them at its exit."""
 
+    def __init__(self, config: pytest.Config, directories: pytest.TempPathFactory) -> None:
+        super().__init__()
+        self.config, self.directories = config, directories
 
-@pytest.fixture(scope="session")
-def start_cluster(
-    pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory, cleanup: ExitStack
-) -> Callable[..., Cluster]:
-    """`start_cluster(nodes, secure=False)` starts an empty cluster, for tests that kill or drain nodes."""
-
-    def start(nodes: int, secure: bool = False) -> Cluster:
-        cluster = Cluster(pytestconfig.getoption("ottla"), tmp_path_factory.mktemp("cluster") / "c", nodes, secure)
-        cleanup.callback(cluster.control, "down")
+    def cluster(self, nodes: int, secure: bool = False) -> Cluster:
+        cluster = Cluster(self.config.getoption("ottla"), self.directories.mktemp("cluster") / "c", nodes, secure)
+        self.callback(cluster.control, "down")
         cluster.up()
         return cluster
 
-    return start
-
-
-@pytest.fixture(scope="session")
-def start_console(pytestconfig: pytest.Config, cleanup: ExitStack) -> Callable[..., Console]:
-    """`start_console(cluster, *options)` starts a console, such as one with `--read-only`."""
-
-    def start(cluster: Cluster, *options: str) -> Console:
-        example = pytestconfig.getoption("console")
+    def console(self, cluster: Cluster, *options: str) -> Console:
+        example = self.config.getoption("console")
         command = [example] if example else [cluster.ottla, "console"]
         if cluster.secure and example:
             command += ["--login", "SCRAM-SHA-512", "--ca", str(cluster.directory / "ca.pem")]
         elif cluster.secure:
             command += ["--command-config", str(cluster.properties)]
         console = Console(command, cluster, *options)
-        cleanup.callback(console.stop)
+        self.callback(console.stop)
         return console
-
-    return start
 
 
 @pytest.fixture(scope="session")
-def cluster(start_cluster: Callable[..., Cluster]) -> Cluster:
+def shared_servers(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
+    with Servers(pytestconfig, tmp_path_factory) as servers:
+        yield servers
+
+
+@pytest.fixture(scope="module")
+def own_servers(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
+    """The servers of one test file. They stop with it, since dozens of idle debug builds would starve later tests."""
+    with Servers(pytestconfig, tmp_path_factory) as servers:
+        yield servers
+
+
+@pytest.fixture(scope="module")
+def start_cluster(own_servers: Servers) -> Callable[..., Cluster]:
+    """`start_cluster(nodes, secure=False)` starts an empty cluster, for tests that kill or drain nodes."""
+    return own_servers.cluster
+
+
+@pytest.fixture(scope="module")
+def start_console(own_servers: Servers) -> Callable[..., Console]:
+    """`start_console(cluster, *options)` starts a console, such as one with `--read-only`."""
+    return own_servers.console
+
+
+@pytest.fixture(scope="session")
+def cluster(shared_servers: Servers) -> Cluster:
     """Three nodes without security.
 
     `orders` has 3 partitions and 300 JSON records with the keys `order-0` to `order-299`. The group `billing` has
     committed offset 10 in each partition, so its lag is 270. `payments` has 20 records, and `legacy-events` none.
     """
-    cluster = start_cluster(3)
+    cluster = shared_servers.cluster(3)
     cluster.create_topic("orders", 3, "retention.ms=259200000")
     cluster.create_topic("payments", 2)
     cluster.create_topic("legacy-events")
@@ -86,13 +97,13 @@ def cluster(start_cluster: Callable[..., Cluster]) -> Cluster:
 
 
 @pytest.fixture(scope="session")
-def secure_cluster(start_cluster: Callable[..., Cluster]) -> Cluster:
+def secure_cluster(shared_servers: Servers) -> Cluster:
     """One node with TLS, SCRAM and ACLs.
 
     `admin` may do everything. `alice` may read the topics and groups whose names begin with `public-`, and nothing
     else. The groups `public-readers` and `secret-auditors` read `public-news` and `secret-salaries`, of 10 records.
     """
-    cluster = start_cluster(1, secure=True)
+    cluster = shared_servers.cluster(1, secure=True)
     cluster.add_user("alice")
     cluster.allow("alice", "Read", "--topic", "public-", "--group", "public-", "--resource-pattern-type", "prefixed")
     for topic, group in (("public-news", "public-readers"), ("secret-salaries", "secret-auditors")):
@@ -103,18 +114,18 @@ def secure_cluster(start_cluster: Callable[..., Cluster]) -> Cluster:
 
 
 @pytest.fixture(scope="session")
-def console(start_console: Callable[..., Console], cluster: Cluster) -> Console:
-    return start_console(cluster)
+def console(shared_servers: Servers, cluster: Cluster) -> Console:
+    return shared_servers.console(cluster)
 
 
 @pytest.fixture(scope="session")
-def read_only_console(start_console: Callable[..., Console], cluster: Cluster) -> Console:
-    return start_console(cluster, "--read-only")
+def read_only_console(shared_servers: Servers, cluster: Cluster) -> Console:
+    return shared_servers.console(cluster, "--read-only")
 
 
 @pytest.fixture(scope="session")
-def secure_console(start_console: Callable[..., Console], secure_cluster: Cluster) -> Console:
-    return start_console(secure_cluster)
+def secure_console(shared_servers: Servers, secure_cluster: Cluster) -> Console:
+    return shared_servers.console(secure_cluster)
 
 
 @pytest.fixture(scope="session")
