@@ -167,6 +167,8 @@ fn a_damaged_or_missing_partition_is_an_obstacle() {
             "{findings:#?}"
         );
     };
+    fs::remove_file(partition.join("00000000000000000000.log")).unwrap();
+    assert_obstacle("stay offline");
     fs::write(partition.join("partition.metadata"), "junk").unwrap();
     assert_obstacle("partition metadata file");
     fs::remove_dir_all(partition).unwrap();
@@ -184,7 +186,7 @@ fn a_node_with_a_new_disk_is_judged_by_the_metadata_of_the_brokers() {
     let create = format!("topics --bootstrap-server {address} --create --topic t");
     assert_eq!(ottla(&create).0, Some(0));
 
-    let check = |id: i32, kind: &str| {
+    let check = |id: i32, copied: &[&str], kind: &str| {
         let work = TempDir::new().unwrap();
         let (file, data) = (work.path().join("file"), work.path().join("data"));
         let settings = format!(
@@ -198,17 +200,22 @@ fn a_node_with_a_new_disk_is_judged_by_the_metadata_of_the_brokers() {
             file.display()
         );
         assert_eq!(ottla(&format).0, Some(0));
+        for name in copied {
+            fs::create_dir_all(data.join("t-0")).unwrap();
+            fs::copy(server.directory().join(name), data.join(name)).unwrap();
+        }
         let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
         command.arg("server-start").arg(file);
         let (_, findings) = server::check(&command, &["--bootstrap-server", address]);
         messages(&findings, kind).join("\n")
     };
-    let obstacles = check(1, "obstacle");
-    assert!(
-        obstacles.contains("their only replica are missing: t-0."),
-        "{obstacles}"
-    );
-    let warnings = check(2, "warning");
+    let files = ["t-0/partition.metadata", "t-0/00000000000000000000.log"];
+    for copied in [&files[..0], &files[..1], &files[1..], &files] {
+        let obstacles = check(1, copied, "obstacle");
+        let is_missing = obstacles.contains("their only replica are missing: t-0.");
+        assert_eq!(is_missing, copied != files, "{copied:?}: {obstacles}");
+    }
+    let warnings = check(2, &[], "warning");
     assert!(
         warnings.contains("the number of known brokers is 2,"),
         "{warnings}"

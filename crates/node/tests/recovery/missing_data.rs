@@ -274,6 +274,36 @@ fn a_sole_replica_whose_files_were_deleted_starts_empty_only_when_confirmed() {
 }
 
 #[test]
+fn a_copy_without_segments_does_not_replace_a_lost_replica() {
+    let (lines, _guard) = capture();
+    for (log_dirs, target) in [("/a,/c", "/c/t-1"), ("/a", "/a/t-1"), ("/a,/b", "/a/t-1")] {
+        for is_reported in [false, true] {
+            let disks = stopped();
+            let id = disks.read(Path::new("/b/t-1/partition.metadata")).unwrap();
+            remove(&disks, "/b/t-1");
+            if is_reported {
+                start(&disks, log_dirs).stop().expect("a clean stop");
+            }
+            disks.create_dir_all(Path::new(target)).unwrap();
+            disks
+                .replace(&Path::new(target).join("partition.metadata"), &id)
+                .unwrap();
+            let mut node = start(&disks, log_dirs);
+            assert_eq!(append(&mut node, "t", 1), None, "{log_dirs} {is_reported}");
+            node.stop().expect("a clean stop");
+            lines.check(&["ERROR 1 partition(s) stay offline"]);
+
+            for marker in ["/meta/ottla.unconfirmed", "/c/ottla.unconfirmed"] {
+                if disks.metadata(Path::new(marker)).is_ok() {
+                    remove(&disks, marker);
+                }
+            }
+            assert_eq!(append(&mut start(&disks, log_dirs), "t", 1), Some(0));
+        }
+    }
+}
+
+#[test]
 fn a_partition_directory_that_is_put_back_is_served() {
     let _capture = capture();
     let disks = stopped();

@@ -1,6 +1,6 @@
 //! The checks that ask the running cluster. All of its requests only read.
 
-use std::{collections::BTreeSet, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, io, path::Path, time::Duration};
 
 use ottla_client::{
     Admin, ClientConfig, ClientError, ConfigEntry, ConfigResource, Connector, ErrorCode,
@@ -10,7 +10,10 @@ use ottla_config::{BrokerConfig, ConfigMap};
 use ottla_login::{System, TlsRole};
 use ottla_metadata::{Image, MetadataVersion};
 use ottla_quorum::check_feature_level;
-use ottla_types::cluster_mirror::{MirrorState, STATE};
+use ottla_types::{
+    TopicId,
+    cluster_mirror::{MirrorState, STATE},
+};
 
 use super::{
     Arguments,
@@ -190,7 +193,7 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
                     own().any(|it| it.replicas.iter().any(|r| *r != id && !it.isr.contains(r)));
                 behind.extend(others_lag.then(|| topic.name.clone()));
                 let single = own().filter(|it| it.replicas.len() == 1);
-                only.extend(single.map(|it| format!("{}-{}", topic.name, it.index)));
+                only.extend(single.map(|it| (format!("{}-{}", topic.name, it.index), topic.id)));
                 let found = Topic {
                     replicas: topic
                         .partitions
@@ -215,19 +218,30 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
     }
 
     /// Looks for the partitions whose only replica is on this node. With a metadata log, the dry run has done that.
-    fn check_files(&self, mut partitions: Vec<String>, report: &mut Report) {
+    fn check_files(&self, only: Vec<(String, TopicId)>, report: &mut Report) {
         let Node { config, run, .. } = self.node;
         let is_empty = |image: &Image| image.features().iter().next().is_none();
         if !run.image.as_ref().is_some_and(is_empty) {
             return;
         }
-        partitions.retain(|name| {
-            config
-                .logs
-                .dirs
-                .iter()
-                .all(|it| !Path::new(it).join(name).exists())
-        });
+        let mut partitions = Vec::new();
+        for (name, topic) in only {
+            let is_in = |directory: &String| {
+                let path = Path::new(directory).join(&name);
+                has_log(&path, topic).unwrap_or_else(|error| {
+                    if error.kind() != io::ErrorKind::NotFound {
+                        report.add(
+                            Kind::NotChecked,
+                            format_args!("{}: {error}", path.display()),
+                        );
+                    }
+                    false
+                })
+            };
+            if !config.logs.dirs.iter().any(is_in) {
+                partitions.push(name);
+            }
+        }
         if !partitions.is_empty() {
             report.advise(
                 Kind::Obstacle,
@@ -323,6 +337,14 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
             report.add(Kind::NotChecked, text);
         }
     }
+}
+
+/// Whether a partition directory has the id of `topic`, and a segment.
+fn has_log(directory: &Path, topic: TopicId) -> io::Result<bool> {
+    let metadata = fs::read_to_string(directory.join("partition.metadata"))?;
+    let files = fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
+    let is_segment = |it: &fs::DirEntry| it.path().extension().is_some_and(|it| it == "log");
+    Ok(metadata.contains(&topic.to_string()) && files.iter().any(is_segment))
 }
 
 fn is_deleted(error: &ClientError) -> bool {

@@ -7,14 +7,17 @@
 //!     does not have, so that it cannot be elected. The broker stays fenced until that is so
 //! M2  a lost replica that cannot be copied from another one starts empty only after the operator has confirmed it
 //! M3  no lost replica is created again while a directory is offline or unconfirmed
+//! M4  a partition directory without segments is no better than a missing one, in any log directory
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_metadata::{Image, Partition as PartitionRecord};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
+use tracing::error;
 
-use super::{Directories, Directory};
+use super::{Directories, Directory, PartitionOffsets};
+use crate::support::with_causes;
 
 /// The directory id that is reported for a lost replica (M1). No directory has it. Unlike the reserved `LOST` id, which
 /// a full disk reports too, it tells later starts that the log was lost.
@@ -42,6 +45,8 @@ pub(super) struct LostReplicas {
     pub(super) reported: BTreeSet<ReplicaId>,
     /// Replicas whose loss the operator has confirmed.
     pub(super) confirmed: BTreeSet<ReplicaId>,
+    /// Lost replicas that this process may create again. A failed attempt leaves a directory without segments.
+    recreated: BTreeSet<ReplicaId>,
     /// Whether the `metadata.version` records the directories of replicas.
     has_directory_ids: bool,
     /// Number of images that were applied, up to 2.
@@ -78,11 +83,44 @@ impl Directories {
                 topic: topic.name.clone(),
                 partition,
             };
+            self.forget_emptied(&name, topic.id, record);
             let is_lost = !self.may_host(&name, topic.id, record)
                 && self.lost.lock().held.contains_key(&(topic.id, partition));
             is_lost.then_some((name, record.replicas.len() == 1))
         });
         lost.collect()
+    }
+
+    /// Treats the directory of a replica as missing if a start would set it aside (M4), without opening its log.
+    fn forget_emptied(&self, name: &TopicPartition, topic: TopicId, record: &PartitionRecord) {
+        let id = (topic, name.partition);
+        let Some(at) = self
+            .unclaimed
+            .index_of(name)
+            .filter(|_| self.unclaimed.has_current(name))
+        else {
+            return;
+        };
+        let (Some(directory), Some((_, found))) =
+            (self.all.get(at), self.current_at(name, &[at]).pop())
+        else {
+            return;
+        };
+        let (start, end) = {
+            let stored = directory.checkpoints.lock();
+            let offset = |all: &PartitionOffsets| all.get(name).map_or(0, |it| it.0);
+            (offset(&stored.log_starts), offset(&stored.recovery_points))
+        };
+        if start < end || end == 0 && self.needs_segments(id, self.assigned(record)) {
+            match directory.handle.has_segments(&found) {
+                Ok(true) => {}
+                Ok(false) => {
+                    directory.listed.insert(id);
+                    self.unclaimed.forget(name, at);
+                }
+                Err(error) => error!("{}", with_causes(&error)),
+            }
+        }
     }
 
     /// Whether the log of a replica may be opened or created now. If not, a later change of the partition or the next
@@ -132,12 +170,7 @@ impl Directories {
         // The broker reports the directory of a new log only after it has begun to serve it.
         let may_be_on_missing_disk =
             lost.is_first_image() && assigned.is_reserved() && self.history.lacks_directory();
-        let is_lost = self.was_in_lost_directory(assigned)
-            || may_be_on_missing_disk
-            || lost.held.contains_key(&id)
-            || lost.reported.contains(&id)
-            || self.all.iter().any(|it| it.listed.contains(id));
-        if !is_lost {
+        if !may_be_on_missing_disk && !self.may_have_had_records(&lost, id, assigned) {
             return true;
         }
         // A replica that a reassignment adds has nothing to copy from either.
@@ -153,11 +186,25 @@ impl Directories {
         } else {
             lost.held.remove(&id);
             lost.reported.remove(&id);
+            lost.recreated.insert(id);
             self.unlist(id);
             return true;
         };
         lost.held.insert(id, (name.clone(), hold));
         false
+    }
+
+    fn may_have_had_records(&self, lost: &LostReplicas, id: ReplicaId, assigned: Uuid) -> bool {
+        self.was_in_lost_directory(assigned)
+            || lost.held.contains_key(&id)
+            || lost.reported.contains(&id)
+            || self.all.iter().any(|it| it.listed.contains(id))
+    }
+
+    /// Whether a replica is lost if its directory has no segment (M4).
+    pub(super) fn needs_segments(&self, id: ReplicaId, assigned: Uuid) -> bool {
+        let lost = self.lost.lock();
+        !lost.recreated.contains(&id) && self.may_have_had_records(&lost, id, assigned)
     }
 
     /// Whether the broker must report [`LOST_LOG`] for a replica (M1).

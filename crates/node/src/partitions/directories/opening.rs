@@ -24,8 +24,8 @@ pub(crate) struct OpenedLog {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
     New,
-    /// It was found at the start.
-    Found,
+    /// It was found at the start. The id is that of the log directory which the metadata assigns.
+    Found(Uuid),
     /// It was kept since the deletion of its topic. The controller may rely on it as a source.
     Kept(KeptFile, Source),
 }
@@ -62,7 +62,8 @@ impl Directories {
             .is_some_and(|it| it.replicas.len() > 1);
         let kind = (&config, replica, is_replicated);
         if let Some(existing) = self.claim(&name, topic, plan.assigned)?
-            && let Some(opened) = self.open_in(now, topic.id, existing, kind, Origin::Found)?
+            && let Some(opened) =
+                self.open_in(now, topic.id, existing, kind, Origin::Found(plan.assigned))?
         {
             return Ok(opened);
         }
@@ -104,15 +105,19 @@ impl Directories {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
         let is_new = origin == Origin::New;
         let (start, high_watermark) = match origin {
-            Origin::New | Origin::Found => directory.open_state(name, is_new, now),
+            Origin::New | Origin::Found(_) => directory.open_state(name, is_new, now),
             Origin::Kept(file, _) => (kept_state(&file, now), file.high_watermark),
         };
         let open = || {
             let id = (topic, name.partition);
-            // A small log has no recovery point after a crash.
+            let needs_segments = || match origin {
+                Origin::New => false,
+                Origin::Found(assigned) if self.needs_segments(id, assigned) => true,
+                Origin::Found(_) | Origin::Kept(..) => directory.listed.contains(id),
+            };
+            // A small log has no recovery point after a crash, and no log has one on a new disk.
             if start.recovery_point == Offset(0)
-                && !is_new
-                && directory.listed.contains(id)
+                && needs_segments()
                 && !directory.handle.has_segments(&found)?
             {
                 return self.set_aside_emptied(directory, &found, id).map(|()| None);

@@ -188,7 +188,7 @@ impl Directories {
     }
 
     /// The partition's directories in the log directories with the indexes `dir_indexes`.
-    fn current_at(&self, name: &TopicPartition, dir_indexes: &[usize]) -> Candidates {
+    pub(super) fn current_at(&self, name: &TopicPartition, dir_indexes: &[usize]) -> Candidates {
         let directory = |dir_index: &usize| {
             let log_dir = self.all.get(*dir_index)?;
             let directory = PartitionDirectory {
