@@ -1,8 +1,9 @@
 //! `ottla server-start [server.properties] [--override key=value]...`
 
-pub(crate) mod arguments;
+mod arguments;
 pub(crate) mod container;
 mod failure;
+pub(crate) mod loaded_settings;
 mod notify;
 pub(crate) mod stop;
 
@@ -135,6 +136,12 @@ fn start(
     }
     for warning in system.warnings() {
         warn!("{warning}");
+    }
+    #[cfg(target_os = "linux")]
+    if let Err(error) = loaded_settings::publish(&loaded.config) {
+        warn!(
+            "`ottla check --production` will not be able to read this server's settings: {error}"
+        );
     }
     let directories = ottla_broker::absolute_directories(&loaded.config);
     info!("Log directories: {directories}");

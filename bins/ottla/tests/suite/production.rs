@@ -142,10 +142,40 @@ fn nothing_holds_while_the_running_server_may_have_other_settings() {
         "--override num.partitions=2 --accept replication,racks,disks,limits,backup",
     );
     assert!(
-        text.contains("server.properties has changed since") && !text.contains("\nmet "),
+        text.contains("other values of replica.lag.time.max.ms.") && !text.contains("\nmet "),
         "{text}"
     );
     assert_eq!(code, 1, "{text}");
+}
+
+#[test]
+fn the_values_of_a_config_provider_are_compared_with_those_of_the_start() {
+    let (directory, work) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let file = work.path().join("values");
+    fs::write(&file, "lag=30000\npassword=old").unwrap();
+    let [command, start] = [(); 2].map(|()| {
+        let mut command = server::command(directory.path(), "127.0.0.1:0");
+        for setting in [
+            "config.providers=file",
+            "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+            &format!("replica.lag.time.max.ms=${{file:{}:lag}}", file.display()),
+            &format!("ssl.key.password=${{file:{}:password}}", file.display()),
+        ] {
+            command.args(["--override", setting]);
+        }
+        command
+    });
+    let _server = Server::spawn(start, directory);
+
+    fs::write(&file, "lag=30000\npassword=new").unwrap();
+    let (_, text) = check(&command, "");
+    assert!(text.contains("met listeners\n"), "{text}");
+    fs::write(&file, "lag=20000\npassword=new").unwrap();
+    let (_, text) = check(&command, "");
+    assert!(
+        text.contains("other values of replica.lag.time.max.ms.") && !text.contains("\nmet "),
+        "{text}"
+    );
 }
 
 #[test]

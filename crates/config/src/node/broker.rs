@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     error::ConfigError,
-    properties::providers::is_provider_key,
+    properties::providers::{is_provider_key, is_secret},
     schema::{
         table::{base_name, find, is_dynamic_only},
         value::Value,
@@ -202,6 +202,20 @@ impl BrokerConfig {
             }
             None => self.layers.fixed.get(key).cloned(),
         }
+    }
+
+    /// The resolved settings of file, environment and command line. The values of known secrets are empty.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn static_settings(&self) -> ConfigMap {
+        let mut settings = ConfigMap::clone(&self.layers.fixed);
+        for (name, value) in &mut settings {
+            let key = find(Scope::Broker, base_name(name));
+            if key.map_or_else(|| is_secret(name), |it| it.is_sensitive()) {
+                value.clear();
+            }
+        }
+        settings
     }
 
     /// Unknown keys of file, environment and command line.

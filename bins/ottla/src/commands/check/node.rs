@@ -21,7 +21,6 @@ const ATTEMPTS: usize = 4;
 
 /// What the checks on this machine have found out about the node.
 pub(super) struct Node {
-    pub(super) sources: Sources,
     pub(super) config: BrokerConfig,
     pub(super) scope: DryRunScope,
     pub(super) run: DryRun,
@@ -112,12 +111,7 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         }
     }
     let config = options.config;
-    Some(Node {
-        sources,
-        config,
-        scope,
-        run,
-    })
+    Some(Node { config, scope, run })
 }
 
 fn report_errors(inspection: &Inspection, sources: &Sources, report: &mut Report) {

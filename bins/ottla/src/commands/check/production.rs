@@ -56,7 +56,7 @@ pub(super) fn check(
     }
     let process = Process::of(node);
     let settings = match &process {
-        Some(process) => process.confirm_settings(&node.sources),
+        Some(process) => process.confirm_settings(&node.config),
         None if node.is_running() => Err(
             "its process cannot be seen. Run the check as its user, and in its container."
                 .to_owned(),
