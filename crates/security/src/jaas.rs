@@ -65,7 +65,12 @@ pub fn parse_setting(text: &str) -> Result<Module, ConfigError> {
     let mut tokens = Tokens::of_setting(text);
     let mut modules = Vec::new();
     while let Some(class) = tokens.next() {
-        modules.push(module(class, &mut tokens, &|_, value| Ok(value.into())).map_err(invalid)?);
+        modules.push(
+            module(class, modules.len(), &mut tokens, &|_, value| {
+                Ok(value.into())
+            })
+            .map_err(invalid)?,
+        );
     }
     match <[Module; 1]>::try_from(modules) {
         Ok([module]) => Ok(module),
@@ -136,7 +141,7 @@ fn section(
     };
     let mut modules = Vec::new();
     while let Some(class) = tokens.next().filter(|it| *it != Token::Symbol('}')) {
-        modules.push(module(class, tokens, &expand)?);
+        modules.push(module(class, modules.len(), tokens, &expand)?);
     }
     if tokens.next() != Some(Token::Symbol(';')) {
         return Err("Expected '};' at the end of the section".to_owned());
@@ -147,8 +152,13 @@ fn section(
 /// Turns the text of an option into its value. The first argument names the option in an error.
 type Expand<'a> = &'a dyn Fn(&str, String) -> Result<Secret, String>;
 
-/// Parses the rest of `class flag key=value ... ;`.
-fn module(class: Token, tokens: &mut Tokens<'_>, expand: Expand<'_>) -> Result<Module, String> {
+/// Parses the rest of `class flag key=value ... ;`. `index` is the number of modules before it.
+fn module(
+    class: Token,
+    index: usize,
+    tokens: &mut Tokens<'_>,
+    expand: Expand<'_>,
+) -> Result<Module, String> {
     let flag = match tokens.next() {
         None => return Err("Login module control flag not specified in JAAS config".to_owned()),
         Some(Token::Text(flag)) => flag,
@@ -161,9 +171,13 @@ fn module(class: Token, tokens: &mut Tokens<'_>, expand: Expand<'_>) -> Result<M
         .iter()
         .any(|it| it.to_uppercase() == flag.to_uppercase())
     {
+        // After a misplaced semicolon, the flag may be a password.
+        let shown = match index {
+            0 => format!("'{}'", Escaped(&flag)),
+            _ => format!("after semicolon {index}"),
+        };
         return Err(format!(
-            "Invalid login module control flag '{}' in JAAS config",
-            Escaped(&flag)
+            "Invalid login module control flag {shown} in JAAS config"
         ));
     }
     let class = match class {

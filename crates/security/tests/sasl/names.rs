@@ -130,6 +130,8 @@ fn a_jaas_file_has_sections_comments_and_properties() {
         ("A {\n a.B required password=\"pen\" cil;\n};", 2),
         ("A { a.B required password=\"pen\"cil=x y; };", 1),
         ("A { a.B required password=\"pen\"cil=; };", 1),
+        ("A { a.B required password=p;en cil; };", 1),
+        ("A { a.B required a=b; user_b \"pencil\"; };", 1),
         ("A {\n a.B required key=\"${pencil}\";\n};", 2),
         ("A { a.B required; };\n\nA { a.B required; };", 3),
         ("A { a.B required; }", 1),

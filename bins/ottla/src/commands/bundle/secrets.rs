@@ -65,21 +65,33 @@ pub(super) fn setting(name: &str, value: &str) -> String {
     if is_stray(name, value) {
         return "[an unknown setting]".to_owned();
     }
-    match (is_public(name), url_login(name, value)) {
-        (false, _) => format!("{name}={HIDDEN}"),
-        (true, Some(login)) => format!("{name}={}", value.replacen(login, "[hidden]@", 1)),
-        (true, None) => format!("{name}={value}"),
+    if !is_public(name) {
+        return format!("{name}={HIDDEN}");
     }
+    let shown = match url_secrets(name, value) {
+        // The question mark may be part of a password, or the `@` part of a query.
+        [Some(login), _] if login.contains('?') => HIDDEN.to_owned(),
+        [login, query] => {
+            let rest = query.and_then(|it| value.strip_suffix(it));
+            let rest = rest.map_or_else(|| value.to_owned(), |it| format!("{it}{HIDDEN}"));
+            login.map_or_else(|| rest.clone(), |it| rest.replacen(it, "[hidden]@", 1))
+        }
+    };
+    format!("{name}={shown}")
 }
 
-/// The `user:password@` in the value of a URL setting. The value may be malformed, as that of a node which does not start.
-fn url_login<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+/// The `user:password@` and the query in the value of a URL setting. The value may be malformed, as that of a node which
+/// does not start.
+fn url_secrets<'a>(name: &str, value: &'a str) -> [Option<&'a str>; 2] {
     let name = name.to_lowercase();
-    let end = value
-        .rfind('@')
-        .filter(|_| name.ends_with("url") || name.ends_with("uri"))?;
-    let login = &value[..=end];
-    Some(login.split_once("://").map_or(login, |it| it.1))
+    if !name.ends_with("url") && !name.ends_with("uri") {
+        return [None; 2];
+    }
+    let login = value.rfind('@').map(|end| &value[..=end]);
+    [
+        login.map(|login| login.split_once("://").map_or(login, |it| it.1)),
+        value.split_once('?').map(|it| it.1),
+    ]
 }
 
 /// The secret values, line by line.
@@ -92,7 +104,7 @@ impl Secrets {
             if is_secret(name) {
                 values.extend(value.lines());
             }
-            values.extend(url_login(name, value));
+            values.extend(url_secrets(name, value).into_iter().flatten());
             // JAAS entries, JVM options and connection strings.
             values.extend(
                 assignments(value)
@@ -177,13 +189,17 @@ fn assigns_password(line: &str) -> bool {
     })
 }
 
-/// Each `name=value` and `name="value"` in a text.
+/// Each `name=value` and `name="value"` in a text. A name may have quotes too.
 fn assignments(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.match_indices('=').filter_map(|(at, _)| {
-        let name = text[..at]
-            .trim_end()
-            .rsplit(|it: char| !it.is_alphanumeric() && !"._-".contains(it))
-            .next()?;
+        let before = text[..at].trim_end();
+        let name = match before.chars().next_back()? {
+            quote @ ('"' | '\'') => before.rsplit(quote).nth(1)?,
+            _ => before
+                .rsplit(|it: char| !it.is_alphanumeric() && !"._-@$*".contains(it))
+                .next()?
+                .trim_start_matches(['@', '$', '*']),
+        };
         let rest = text[at + 1..].trim_start();
         let value = match rest.chars().next()? {
             quote @ ('"' | '\'') => rest[1..].split(quote).next()?,
@@ -239,6 +255,32 @@ mod tests {
                 text.contains("[hidden]@localhost:1\n") && !text.contains("m4rked"),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn a_malformed_url_loses_its_query_too() {
+        let name = "ottla.console.schema.registry.url";
+        for value in [
+            "azure:/bucket?sv=1&sig=m4rked",
+            "a:m4rked@host/?sig=m4rked",
+            "host?sig=m4rked@m4rked",
+            "a:m4rked?m4rked@host",
+        ] {
+            let text = format!("{}\n{value} is no URL", setting(name, value));
+            let text = Secrets::of([(name, value)].into_iter()).remove_from(&text);
+            assert!(text.starts_with(name) && !text.contains("m4rked"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_is_found_after_any_form_of_a_user_name() {
+        for name in ["\"user_a@b.c\"", "'user_a b' ", "user_a@b.c", "user_a$"] {
+            let option = format!("{name}=\"m4rked-value\"");
+            let current =
+                Secrets::of([("", &*option)].into_iter()).remove_from("It is m4rked-value");
+            let former = Secrets::of([].into_iter()).remove_from(&option);
+            assert!(!(current + &former).contains("m4rked"), "{name}");
         }
     }
 

@@ -99,7 +99,8 @@ pub(super) fn parts(arguments: &Arguments) -> Vec<Part> {
 fn error_in(output: &str) -> &str {
     let lines = || output.lines().filter(|it| !it.trim().is_empty());
     let is_error = |line: &&str| {
-        ["Error", "ERROR", "Exception"]
+        // `health` begins with its verdict.
+        ["Error", "ERROR", "Exception", "Unknown: "]
             .iter()
             .any(|it| line.contains(it))
     };
@@ -143,5 +144,9 @@ mod tests {
             "Error: denied"
         );
         assert_eq!(error_in("WARN no effect\nNo such file\n\n"), "No such file");
+        assert_eq!(
+            error_in("Unknown: no broker\nChecked"),
+            "Unknown: no broker"
+        );
     }
 }
