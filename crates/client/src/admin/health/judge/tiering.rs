@@ -6,7 +6,7 @@ use ottla_types::{Saturate, text::Escaped};
 
 use super::{BrokerStates, Report};
 use crate::admin::{
-    health::{Status, observations::Observations},
+    health::{PartitionState, Status, observations::Observations},
     tiering::{METADATA_TOPIC, PartitionReport, TieringReport},
     why::{
         Cause, Finding,
@@ -50,6 +50,18 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
             counted(led.sum::<u64>(), "tiered partition"),
             size(bytes.fold(0, u64::saturating_add).saturate())
         );
+        // Only leaders report their partitions.
+        let tiered = seen.partitions().iter().filter(|it| it.is_tiered);
+        if let offline @ 1.. = tiered
+            .filter(|it| seen.state_of(it) == PartitionState::Offline)
+            .count()
+        {
+            let offline = counted(offline, "offline partition");
+            report.detail += &format!(", not counting {offline}");
+            report
+                .skipped
+                .get_or_insert(format!("Tiered storage was not checked for {offline}."));
+        }
     } else if report.skipped.is_none() {
         "off on all brokers".clone_into(&mut report.detail);
     }

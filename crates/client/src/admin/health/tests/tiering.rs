@@ -71,6 +71,15 @@ fn a_broker_without_a_report_is_not_checked() {
 }
 
 #[test]
+fn an_offline_partition_is_not_taken_for_an_empty_one() {
+    let mut seen = tiered();
+    seen.topology().partitions[0].metadata.leader = -1;
+    let (status, detail) = seen.row();
+    assert_eq!(status, Status::Unknown);
+    assert_contains(&detail, "not counting 1 offline partition");
+}
+
+#[test]
 fn short_failures_and_waits_are_normal() {
     let mut seen = tiered();
     seen.report(1).store_failure = Some((seconds(2), "503".to_owned()));
