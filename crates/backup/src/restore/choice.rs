@@ -153,7 +153,7 @@ impl Cluster<'_> {
         Ok(next.filter(|it| !it.topics.is_empty()).map(|_| point))
     }
 
-    /// A line with the option for the last restore point that has a topic which passes `test`.
+    /// A line with the option for the last restore point that has a topic which passes `test`, and one for each of its losses.
     async fn last_listing(
         &mut self,
         limit: i64,
@@ -174,11 +174,18 @@ impl Cluster<'_> {
             .series
             .last(limit, Unreadable::Skip, |it| name(it).is_some())
             .await?;
-        Ok(point.and_then(|point| {
-            let (option, owner) = (self.series.option(point.time), request.owner());
-            let (name, time) = (Escaped(name(&point)?), utc(point.time));
-            Some(format!("{option}  ({owner}last had {name} at {time})"))
-        }))
+        let Some((topic, point)) = point.and_then(|it| Some((name(&it)?, it))) else {
+            return Ok(None);
+        };
+        let (owner, topic, time) = (request.owner(), Escaped(topic), utc(point.time));
+        let option = self.series.option(point.time);
+        let mut lines = vec![format!("{option}  ({owner}last had {topic} at {time})")];
+        let has_topic = |it: &Point| name(it).is_some();
+        for time in marks::before_losses(&mut self.series, request, &point, has_topic).await? {
+            let option = self.series.option(time);
+            lines.push(format!("{option}  ({}, {})", utc(time), marks::BEFORE_LOSS));
+        }
+        Ok(Some(lines.join("\n  ")))
     }
 
     /// The line of this cluster in the error that asks the user to choose one.

@@ -26,6 +26,9 @@ use crate::{
 const STEP_BACK_MS: i64 = 300_000;
 /// The most marks that an error lists.
 const SHOWN_MARKS: usize = 5;
+/// The description of a result of [`before_losses`].
+pub(super) const BEFORE_LOSS: &str =
+    "the last before a loss; it may have records that the others lack";
 
 /// The marks that concern the wanted topics.
 pub(super) fn relevant<'p>(request: Request<'_>, point: &'p Point) -> Vec<&'p Mark> {
@@ -72,6 +75,25 @@ pub(super) fn describe(request: Request<'_>, point: &Point) -> Vec<(Option<Topic
     clauses.collect()
 }
 
+/// The times of the last restore points before the latest losses of `point`, if they pass `has_topics`. The records that
+/// were written between two losses are in no sound point.
+pub(super) async fn before_losses(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    point: &Point,
+    has_topics: impl Fn(&Point) -> bool,
+) -> Result<BTreeSet<i64>, Error> {
+    let marks = relevant(request, point).into_iter();
+    let losses = marks.filter(|it| it.kind == MarkKind::RecordsLost);
+    let limits = BTreeSet::from_iter(losses.filter_map(|it| it.last_good));
+    let mut times = BTreeSet::new();
+    for limit in limits.into_iter().rev().take(SHOWN_MARKS) {
+        let before = series.last(limit, Unreadable::Skip, |_| true).await?;
+        times.extend(before.filter(|it| has_topics(it)).map(|it| it.time));
+    }
+    Ok(times)
+}
+
 /// The restore point to use if the user has named none, and `point` is the newest with the wanted topics.
 pub(super) async fn settle(
     series: &mut Series<'_>,
@@ -108,7 +130,8 @@ pub(super) async fn settle(
             Some(_) => {}
         }
     }
-    let mut choices = BTreeMap::new();
+    let losses = before_losses(series, request, point, has_topics).await?;
+    let mut choices = BTreeMap::from_iter(losses.into_iter().map(|it| (it, BEFORE_LOSS)));
     choices.extend(undamaged.map(|it| {
         (
             it.time,

@@ -114,6 +114,12 @@ impl Plan {
             return Err(nothing_to_restore(&chooser, &stored, &target));
         }
         drop(chooser);
+        notes.extend(target.offline.iter().map(|name| {
+            format!(
+                "The cluster's {name} has partitions without a leader, so the restore may be unable to finish. \
+                 Repair that topic first; `ottla health` says how."
+            )
+        }));
         let planner = Planner {
             source: &source,
             options,

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, NewTopic};
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::TopicId;
+use ottla_types::{
+    TopicId,
+    system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC},
+};
 
 use super::{
     Options, defaults,
@@ -24,6 +27,8 @@ pub(super) struct Target {
     pub(super) has_tiering: bool,
     /// The name of the registry's topic, if a broker sets one.
     pub(super) registry_topic: Option<String>,
+    /// The system topics that a restore needs, and that have a partition without a leader.
+    pub(super) offline: Vec<&'static str>,
 }
 
 #[derive(Debug, Default)]
@@ -72,7 +77,13 @@ impl Target {
             };
             topics.insert(name.to_string(), existing);
         }
+        let is_offline = |name: &&str| {
+            let topic = metadata.topics.get(*name);
+            topic.is_some_and(|it| it.partitions.iter().any(|it| it.leader < 0))
+        };
+        let needed = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, METADATA_TOPIC];
         Ok(Self {
+            offline: needed.into_iter().filter(is_offline).collect(),
             backup_id: own.map(|(cluster, topic)| BackupId::new(cluster, topic.id)),
             topics,
             defaults,

@@ -137,7 +137,7 @@ impl TopicSettings {
         let highest = self.highest_id()?;
         (self.has_lost_records(view) && self.other_writer().is_none()).then(|| Problem {
             text: format!("The topic {} has lost records, so schemas with ids up to {highest} may be missing.", self.topic.name),
-            remedy: "Copy them from a backup or another registry with `ottla schemas import`. New schemas get higher ids.".to_owned(),
+            remedy: "Copy them from an export or another registry with `ottla schemas import`, or see \"Lost schemas\" in operate/backup.md. New schemas get higher ids.".to_owned(),
         })
     }
 

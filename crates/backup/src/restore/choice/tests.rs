@@ -267,6 +267,30 @@ async fn a_damaged_restore_point_must_be_named() {
 }
 
 #[tokio::test]
+async fn the_restore_point_between_two_losses_is_offered() {
+    let after = |time, losses: &[i64]| {
+        losses.iter().fold(at(time), |state, last_good| {
+            let mut state = marked(state, MarkKind::RecordsLost);
+            state.marks.last_mut().unwrap().last_good = Some(*last_good);
+            state
+        })
+    };
+    let states = [
+        empty(500),
+        at(1000),
+        after(2000, &[1000]),
+        after(3000, &[1000, 2000]),
+    ];
+    let mut site = Site::with(&states.map(|it| (1, it))).await;
+    let too_early = format!("--topic prices {}", option(1, 500));
+    for line in ["", "--topic prices", &too_early] {
+        for time in [1000, 2000, 3000] {
+            site.refuses(line, &option(1, time)).await;
+        }
+    }
+}
+
+#[tokio::test]
 async fn damage_is_inferred_from_states_of_version_1() {
     let mut unfinished = at(3000);
     unfinished.topics[0].settings.as_mut().unwrap().value.own = map(&[(IN_PROGRESS, "true")]);

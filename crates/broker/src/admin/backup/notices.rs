@@ -7,7 +7,10 @@ use std::collections::BTreeSet;
 
 use ottla_backup::{BackupId, Outcome};
 use ottla_node::health::{Problem, ProblemBoard, Raised, Severity};
-use ottla_types::text::{Escaped, joined};
+use ottla_types::{
+    WallMs,
+    text::{Escaped, joined},
+};
 use tracing::{info, warn};
 
 use super::first_of;
@@ -15,6 +18,8 @@ use super::first_of;
 const LIST: &str = "ottla backup list --server-config server.properties";
 const PROTECT: &str = "Set ottla.backup.all.topics=true on all brokers, or remote.storage.enable=true and \
                        remote.log.copy.disable=false for the topics that need it.";
+/// The most restore points that a notice names, which are the latest ones.
+const SHOWN_POINTS: usize = 3;
 
 #[derive(Debug, Default)]
 pub(super) struct Notices {
@@ -62,12 +67,7 @@ fn added(known: &mut BTreeSet<String>, current: impl Iterator<Item = String>) ->
 /// The headline and the text of each notice.
 fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
     let mut all = Vec::new();
-    if let Some(time) = outcome.marks.iter().filter_map(|it| it.before_loss).min() {
-        let text = format!(
-            "The cluster has lost data that an earlier backup still has. Run {LIST} for the details, and ottla \
-             restore with --backup {id}/{} before that backup expires.",
-            time.0
-        );
+    if let Some(text) = loss_text(id, outcome.marks.iter().filter_map(|it| it.before_loss)) {
         all.push(("the cluster has lost data", text));
     }
     let others = outcome.marks.iter().filter(|it| it.before_loss.is_none());
@@ -93,4 +93,35 @@ fn notices(id: &BackupId, outcome: &Outcome) -> Vec<(&'static str, String)> {
         all.push(("the backup is being rewritten", text));
     }
     all
+}
+
+/// The advice for losses, from the time of the last restore point before each.
+fn loss_text(id: &BackupId, times: impl Iterator<Item = WallMs>) -> Option<String> {
+    let times = BTreeSet::from_iter(times);
+    let points = match times.len() {
+        0 => return None,
+        1 => "an earlier backup still has".to_owned(),
+        count => format!("{count} earlier backups still have, each a different part"),
+    };
+    let latest = times.iter().rev().take(SHOWN_POINTS);
+    let options = Vec::from_iter(latest.map(|it| format!("--backup {id}/{}", it.0)));
+    Some(format!(
+        "The cluster has lost data that {points}. Run {LIST} for the details, and ottla restore --topic NAME --as COPY \
+         with {}. This notice stays until that data expires, also after a restore.",
+        options.join(" or ")
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_loss_has_its_restore_point() {
+        let id = BackupId::new("cluster", ottla_types::Uuid::ZERO);
+        assert_eq!(loss_text(&id, [].into_iter()), None);
+        let text = loss_text(&id, [1, 2, 1].map(WallMs).into_iter()).unwrap();
+        let options = format!("with --backup {id}/2 or --backup {id}/1. ");
+        assert!(text.contains(&options), "{text}");
+    }
 }
