@@ -21,11 +21,11 @@ def test_a_new_topic_shows_its_defaults(page: Page, cluster: Cluster, screenshot
     page.goto("/create-topic")
     page.locator("[name=name]").fill("by-default")
     page.get_by_role("button", name="Review").click()
-    expect(page.locator("dt:text-is('Replication factor') + dd")).to_have_text("1, the cluster's default")
-    expect(page.locator("#confirmation")).to_contain_text("With one replica")
+    expect(page.locator("dt:text-is('Replication factor') + dd")).to_have_text("3, the cluster's default")
+    expect(page.locator("#confirmation")).not_to_contain_text("With one replica")
     screenshot(page, "preview-create")
     assert "by-default" not in cluster.topics()
-    assert "With one replica" not in preview(page, "/create-topic", name="x", **{"replication-factor": "3"})
+    assert "With one replica" in preview(page, "/create-topic", name="x", **{"replication-factor": "1"})
     for fields in ({"name": "orders"}, {"name": "x", "replication-factor": "9"}, {"name": "x", "settings": "a=b"}):
         text = preview(page, "/create-topic", **fields)
         assert "The cluster refused" in text and 'id="confirm"' not in text
