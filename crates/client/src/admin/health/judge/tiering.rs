@@ -60,7 +60,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
             report.detail += &format!(", not counting {offline}");
             report
                 .skipped
-                .get_or_insert(format!("Tiered storage was not checked for {offline}."));
+                .get_or_insert_with(|| format!("Tiered storage was not checked for {offline}."));
         }
     } else if report.skipped.is_none() {
         "off on all brokers".clone_into(&mut report.detail);
