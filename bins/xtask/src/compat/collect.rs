@@ -248,6 +248,9 @@ impl<'a> Collector<'a> {
         if inner["is_dyn_compatible"] == true {
             self.add(path, "dyn", "");
         }
+        if kind == "enum" && is_open {
+            self.add_discriminants(path, &all);
+        }
         for member in all.into_iter().filter(|it| is_visible(it)) {
             self.add_item(
                 json,
@@ -259,6 +262,27 @@ impl<'a> Collector<'a> {
         }
         for block in members(json, &inner["impls"]) {
             self.add_inherent_impl(json, path, block);
+        }
+    }
+
+    /// Adds the results of a cast with `as`, which an enum without fields allows even if it is `#[non_exhaustive]`.
+    fn add_discriminants(&mut self, owner: &PublicPath<'a>, variants: &[&'a Value]) {
+        if variants
+            .iter()
+            .any(|it| it["inner"]["variant"]["kind"] != "plain")
+        {
+            return;
+        }
+        let mut next = 0_i128;
+        for it in variants {
+            let explicit = text(&it["inner"]["variant"]["discriminant"]["value"]);
+            let value = explicit.parse().unwrap_or(next);
+            self.add(
+                &owner.join(text(&it["name"]), it),
+                "discriminant",
+                &value.to_string(),
+            );
+            next = value.wrapping_add(1);
         }
     }
 

@@ -285,6 +285,19 @@ fn changed_signatures_are_found() {
 }
 
 #[test]
+fn a_new_variant_must_keep_the_casts_of_an_open_enum() {
+    let source = |variants: &str| format!("#[non_exhaustive] pub enum E {{ {variants} }}");
+    let after = |variants| problems(&source("A, B"), &[("top", &source(variants))]);
+    assert_eq!(after("A, B, New"), [""; 0]);
+    assert!(after("A, New = 5, B")[0].ends_with("from `1` to `6`"));
+    assert_eq!(
+        after("A, New, B"),
+        ["discriminant E::B has changed from `1` to `2`"]
+    );
+    assert_eq!(after("A, B, New(u8)")[0], "discriminant E::A was removed");
+}
+
+#[test]
 fn an_item_may_move_only_behind_the_first_default_feature() {
     let (plain, with_default) = ("pub fn f() {}", "pub fn f() {} // default");
     let gated = format!(r#"#[cfg(feature = "tls")] {with_default}"#);
