@@ -5,13 +5,13 @@
 
 use std::{fs, io, path::PathBuf};
 
-use ottla_config::{BrokerConfig, ConfigMap};
+use ottla_config::ConfigMap;
 
 const NAME: &str = "ottla-settings";
 
 /// Creates the file, which stays open until the process ends.
 #[cfg(target_os = "linux")]
-pub(super) fn publish(config: &BrokerConfig) -> io::Result<()> {
+pub(super) fn publish(config: &ottla_config::BrokerConfig) -> io::Result<()> {
     use std::io::Write as _;
 
     use rustix::fs::{MemfdFlags, memfd_create};
