@@ -7,7 +7,7 @@
 //!     does not have, so that it cannot be elected. The broker stays fenced until that is so
 //! M2  a lost replica that cannot be copied from another one starts empty only after the operator has confirmed it
 //! M3  no lost replica is created again while a directory is offline or unconfirmed
-//! M4  a partition directory without segments is no better than a missing one, in any log directory
+//! M4  a partition directory without segments counts as missing, in any log directory
 
 use std::collections::{BTreeMap, BTreeSet};
 

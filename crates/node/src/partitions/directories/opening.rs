@@ -24,7 +24,7 @@ pub(crate) struct OpenedLog {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
     New,
-    /// It was found at the start. The id is that of the log directory which the metadata assigns.
+    /// A directory found at the start, with the id of the log directory that the metadata assigns to its replica.
     Found(Uuid),
     /// It was kept since the deletion of its topic. The controller may rely on it as a source.
     Kept(KeptFile, Source),
