@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import signal
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -27,6 +28,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--ottla", default=os.environ.get("OTTLA", str(debug_build)), help="the binary")
     parser.addoption("--console", default=os.environ.get("OTTLA_CONSOLE"), help="the example `serve`, as the console")
     parser.addoption("--screenshots", default=os.environ.get("OTTLA_SCREENSHOTS"), help="a directory for screenshots")
+
+
+def pytest_configure() -> None:
+    # The nodes run in sessions of their own, so only the fixtures can stop them.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
 
 
 class Servers(ExitStack):
