@@ -164,7 +164,9 @@ async fn step(
             groups::Pass::Changes
         },
     };
-    remarks.extend(groups::sync(&sides, &context.settings.groups, &topics.following).await?);
+    let filter = &context.settings.groups;
+    remarks.extend(groups::unlisted(&metadata, filter, &topics.following));
+    remarks.extend(groups::sync(&sides, filter, &topics.following).await?);
     if renews {
         memory.renewed_at = Some(Instant::now());
     }

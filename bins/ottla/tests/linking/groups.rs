@@ -35,7 +35,7 @@ fn committed(side: &Side, group: &str) -> Option<CommittedOffset> {
 }
 
 #[track_caller]
-fn wait_for_offset(side: &Side, group: &str, offset: i64) {
+pub(crate) fn wait_for_offset(side: &Side, group: &str, offset: i64) {
     wait::until("the group has the offset", || {
         committed(side, group).is_some_and(|it| it.offset == offset)
     });

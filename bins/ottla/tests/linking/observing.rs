@@ -67,7 +67,7 @@ fn state_of(side: &Side, topic: &str) -> &'static str {
 }
 
 /// The producer of an open transaction whose record has a timestamp in 1970.
-fn begin_long_ago(side: &Side) -> Producer {
+pub(crate) fn begin_long_ago(side: &Side) -> Producer {
     side.runtime.block_on(async {
         let (config, id) = (ProducerConfig::default(), TransactionConfig::new("app"));
         let producer = Producer::transactional(side.connector(), config, id).unwrap();

@@ -60,8 +60,18 @@ impl Side {
     pub(crate) fn try_tool(&self, line: &str) -> (i32, String) {
         let mut words = line.split(' ');
         let (tool, (io, captured)) = (tool_for(words.next().unwrap()).unwrap(), Io::captured(b""));
-        let words = words.chain(["--bootstrap-server", self.kafka.bootstrap_servers()]);
-        let code = (tool.run)(words.map(Into::into).collect(), io);
+        let mut words = Vec::from_iter(words);
+        // `transactions` takes the address before its command.
+        let at = if line.starts_with("transactions") {
+            0
+        } else {
+            words.len()
+        };
+        words.splice(
+            at..at,
+            ["--bootstrap-server", self.kafka.bootstrap_servers()],
+        );
+        let code = (tool.run)(words.into_iter().map(Into::into).collect(), io);
         (code, captured.out() + &captured.err())
     }
 

@@ -70,6 +70,17 @@ impl ExistingGroups {
             .filter(|_| is_whole)
             .flat_map(|it| it.value.keys());
         let stored = BTreeSet::from_iter(with_offsets.map(|it| &it.id).chain(with_settings));
+        if is_whole || !stored.is_empty() {
+            let advice = "`ottla health` shows the repair. Until then, restore topics with --topic and --no-groups.";
+            let metadata = admin
+                .describe_all_partitions()
+                .await
+                .context("list the groups")?;
+            let all_run = metadata.check_group_coordinators();
+            all_run
+                .map_err(|it| format!("{it} {advice}"))
+                .context("list the groups")?;
+        }
         let (mut shares, mut others) = (Vec::new(), Vec::new());
         for group in admin
             .list_groups(&GroupFilter::default())

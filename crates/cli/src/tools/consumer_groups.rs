@@ -143,7 +143,7 @@ async fn list_groups(session: &Session<'_>) -> Result<(), Failure> {
     )?;
     filter.kinds = kinds;
     filter.states = list::states(session, KIND)?;
-    let groups = list::listings(&session.admin, &filter).await;
+    let groups = list::listings(&session.admin, &filter, &session.io.err).await;
     let groups = groups.map_err(|error| error.in_execution())?;
     if session.format == Format::Json {
         output::json(&session.io.out, &json::listings(&groups));

@@ -96,7 +96,7 @@ async fn list_groups(parsed: &Parsed, io: &Io) -> Result<i32, Exception> {
     let groups = async {
         let admin = connect::admin(bootstrap, &properties, &io.err)?;
         // The order of the rows depends on the number of all groups, so they are filtered here.
-        let mut groups = list::listings(&admin, &GroupFilter::default()).await?;
+        let mut groups = list::listings(&admin, &GroupFilter::default(), &io.err).await?;
         groups.retain(|group| filter.accepts(group));
         Ok::<_, Exception>(groups)
     };

@@ -61,7 +61,7 @@ async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     };
     let out = &io.out;
     let result = match matches.command {
-        "list" => list(admin, matches, format, out).await,
+        "list" => list(admin, matches, format, io).await,
         "describe" => describe(admin, matches, format, out).await,
         "describe-producers" => describe_producers(admin, matches, format, out).await,
         "find-hanging" => find_hanging(admin, matches, format, out).await,
@@ -75,12 +75,7 @@ async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     result.map(|()| 0)
 }
 
-async fn list(
-    admin: &Admin,
-    matches: &Matches,
-    format: Format,
-    out: &Sink,
-) -> Result<(), ToolError> {
+async fn list(admin: &Admin, matches: &Matches, format: Format, io: &Io) -> Result<(), ToolError> {
     let mut filter = TransactionFilter::default();
     let millis = matches.long("--duration-filter");
     let millis = millis.and_then(|millis| millis.try_into().ok());
@@ -88,7 +83,10 @@ async fn list(
     filter.id_pattern = matches.value("--transactional-id-pattern").map(Into::into);
     let listings = admin.list_transactions(&filter).await;
     let listings = listings.map_err(step("Failed to list transactions"))?;
-    print::listings(&listings, format, out);
+    if let Err(error) = admin.check_transaction_coordinators().await {
+        io.err.line(format_args!("warning: {error}"));
+    }
+    print::listings(&listings, format, &io.out);
     Ok(())
 }
 

@@ -15,7 +15,7 @@ use ottla_client::{
 use crate::{
     change::{Change, Done},
     command::CommandLine,
-    error::Result,
+    error::{Error, Result},
     form::Fields,
     format,
     links::{self, Name},
@@ -64,6 +64,8 @@ struct ListPage {
     list: Listing,
     only_open: bool,
     rows: Vec<Row>,
+    /// The reason why transactions may be missing.
+    error: Option<Error>,
 }
 
 struct Row {
@@ -108,11 +110,16 @@ async fn list(visit: Visit) -> Result<Response> {
         }
     });
     let rows = join_all(rows).await;
+    let all_run = match visit.health().await.partitions {
+        Some(partitions) if partitions.offline == 0 => Ok(()),
+        _ => admin.check_transaction_coordinators().await,
+    };
     render(&ListPage {
         frame: visit.frame(Section::Transactions, "Transactions"),
         list,
         only_open,
         rows,
+        error: all_run.err().map(Into::into),
     })
 }
 

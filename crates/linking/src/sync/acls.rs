@@ -6,10 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{
     Admin, ErrorCode,
-    admin::{
-        acls::{Acl, AclFilter, Permission, ResourceType},
-        groups::GroupFilter,
-    },
+    admin::acls::{Acl, AclFilter, Permission, ResourceType},
 };
 use ottla_types::{
     system_topics::SystemTopic,
@@ -61,11 +58,7 @@ pub(crate) async fn list_both(
 async fn list_groups(context: &Context<'_>, source: &Admin) -> Result<Resources, Failure> {
     let selected = groups::list(source, &context.settings.groups).await?;
     let active = BTreeSet::from_iter(selected.into_iter().map(|it| Arc::from(it.id)));
-    let here = context
-        .target
-        .list_groups(&GroupFilter::default())
-        .await
-        .context("list the groups")?;
+    let here = groups::list_own(context.target).await?;
     let records = context.store.read();
     let bindings = records.bindings().filter(|it| it.1.link == context.name);
     let copied = BTreeSet::from_iter(bindings.flat_map(|it| records.groups(&it.1.run)));

@@ -13,7 +13,7 @@ use std::{
 
 use futures_util::future::join_all;
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Isolation, TopicPartition,
+    Admin, ClientError, ClusterMetadata, ErrorCode, Isolation, TopicPartition,
     admin::{
         OffsetQuery,
         groups::{CommittedOffset, GroupFilter, GroupKind, GroupListing},
@@ -29,6 +29,7 @@ use crate::{
 
 /// The number of groups whose offsets are in memory at a time.
 const GROUPS_PER_STEP: usize = 100;
+const LISTING: &str = "list the source's groups";
 
 /// The clusters between which offsets are copied.
 pub(crate) struct Sides<'a> {
@@ -82,13 +83,41 @@ type Copied = BTreeMap<TopicPartition, CopiedOffset>;
 type Offsets = BTreeMap<TopicPartition, CommittedOffset>;
 type Topics = BTreeMap<Arc<str>, Binding>;
 
-/// The source's groups that the link selects.
+/// The source's groups that the link selects. Fails if an offline coordinator may have more.
 pub(crate) async fn list(source: &Admin, filter: &Filter) -> Result<Vec<GroupListing>, Failure> {
+    if !filter.include.items.is_empty() {
+        source.check_group_coordinators().await.context(LISTING)?;
+    }
+    list_available(source, filter).await
+}
+
+/// All groups of the link's own cluster. Fails if an offline coordinator may have more.
+pub(crate) async fn list_own(target: &Admin) -> Result<Vec<GroupListing>, Failure> {
+    let action = "list the groups";
+    target.check_group_coordinators().await.context(action)?;
+    target
+        .list_groups(&GroupFilter::default())
+        .await
+        .context(action)
+}
+
+/// The problem of a round that copies only the groups of the source's running coordinators.
+pub(super) fn unlisted(
+    source: &ClusterMetadata,
+    filter: &Filter,
+    topics: &Topics,
+) -> Option<Remark> {
+    let failure = source.check_group_coordinators().context(LISTING).err()?;
+    (!topics.is_empty() && !filter.include.items.is_empty())
+        .then(|| Remark::problem(Subject::Link, failure))
+}
+
+async fn list_available(source: &Admin, filter: &Filter) -> Result<Vec<GroupListing>, Failure> {
     if filter.include.items.is_empty() {
         return Ok(Vec::new());
     }
     let groups = source.list_groups(&GroupFilter::default()).await;
-    let mut groups = groups.context("list the source's groups")?;
+    let mut groups = groups.context(LISTING)?;
     groups.retain(|it| filter.accepts(&it.id));
     Ok(groups)
 }
@@ -102,7 +131,10 @@ pub(crate) async fn sync(
     if topics.is_empty() {
         return Ok(Vec::new());
     }
-    let groups = list(sides.source, filter).await?;
+    let groups = match sides.pass {
+        Pass::Last => list(sides.source, filter).await?,
+        Pass::Changes | Pass::Renewal => list_available(sides.source, filter).await?,
+    };
     let (shares, groups): (Vec<_>, Vec<_>) = groups
         .into_iter()
         .map(|it| (it.kind, it.id))

@@ -4,8 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_client::{
     Admin, AlterConfig, ConfigEntry, ConfigResource, ErrorCode, Isolation, NewTopic, OffsetSpec,
-    TopicMetadata, TopicPartition,
-    admin::groups::{GroupFilter, GroupKind},
+    TopicMetadata, TopicPartition, admin::groups::GroupKind,
 };
 use ottla_types::{
     Saturate,
@@ -172,11 +171,7 @@ impl Tool<'_> {
         topics: &[Replaced<'_>],
     ) -> Result<(), Failure> {
         let topics = BTreeMap::from_iter(topics.iter().map(|it| (Arc::from(it.name), ())));
-        let all = self
-            .target
-            .list_groups(&GroupFilter::default())
-            .await
-            .context("list the groups")?;
+        let all = groups::list_own(&self.target).await?;
         let ids = Vec::from_iter(
             all.into_iter()
                 .filter(|it| it.kind != GroupKind::Share)

@@ -368,3 +368,28 @@ fn a_gap_is_no_damage_after_a_crash_and_a_later_run_still_reports_it() {
     assert_eq!(site.values("copy", 0), ["a", "c"]);
     site.lose();
 }
+
+#[test]
+fn with_an_offline_coordinator_only_topics_without_groups_are_restored() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(Site::start(1, bucket.path(), ""));
+    set_offset(&old, "billing", "orders:0", 1);
+    old.await_uploads("orders");
+    old.await_backup("orders");
+    old.lose();
+
+    let settings = "ottla.backup.enable=false\noffsets.topic.num.partitions=3\noffsets.topic.replication.factor=1\n";
+    let new = Site::start(3, bucket.path(), settings);
+    new.ok("topics --create --topic own");
+    set_offset(&new, "own", "own:0", 0);
+    new.cluster.control("kill 3");
+    for options in ["", "--topic orders"] {
+        until(|| {
+            let ran = new.restore(options);
+            let is_refused = ran.code == Some(1) && ran.err.contains("--no-groups");
+            is_refused.then_some(()).ok_or_else(|| format!("{ran:?}"))
+        });
+    }
+    new.restore("--topic orders --no-groups").ok();
+    new.lose();
+}

@@ -58,11 +58,13 @@ impl Scope {
         scope
             .restored
             .extend(stored.filter(|it| !scope.settled.contains(it)));
-        let transactions = inputs
-            .admin
-            .list_transactions(&TransactionFilter::default())
-            .await;
-        for transaction in transactions.context("list the transactional ids")? {
+        let (admin, action) = (inputs.admin, "list the transactional ids");
+        admin
+            .check_transaction_coordinators()
+            .await
+            .context(action)?;
+        let transactions = admin.list_transactions(&TransactionFilter::default()).await;
+        for transaction in transactions.context(action)? {
             scope.add_own((ResourceType::TRANSACTIONAL_ID, transaction.transactional_id));
         }
         if scope.own.is_some() {

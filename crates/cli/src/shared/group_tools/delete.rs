@@ -45,7 +45,7 @@ impl Deletion {
         kind: GroupKind,
         unknown: &str,
     ) -> Result<Self, Failure> {
-        let listed = list::all(&session.admin, kind).await?;
+        let listed = list::all(session, kind).await?;
         let states: BTreeMap<_, _> = listed.into_iter().map(|it| (it.id, it.state)).collect();
         let mut ids = session.values("group");
         if session.has("all-groups") {

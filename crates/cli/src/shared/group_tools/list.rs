@@ -13,6 +13,7 @@ use super::{
     table::{self, Width, printable},
 };
 use crate::{
+    io::Sink,
     java::{
         exception::Exception,
         java_map::{JavaMap, name_order},
@@ -20,10 +21,12 @@ use crate::{
     print::output::{self, Format},
 };
 
-/// The groups that `filter` accepts, in the order in which Apache Kafka's tools print them.
+/// The groups that `filter` accepts, in the order in which Apache Kafka's tools print them. Warns if an offline
+/// coordinator may have more.
 pub(crate) async fn listings(
     admin: &Admin,
     filter: &GroupFilter,
+    err: &Sink,
 ) -> Result<Vec<GroupListing>, Exception> {
     let groups = admin
         .list_groups(filter)
@@ -34,6 +37,9 @@ pub(crate) async fn listings(
             }
             error => error.into(),
         })?;
+    if let Err(error) = admin.check_group_coordinators().await {
+        err.line(format_args!("warning: {error}"));
+    }
     let order = name_order(groups.iter().map(|group| group.id.clone()));
     let mut groups: BTreeMap<_, _> = groups.into_iter().map(|it| (it.id.clone(), it)).collect();
     Ok(order.iter().filter_map(|id| groups.remove(id)).collect())
@@ -47,10 +53,21 @@ pub(crate) fn filter_of(kind: GroupKind) -> GroupFilter {
     }
 }
 
-/// All groups of `kind`.
-pub(crate) async fn all(admin: &Admin, kind: GroupKind) -> Result<Vec<GroupListing>, Exception> {
-    let groups = listings(admin, &filter_of(kind)).await;
-    groups.map_err(|error| in_runtime(&error.in_execution()))
+/// All groups of `kind`. A change or export of `--all-groups` is refused while a coordinator is offline.
+pub(crate) async fn all(
+    session: &Session<'_>,
+    kind: GroupKind,
+) -> Result<Vec<GroupListing>, Failure> {
+    let groups = listings(&session.admin, &filter_of(kind), &session.io.err).await;
+    let groups = groups.map_err(|error| in_runtime(&error.in_execution()))?;
+    if session.has("all-groups")
+        && !session.has("describe")
+        && let Err(error) = session.admin.check_group_coordinators().await
+    {
+        let text = format!("Cannot select all groups; name them with --group. {error}");
+        return Err(Failure::Terse(Exception::kafka(text)));
+    }
+    Ok(groups)
 }
 
 /// The ids of `--group`, or of all groups of `kind` with `--all-groups`.
@@ -61,7 +78,7 @@ pub(crate) async fn selected(
     if !session.has("all-groups") {
         return Ok(session.values("group"));
     }
-    let groups = all(&session.admin, kind).await?;
+    let groups = all(session, kind).await?;
     Ok(groups.into_iter().map(|group| group.id).collect())
 }
 
@@ -111,7 +128,7 @@ pub(crate) fn states(session: &Session<'_>, kind: GroupKind) -> Result<Vec<Group
 
 /// `--list` without more columns: the id of each group of `kind`.
 pub(crate) async fn print_ids(session: &Session<'_>, kind: GroupKind) -> Result<(), Failure> {
-    let groups = all(&session.admin, kind).await?;
+    let groups = all(session, kind).await?;
     let out = &session.io.out;
     match session.format {
         Format::Json => output::json(out, &json::listings(&groups)),
@@ -130,7 +147,7 @@ pub(crate) async fn print(session: &Session<'_>, kind: GroupKind) -> Result<(), 
     }
     let mut filter = filter_of(kind);
     filter.states = states(session, kind)?;
-    let groups = listings(&session.admin, &filter).await;
+    let groups = listings(&session.admin, &filter, &session.io.err).await;
     let groups = groups.map_err(|error| error.in_execution())?;
     match session.format {
         Format::Json => output::json(&session.io.out, &json::listings(&groups)),

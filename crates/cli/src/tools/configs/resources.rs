@@ -145,6 +145,7 @@ async fn existing(admin: &Admin, entity_type: EntityType) -> Result<Existing, Ex
         }
         EntityType::Groups => {
             let mut names = group_ids(admin).await.map_err(Exception::of_call)?;
+            is_complete = admin.check_group_coordinators().await.is_ok();
             match admin.list_config_resources(ConfigResource::GROUP).await {
                 Ok(configured) => names.extend(configured),
                 Err(ClientError::UnsupportedApi(_) | ClientError::Encode(_)) => is_complete = false,

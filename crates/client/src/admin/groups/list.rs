@@ -76,11 +76,12 @@ impl GroupFilter {
 
 impl Admin {
     /// The groups that `filter` accepts, in the order in which the brokers list them. All brokers
-    /// are asked concurrently.
+    /// are asked concurrently. No broker lists the groups of an offline coordinator; see
+    /// [`check_group_coordinators`](Self::check_group_coordinators).
     ///
     /// # Errors
     /// [`ClientError::Timeout`] if a broker does not answer in time, and [`ClientError::Api`] if
-    /// one refuses the request. A partial list is never returned.
+    /// one refuses the request.
     pub async fn list_groups(
         &self,
         filter: &GroupFilter,

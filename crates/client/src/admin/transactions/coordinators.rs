@@ -116,7 +116,8 @@ pub struct TransactionDescription {
 }
 
 impl Admin {
-    /// The transactional ids of all coordinators, ordered by coordinator.
+    /// The transactional ids of all running coordinators, ordered by coordinator. See
+    /// [`check_transaction_coordinators`](Self::check_transaction_coordinators).
     ///
     /// # Errors
     /// The errors of [`Admin::brokers`], for any of the brokers. [`ClientError::Api`] if the pattern is invalid.

@@ -8,7 +8,8 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
+use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};
 use thiserror::Error;
 
 use super::{ProducerState, TransactionFilter};
@@ -16,6 +17,10 @@ use crate::{Admin, ClientError, clock};
 
 /// The number of partitions per page of topic descriptions.
 const PAGE: i32 = 2000;
+/// A transactional id that only a user who may describe all ids is likely to be allowed.
+const PROBE_ID: &str = "__ottla_health_probe";
+/// The step that fails if a list of transactions may be incomplete.
+const CONFIRMATION: &str = "Failed to confirm that idle transactions hang";
 
 /// The scope of a search. The default is all partitions, at their leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,7 +98,8 @@ impl Admin {
     /// The hanging transactions in the scope of `search`, ordered by partition.
     ///
     /// # Errors
-    /// If a partition or a coordinator cannot be asked, or `search` has a partition without a topic.
+    /// If a partition or a coordinator cannot be asked, or `search` has a partition without a topic. Also if a
+    /// transaction seems to hang, but an offline coordinator or the ACLs may hide its transactional id.
     pub async fn find_hanging_transactions(
         &self,
         search: &HangingSearch,
@@ -115,11 +121,55 @@ impl Admin {
             let suspect = |it| HangingTransaction::suspect(&partition, it, now, search.max_timeout);
             suspects.extend(producers.into_iter().filter_map(suspect));
         }
+        if suspects.is_empty() {
+            return Ok(suspects);
+        }
+        // This check precedes the list, since a coordinator may return after it.
+        let all_run = self.confirm_coordinators().await;
         self.retain_uncoordinated(&mut suspects).await?;
+        if !suspects.is_empty() {
+            all_run.map_err(failed(CONFIRMATION.to_owned()))?;
+        }
         Ok(suspects)
     }
 
-    /// Removes the transactions that a coordinator or a link will end.
+    /// Fails unless all transaction coordinators are known to run. An offline one may still commit its transactions.
+    async fn confirm_coordinators(&self) -> Result<(), ClientError> {
+        let metadata = self
+            .describe_partitions(&[TRANSACTION_TOPIC.into()])
+            .await?;
+        let refusal = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+        if metadata.topics.values().any(|it| it.error == refusal) {
+            let text = format!(
+                "An open transaction is idle, but this user may not describe {TRANSACTION_TOPIC}."
+            );
+            return Err(ClientError::api_with(refusal, Some(&text)));
+        }
+        metadata.check_transaction_coordinators()
+    }
+
+    /// Fails if the ACLs hide transactional ids, which `ListTransactions` omits silently.
+    ///
+    /// Any broker is asked, since it authorizes the id first. `FindCoordinator` could create the coordinators' topic.
+    async fn check_ids_visible(&self) -> Result<(), ClientError> {
+        let request = &DescribeTransactionsRequest {
+            transactional_ids: vec![PROBE_ID.into()],
+            ..DescribeTransactionsRequest::default()
+        };
+        let reply = self.retry("describeTransactions", move |connection| async move {
+            connection.call(request).await
+        });
+        let reply = reply.await?;
+        let response = reply.decode(DescribeTransactionsResponse::decode)?;
+        let refusal = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        if (response.transaction_states.iter()).any(|it| it.error_code == refusal) {
+            let text = "An open transaction is idle, but this user may not describe all transactional ids.";
+            return Err(ClientError::api_with(refusal, Some(text)));
+        }
+        Ok(())
+    }
+
+    /// Removes the transactions that a coordinator or a link will end. Fails if the ACLs may hide the ids of the rest.
     pub(crate) async fn retain_uncoordinated(
         &self,
         suspects: &mut Vec<HangingTransaction>,
@@ -137,6 +187,10 @@ impl Admin {
                 let partitions = known.get(&it.producer.producer_id);
                 !partitions.is_some_and(|partitions| partitions.contains(&it.partition))
             });
+        }
+        if !suspects.is_empty() {
+            let visible = self.check_ids_visible().await;
+            visible.map_err(failed(CONFIRMATION.to_owned()))?;
         }
         Ok(())
     }

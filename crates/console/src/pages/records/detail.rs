@@ -286,6 +286,8 @@ pub(super) async fn skip(context: Context, place: Place) -> Result<Response> {
         ("offset", &next),
     ];
     let (mut groups, mut failures) = (Vec::new(), Vec::new());
+    let all_run = admin.check_group_coordinators().await;
+    failures.extend(all_run.err().map(|it| it.to_string()));
     for (id, offsets) in admin.group_offsets(&ids).await {
         match offsets.map_err(Error::from) {
             Ok(offsets) => {

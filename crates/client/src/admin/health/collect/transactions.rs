@@ -3,7 +3,6 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::join_all;
-use ottla_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, timeout_at};
 
@@ -25,8 +24,6 @@ use crate::{
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// The time for which a result stands in for searches that a failover interrupts.
 const MAX_AGE: Duration = Duration::from_secs(120);
-/// A transactional id that only a user who may describe all ids is likely to be allowed.
-const PROBE_ID: &str = "__ottla_health_probe";
 
 #[derive(Debug, Default)]
 pub(super) struct History {
@@ -129,11 +126,7 @@ async fn find(monitor: &Monitor, seen: &Observations, deadline: Instant) -> Tran
     let confirmation = async {
         seen.check_coordinators()?;
         let retained = admin.retain_uncoordinated(&mut unknown).await;
-        retained.map_err(|it| it.cause)?;
-        match unknown.is_empty() {
-            true => Ok(()),
-            false => check_ids_visible(monitor, seen, deadline).await,
-        }
+        retained.map_err(|it| it.cause)
     };
     match timeout_at(deadline, confirmation).await {
         Ok(Ok(())) => {
@@ -151,32 +144,6 @@ async fn find(monitor: &Monitor, seen: &Observations, deadline: Instant) -> Tran
         Err(_) => found.omission = Some(overdue()),
     }
     found
-}
-
-/// Fails if the ACLs hide transactional ids, which `ListTransactions` omits silently.
-///
-/// Any broker is asked, since it authorizes the id first. `FindCoordinator` could create the coordinators' topic.
-async fn check_ids_visible(
-    monitor: &Monitor,
-    seen: &Observations,
-    deadline: Instant,
-) -> Result<(), ClientError> {
-    let source = seen.topology.as_ref().map_err(Clone::clone)?.source;
-    let broker = seen.brokers.get(&source).ok_or(ClientError::Disconnected)?;
-    let request = DescribeTransactionsRequest {
-        transactional_ids: vec![PROBE_ID.into()],
-        ..DescribeTransactionsRequest::default()
-    };
-    let address = address_of(&broker.node);
-    let reply = monitor.pool.call(&address, deadline, &request).await?;
-    let response = reply.decode(DescribeTransactionsResponse::decode)?;
-    let refusal = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    if (response.transaction_states.iter()).any(|it| it.error_code == refusal) {
-        let text =
-            "An open transaction is idle, but this user may not describe all transactional ids.";
-        return Err(ClientError::api_with(refusal, Some(text)));
-    }
-    Ok(())
 }
 
 /// The open transactions in the selected partitions that have had no write for longer than any may last.
