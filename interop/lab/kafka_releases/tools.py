@@ -7,7 +7,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from .. import process, servers
+from .. import process, schemas, servers
 from ..apache import NEWEST, Apache
 from ..process import Failure
 from ..table import Table
@@ -74,6 +74,7 @@ def run(cache: Path, ottla: Path, work: Path, table: Table) -> None:
     apache, outputs = Apache(cache, NEWEST), []
     for node in (servers.ApacheNode(apache, work / "apache", SETTINGS), servers.OttlaNode(ottla, work / "ottla", SETTINGS)):
         with table.row("tools-4.4", f"run on {node.name}") as shown:
+            schemas.extract(apache)
             process.run(apache.tool("kafka-storage", "format", "-t", CLUSTER_ID, "-c", node.properties), 60)
             with process.lowered_on_exit(node):
                 outputs.append(_run_all(apache, node, work))
