@@ -9,7 +9,7 @@ use crate::{
     access::with_acls,
     groups::{commit, wait_for_offset},
     observing::begin_long_ago,
-    side::{Side, TOPIC, builder},
+    side::{Side, TOPIC},
 };
 
 const FIND_HANGING: &str = "transactions find-hanging --topic t";
@@ -17,7 +17,7 @@ const FIND_HANGING: &str = "transactions find-hanging --topic t";
 /// Three nodes, each with the only replica of one partition of each coordinator topic.
 fn unreplicated() -> Side {
     Side::of(
-        builder()
+        with_acls()
             .nodes(3)
             .topic_with(Topic::new(TOPIC, 1).replication_factor(3))
             .set("offsets.topic.replication.factor", 1)
@@ -52,7 +52,7 @@ fn assert_says(side: &Side, line: &str, code: i32, text: &str) {
 
 #[test]
 fn the_groups_of_an_offline_coordinator_are_not_silently_omitted() {
-    let (mut source, target) = (unreplicated(), Side::of(builder()));
+    let (mut source, target) = (unreplicated(), Side::of(with_acls()));
     source.write("a=1 b=1");
     commit(&source, "a", 1);
     commit(&source, "b", 2);
@@ -79,8 +79,15 @@ fn the_groups_of_an_offline_coordinator_are_not_silently_omitted() {
         );
     }
 
-    // The link copies the other groups meanwhile.
+    // The link copies the other groups and the ACLs meanwhile.
+    let right = "--allow-principal User:alice --operation Read --topic t";
+    source.tool(&format!("acls --add {right}"));
+    source.tool("acls --add --allow-principal User:bob --operation Read --group *");
     target.link(&source, "");
+    let has_right = || target.tool("acls --list").contains("alice");
+    wait::until("the right is copied", has_right);
+    source.tool(&format!("acls --remove --force {right}"));
+    wait::until("the right is revoked", || !has_right());
     wait_for_offset(&target, "b", 2);
     target.wait_for_text(missing);
     target.refuses("--promote --execute", missing);

@@ -56,7 +56,8 @@ pub(crate) async fn list_both(
 
 /// The groups that the link copies, and those that only the target has.
 async fn list_groups(context: &Context<'_>, source: &Admin) -> Result<Resources, Failure> {
-    let selected = groups::list(source, &context.settings.groups).await?;
+    // An offline coordinator at the source must not delay the revocation of rights.
+    let selected = groups::list_available(source, &context.settings.groups).await?;
     let active = BTreeSet::from_iter(selected.into_iter().map(|it| Arc::from(it.id)));
     let here = groups::list_own(context.target).await?;
     let records = context.store.read();

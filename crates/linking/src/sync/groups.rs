@@ -112,7 +112,11 @@ pub(super) fn unlisted(
         .then(|| Remark::problem(Subject::Link, failure))
 }
 
-async fn list_available(source: &Admin, filter: &Filter) -> Result<Vec<GroupListing>, Failure> {
+/// The selected groups of the source's running coordinators.
+pub(super) async fn list_available(
+    source: &Admin,
+    filter: &Filter,
+) -> Result<Vec<GroupListing>, Failure> {
     if filter.include.items.is_empty() {
         return Ok(Vec::new());
     }
