@@ -5,6 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use ottla_types::Offset;
+
 use crate::fs::FileSystem;
 
 /// The marker file that a log leaves in its directory after a failed sync.
@@ -21,6 +23,12 @@ pub(crate) const RESTARTING: &str = "ottla.restarting";
 
 /// The marker of a log that may lack records at its end.
 pub(crate) const INCOMPLETE: &str = "ottla.incomplete";
+
+/// The list of the segments that a log should have.
+///
+/// The name is that of an unfinished compaction at an offset that no segment has. Apache Kafka and the releases without a
+/// list delete such a file when they open the log, before they change any segment.
+pub(crate) const SEGMENT_LIST: &str = "09223372036854775807.index.cleaned";
 
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -111,6 +119,7 @@ impl SegmentFileName {
             Some(_) => return None,
         };
         if parts.next().is_some()
+            || name == SEGMENT_LIST
             || digits.is_empty()
             || !digits.bytes().all(|b| b.is_ascii_digit())
         {
@@ -124,6 +133,13 @@ impl SegmentFileName {
             suffix,
         })
     }
+}
+
+/// The base offset in the name of a segment's file.
+pub(crate) fn base_of(path: &Path) -> Option<Offset> {
+    Some(Offset(
+        SegmentFileName::parse(path.file_name()?.to_str()?)?.offset,
+    ))
 }
 
 /// Path of a segment's file.
@@ -164,6 +180,7 @@ mod tests {
         for other in [
             "leader-epoch-checkpoint",
             "partition.metadata",
+            SEGMENT_LIST,
             "00000000000000000000-0000000000.checkpoint",
             "00000000000000000042.log.tmp",
             "x.log",

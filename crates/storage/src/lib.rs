@@ -155,7 +155,10 @@ pub use log::{
     Verification, VerificationGuard, close_together, next_to_clean, sync_together,
 };
 #[doc(hidden)]
-pub use log::{DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, suspicions};
+pub use log::{
+    ConsumerRead, DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, last_empty_batch,
+    suspicions, without_empty_batches,
+};
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]
 pub use ottla_records::{

@@ -1,7 +1,7 @@
 //! The log of one partition.
 //!
 //! Responsible for the files in a partition's directory, except `partition.metadata`: segments, their
-//! indexes, producer snapshots, leader epochs. Not responsible for the checkpoints in the log
+//! indexes, producer snapshots, leader epochs, the segment list. Not responsible for the checkpoints in the log
 //! directory, nor for the high watermark: callers pass it.
 //!
 //! L1  log start <= local start <= log end, and synced end <= durable end <= log end; a recovery point is never past the
@@ -14,9 +14,9 @@
 //! L6  a call that only reads, or changes nothing on the disk, never waits for a disk that another
 //!     call waits for, unless it needs the descriptor of an unsynced file
 //!
-//! Locks, outermost first: the turn to flush, `flushing`, `writer`, `own_directory`; then
+//! Locks, outermost first: the turn to flush, `flushing`, `writer`, `list`, `own_directory`; then
 //! `producers` before `verifications`, or `view` before `epochs`, `recent` and those of a segment.
-//! Only the first four are held across system calls, and no read-only call takes them (L6).
+//! Only the first five are held across system calls, and no read-only call takes them (L6).
 //!
 //! Spec: KIP-98, KIP-101, KIP-279, KIP-320, KIP-405 (names of offsets), KIP-890.
 
@@ -55,6 +55,7 @@ mod retention;
 mod roll;
 mod scan;
 mod segment;
+mod segment_list;
 mod status;
 mod summary;
 mod tiered;
@@ -85,8 +86,12 @@ pub use producers::{
 };
 use producers::{ProducerTable, snapshot_offsets::Snapshots};
 use published::{Published, View};
-pub use read::LogSlice;
+pub use read::{
+    LogSlice,
+    consumer::{ConsumerRead, last_empty_batch, without_empty_batches},
+};
 pub(crate) use segment::Segment;
+use segment_list::ListState;
 use status::Status;
 pub use summary::LogSummary;
 pub use tiered::{
@@ -112,6 +117,7 @@ pub struct Log {
     writer: Mutex<Writer>,
     flush_turns: FlushTurns,
     flushing: Mutex<Flushing>,
+    list: Mutex<ListState>,
     /// When [`Log::flush_if_old`] last flushed, as [`Mono`].
     flushed_at: AtomicU64,
     syncs: Syncs,
@@ -294,6 +300,11 @@ impl Log {
     #[must_use]
     pub fn would_block_append(&self) -> bool {
         self.writer.is_locked()
+    }
+
+    /// The base offset of the first segment that retention has not removed.
+    fn first_segment_base(&self) -> i64 {
+        self.published.first_base.load(Ordering::Acquire)
     }
 
     fn view(&self) -> View {

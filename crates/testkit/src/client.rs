@@ -134,24 +134,31 @@ pub fn records_of(data: &PartitionData<'_>) -> Vec<(i64, String)> {
     records
 }
 
+/// The problems in the health report of the node that `ask` reaches.
+pub(crate) fn problems(
+    ask: impl FnOnce(&DescribeLogDirsRequest<'_>) -> crate::Response,
+) -> Vec<String> {
+    let mut request = DescribeLogDirsRequest::default();
+    request
+        .unknown_tags
+        .push(HealthReport::TAG, HealthReport::QUESTION);
+    let response = ask(&request);
+    let tags = response.read(DescribeLogDirsResponse::decode).unknown_tags;
+    let (_, bytes) = tags.iter().next().expect("a report");
+    let problems = HealthReport::decode(bytes)
+        .expect("a valid report")
+        .problems;
+    problems
+        .iter()
+        .map(|it| format!("{:?}: {}. {}", it.severity, it.brief, it.text))
+        .collect()
+}
+
 impl TestNode {
     /// The problems in the node's health report, each as `Severity: brief. Text`.
     #[doc(hidden)]
     pub fn problems(&mut self) -> Vec<String> {
-        let mut request = DescribeLogDirsRequest::default();
-        request
-            .unknown_tags
-            .push(HealthReport::TAG, HealthReport::QUESTION);
-        let response = self.ask(4, &request);
-        let tags = response.read(DescribeLogDirsResponse::decode).unknown_tags;
-        let (_, bytes) = tags.iter().next().expect("a report");
-        let problems = HealthReport::decode(bytes)
-            .expect("a valid report")
-            .problems;
-        problems
-            .iter()
-            .map(|it| format!("{:?}: {}. {}", it.severity, it.brief, it.text))
-            .collect()
+        problems(|request| self.ask(4, request))
     }
 
     /// Sets a dynamic configuration of a resource, which is given by its type, such as 4 for brokers, and its name.

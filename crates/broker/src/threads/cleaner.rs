@@ -2,13 +2,13 @@
 //!
 //! Each thread repeatedly compacts the log with the highest dirty ratio that no other thread is compacting. If no
 //! log is dirty enough, it waits for `log.cleaner.backoff.ms`. All threads together stay below
-//! `log.cleaner.io.max.bytes.per.second`.
+//! `log.cleaner.io.max.bytes.per.second`. Between compactions, they heal the logs that have surplus empty batches.
 
 use std::{sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use ottla_config::BrokerConfig;
-use ottla_node::{CleaningFault, CleaningJob, Node};
+use ottla_node::{CleaningFault, CleaningJob, Node, Partition};
 use ottla_storage::{CleanError, Cleaned, OffsetMap};
 use ottla_types::Saturate;
 use tracing::{error, info, warn};
@@ -19,6 +19,9 @@ use crate::{
     entropy,
     error::{StartError, with_causes},
 };
+
+/// The time after which healing gives way to compaction.
+const HEALING_TURN: Duration = Duration::from_secs(1);
 
 /// Starts the threads, and one more that restarts them when the settings change. A log whose compaction is interrupted
 /// remains as it was.
@@ -149,7 +152,7 @@ impl CleanerThread {
     fn run(mut self) {
         loop {
             let was_cleaned = self.clean_one();
-            let backoff = match was_cleaned {
+            let backoff = match self.heal_some() || was_cleaned {
                 true => 0,
                 false => self.node.config().logs.cleaner_backoff_ms,
             };
@@ -173,20 +176,11 @@ impl CleanerThread {
             return false;
         };
         let begun = self.clock.mono();
-        let Self {
-            node,
-            clock,
-            stopped,
-            rate,
-            map,
-            ..
-        } = self;
-        let mut pace = |bytes: u64| {
-            let limit = || node.config().logs.cleaner_io_max_bytes_per_second;
-            let read = || (clock.mono(), limit());
-            rate.pace(bytes, read, |pause| wait(stopped, pause))
-        };
-        match node.clean(clock.now(), &job, map, &mut pace) {
+        let mut pace = |bytes| pace(&self.node, self.clock, &self.rate, &self.stopped, bytes);
+        match self
+            .node
+            .clean(self.clock.now(), &job, &mut self.map, &mut pace)
+        {
             Ok(cleaned) => {
                 let took = self.clock.mono().since(begun);
                 self.dispatch.metrics.threads().cleaned(self.index, took);
@@ -194,10 +188,33 @@ impl CleanerThread {
                 true
             }
             Err(fault) => {
-                self.failed(&job, &fault);
+                self.failed(&job.partition, &fault);
                 false
             }
         }
+    }
+
+    /// Heals logs for about [`HEALING_TURN`]. Returns whether there may be more.
+    fn heal_some(&self) -> bool {
+        let begun = self.clock.mono();
+        let mut pace = |bytes| pace(&self.node, self.clock, &self.rate, &self.stopped, bytes);
+        for partition in self.node.unhealed() {
+            if !wait(&self.stopped, Duration::ZERO) {
+                break;
+            }
+            match self.node.heal(self.clock.now(), &partition, &mut pace) {
+                Ok(0) => {}
+                Ok(count) => info!("Removed {count} empty batch(es) from {}", partition.name()),
+                Err(fault) => {
+                    self.failed(&partition, &fault);
+                    continue;
+                }
+            }
+            if self.clock.mono().since(begun) >= HEALING_TURN {
+                return true;
+            }
+        }
+        false
     }
 
     fn report(&self, job: &CleaningJob, cleaned: &Cleaned, duration: Duration) {
@@ -226,8 +243,8 @@ impl CleanerThread {
         }
     }
 
-    fn failed(&self, job: &CleaningJob, fault: &CleaningFault) {
-        let name = job.partition.name();
+    fn failed(&self, partition: &Arc<Partition>, fault: &CleaningFault) {
+        let name = partition.name();
         match fault {
             CleaningFault::Log(CleanError::Interrupted) => {}
             fault if fault.is_passing() => warn!("{name} was not cleaned: {}", with_causes(fault)),
@@ -237,9 +254,20 @@ impl CleanerThread {
             ),
         }
         let mut out = Vec::new();
-        self.node.log_failed(&job.partition, &mut out);
+        self.node.log_failed(partition, &mut out);
         self.dispatch.carry_out(out);
     }
+}
+
+/// Waits until the limit of the rate allows `bytes` more. Returns `false` if the thread must stop.
+fn pace(node: &Node, clock: Clock, rate: &Rate, stopped: &Receiver<()>, bytes: u64) -> bool {
+    let read = || {
+        (
+            clock.mono(),
+            node.config().logs.cleaner_io_max_bytes_per_second,
+        )
+    };
+    rate.pace(bytes, read, |pause| wait(stopped, pause))
 }
 
 /// Sleeps for `pause`. Returns `false` if the thread must stop.

@@ -177,6 +177,26 @@ impl Node {
         self.partitions.clean(now, job, map, pace)
     }
 
+    /// The logs that may have empty batches which Apache Kafka would not have written.
+    #[doc(hidden)]
+    pub fn unhealed(&self) -> Vec<Arc<Partition>> {
+        self.partitions.unhealed()
+    }
+
+    /// Removes such batches from a log, unless it cannot be cleaned now. Returns their number. `pace` limits the rate. Blocks.
+    ///
+    /// # Errors
+    /// The errors of [`Node::clean`].
+    #[doc(hidden)]
+    pub fn heal(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<u64, CleaningFault> {
+        self.partitions.heal(now, partition, pace)
+    }
+
     /// The state of the background scan, and the damage that it has found. Never blocks.
     pub fn scrub_report(&self, now: Now) -> ScrubReport {
         self.partitions.scrub_report(now)

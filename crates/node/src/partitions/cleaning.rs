@@ -7,6 +7,7 @@
 //! K2  a checkpoint names records as clean only after their segments were replaced
 
 mod expiry;
+mod healing;
 mod other_replicas;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -129,9 +130,12 @@ impl HostedPartitions {
     }
 
     fn may_clean(&self, state: &State, partition: &Arc<Partition>) -> bool {
+        partition.config().cleanup.compact && self.may_rewrite(state, partition)
+    }
+
+    fn may_rewrite(&self, state: &State, partition: &Arc<Partition>) -> bool {
         let id = id_of(partition);
-        partition.config().cleanup.compact
-            && !partition.is_retired()
+        !partition.is_retired()
             && partition.log().fault().is_none()
             && self.moves.of(partition).is_none()
             && !state.in_progress.contains(&id)
@@ -163,13 +167,18 @@ impl HostedPartitions {
                 .store_first_dirty(&job.partition, cleaned.end)?;
             Ok(cleaned)
         });
-        let id = id_of(&job.partition);
+        self.release(&job.partition, &outcome);
+        outcome
+    }
+
+    /// Ends a cleaner thread's work on a log (K1).
+    fn release<T>(&self, partition: &Partition, outcome: &Result<T, CleaningFault>) {
+        let id = id_of(partition);
         let mut state = self.cleaning.state.lock();
         state.in_progress.remove(&id);
         if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) {
             state.uncleanable.insert(id);
         }
-        outcome
     }
 
     /// Runs the `rewrite` of a damaged segment while no cleaner has the log.

@@ -11,6 +11,7 @@ impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
         self.report_closed(problems);
+        self.report_lost_starts(now, problems);
         let all = self.all_partitions();
         let waits = all
             .iter()

@@ -603,7 +603,7 @@ impl Partition {
         }
     }
 
-    fn raise_start(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
+    pub(super) fn raise_start(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
         let watermark = self.high_watermark();
         // A move to another log directory must not copy the old start of the log.
         let _appending = self.append_lock.lock();

@@ -7,6 +7,7 @@
 //! S2  a segment whose read has failed is checked before the periodic scan continues, even if that is turned off
 //! S3  offsets are reported as lost only after every other replica, and the bucket, have answered
 
+mod lost_start;
 mod repairs;
 mod scan;
 
@@ -44,6 +45,7 @@ pub(super) struct Scrubber {
 struct State {
     scans: BTreeMap<Uuid, scan::Schedule>,
     repairs: BTreeMap<RepairId, repairs::Repair>,
+    lost_starts: BTreeMap<ReplicaId, lost_start::LostStart>,
     /// The number of files with truncated committed records, by replica.
     set_aside: BTreeMap<ReplicaId, u32>,
     /// The value of [`ottla_storage::suspicions`] at the last search for suspect segments.

@@ -9,8 +9,8 @@ use std::{
 };
 
 use ottla_records::{
-    AnyBatch, AnyHeader, BatchError, BatchHeader, BatchView, Decompressor, TimestampType,
-    any_batches, control::EndTxnMarker, validate::ValidatedBatch,
+    AnyBatch, AnyHeader, BatchError, BatchHeader, BatchView, Decompressor, HEADER_LEN,
+    TimestampType, any_batches, control::EndTxnMarker, validate::ValidatedBatch,
 };
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
 use parking_lot::MutexGuard;
@@ -325,6 +325,10 @@ impl Log {
             self.set_unstable(&producers);
             aborted
         };
+        // A batch of only a header is an empty one, which was copied from another log.
+        if placed.iter().any(|it| it.size == HEADER_LEN as u64) {
+            segment.marks.set_unhealed(position + incoming.size);
+        }
         let mut has_entries = index(writer, &segment, position, placed);
         if !aborted.is_empty() {
             let mut txns = segment.aborted.lock();

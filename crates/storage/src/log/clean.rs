@@ -11,12 +11,9 @@
 //! C4  a transaction marker stays longer than the batches of its transaction; a tombstone stays for
 //!     `delete.retention.ms`
 //! C5  the last batch of every producer that is still known stays, if need be without records
-//! C6  a rewritten segment ends where the next one begins: an empty batch fills a gap at its end,
-//!     unless the batches there are of a format that cannot be empty
-//!
-//! C6 goes beyond Apache Kafka, which keeps an empty batch only at the end of the compacted part. A gap
-//! between two segments would look like lost records when the log is opened after a power cut, and an
-//! unfinished replacement would not tell which segments it replaces.
+//! C6  the last batch before the first uncleanable offset stays too, if need be without records. No other batch stays empty,
+//!     so a segment may end before the next one begins, as in Apache Kafka
+//! C7  the last batch of the log keeps its last record, since readers wait for that offset
 //!
 //! No lock is held while batches are read and written. The replacement checks whether the log was
 //! truncated meanwhile.
@@ -34,10 +31,12 @@ use super::{
     index::TxnEntry,
     scan::{FULL_SCAN_BYTES, ScanError},
     segment::Segment,
+    segment_list::Mark,
 };
 
 mod dirtiness;
 mod filter;
+mod heal;
 mod offset_map;
 pub(super) mod output;
 mod plan;
@@ -176,7 +175,7 @@ impl Log {
         keep_from: Offset,
         tools: &mut CleanTools<'_>,
     ) -> Result<Cleaned, CleanError> {
-        if !self.damaged_segments().is_empty() {
+        if !self.damaged_segments().is_empty() || self.has_short_segment() {
             // A hole at the end of a segment would become a gap.
             return Err(CleanError::Interrupted);
         }
@@ -197,7 +196,24 @@ impl Log {
         tools.map.release();
         outcome?;
         self.note_cleaned(cuts);
+        self.store_marks()?;
         Ok(cleaned)
+    }
+
+    fn has_short_segment(&self) -> bool {
+        let view = self.view();
+        let mut live = view
+            .segments
+            .iter()
+            .skip(view.floor(self.local_start_offset()));
+        live.any(|it| it.marks.has(Mark::Short))
+    }
+
+    /// Writes the marks of the segments that the cleaner has left unchanged.
+    fn store_marks(&self) -> Result<(), StorageError> {
+        let flushing = self.flushing.lock();
+        self.status.check_open()?;
+        Ok(self.update_list(&flushing)?)
     }
 
     /// Forgets how far the log was truncated since the last compaction: that part is clean again.

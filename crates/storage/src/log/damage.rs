@@ -16,6 +16,7 @@
 mod check;
 mod incomplete;
 mod indexes;
+mod missing;
 mod patch;
 mod set_aside;
 mod tolerant;
@@ -38,7 +39,7 @@ use parking_lot::Mutex;
 pub use patch::Patch;
 pub use set_aside::SetAside;
 
-use super::{Log, Segment, scan::ScanError};
+use super::{Log, Segment, scan::ScanError, segment_list::Mark};
 
 const SUSPECT: u8 = 1;
 const HAS_FINDINGS: u8 = 2;
@@ -109,6 +110,18 @@ impl Health {
         if self.flags.fetch_or(SUSPECT, Ordering::AcqRel) & SUSPECT == 0 {
             SUSPICIONS.fetch_add(1, Ordering::AcqRel);
         }
+    }
+
+    /// Notes that the segment has none of its `offsets`, and orders the check that starts the repair.
+    pub(super) fn note_missing(&self, offsets: Range<Offset>) {
+        self.set(Findings {
+            holes: vec![Hole {
+                bytes: 0..0,
+                offsets,
+            }],
+            ..Findings::default()
+        });
+        self.order_check();
     }
 
     /// Orders a check, unless known damage can explain a failed read.
@@ -186,6 +199,12 @@ impl DamagedSegment {
     #[must_use]
     pub fn base(&self) -> Offset {
         Offset(self.segment.base())
+    }
+
+    /// Whether the segment's file was missing or too short, so that its holes have no bytes which could be recovered by hand.
+    #[must_use]
+    pub fn is_missing(&self) -> bool {
+        self.segment.marks.has(Mark::Short)
     }
 
     /// Whether the disk has refused reads, which may be temporary.

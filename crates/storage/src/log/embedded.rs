@@ -10,7 +10,7 @@ use ottla_records::{
 use ottla_types::{LeaderEpoch, Now, Offset};
 
 use super::{
-    AppendError, Appended, Log, LogConfig, ReadError, Recovered,
+    AppendError, Appended, Cut, Log, LogConfig, ReadError, Recovered,
     own_directory::{OpenError, OwnDirectory},
 };
 use crate::fs::{FileSystem, OsFileSystem};
@@ -21,7 +21,7 @@ impl Log {
     ///
     /// After [`close_clean`](Log::close_clean) no record is read. After a crash the log is read
     /// from its last checkpoint on, and ends before the first batch that is incomplete or damaged;
-    /// [`Recovered`] tells what was cut off.
+    /// [`Recovered`] tells what was cut off. If a segment file is missing, reads of its offsets fail.
     ///
     /// # Errors
     /// [`OpenError::InUse`] when the directory is open already; [`OpenError::Storage`] when the disk fails.
@@ -45,7 +45,12 @@ impl Log {
     ) -> Result<(Self, Recovered), OpenError> {
         let dir = dir.into();
         let own = OwnDirectory::open(&fs, &dir)?;
-        let (log, recovered) = Self::open(fs, dir, config, own.take_state()?)?;
+        let state = own.take_state()?;
+        let (log, mut recovered) = Self::open(fs, dir, config, state)?;
+        let end = log.log_end_offset();
+        if end < state.recovery_point {
+            recovered.cut.get_or_insert(Cut::at(end));
+        }
         Ok((log.own(own)?, recovered))
     }
 

@@ -43,6 +43,16 @@ pub enum StorageError {
 }
 
 impl StorageError {
+    /// The base offset of the damaged segment that has caused the error.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn damaged_segment(&self) -> Option<Offset> {
+        match self {
+            Self::Corrupt { path, .. } => crate::file_names::base_of(path),
+            Self::Io(_) | Self::Latched(_) | Self::Closed => None,
+        }
+    }
+
     /// The failed operation, of this call or an earlier one.
     #[must_use]
     pub const fn fault(&self) -> Option<&Fault> {

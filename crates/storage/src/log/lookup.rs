@@ -8,10 +8,12 @@ use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 use super::{
     Log, View,
     append::scan_failed,
+    damage::missing_at,
     error::StorageError,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     scan::{Scan, ScanError},
     segment::Segment,
+    segment_list::Mark,
 };
 
 /// A record found by its timestamp.
@@ -54,6 +56,10 @@ impl Log {
                 let fail = |error| scan_failed(segment, error);
                 let largest = segment.largest_timestamp().map_err(|e| fail(e.into()))?;
                 if largest.is_none_or(|(largest, _)| largest < timestamp) {
+                    if segment.marks.has(Mark::Short) && !begins_before(view, index + 1, timestamp)?
+                    {
+                        return Err(fail(missing_at(segment.size())));
+                    }
                     continue;
                 }
                 let size = view.size_of(index);
@@ -166,12 +172,25 @@ impl Log {
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
         self.consistently(|view| {
             let mut rest = view.segments.iter().skip(view.floor(offset));
-            if size == 0 || rest.all(|segment| segment.aborted.lock().count() == 0) {
+            if size == 0
+                || rest.all(|it| it.aborted.lock().count() == 0 && !it.marks.has(Mark::Short))
+            {
                 return Ok(Vec::new());
             }
             aborted_in(view, offset, end_of_read(view, offset, size)?)
         })
     }
+}
+
+/// Whether the first batch from the segment at `index` on is older than `timestamp`.
+fn begins_before(view: &View, index: usize, timestamp: i64) -> Result<bool, StorageError> {
+    let Some(segment) = view.segments.iter().skip(index).find(|it| it.size() > 0) else {
+        return Ok(false);
+    };
+    let first = segment
+        .first_timestamp()
+        .map_err(|error| scan_failed(segment, error))?;
+    Ok(first.is_some_and(|it| it < timestamp))
 }
 
 fn aborted_in(
@@ -180,7 +199,10 @@ fn aborted_in(
     end: Offset,
 ) -> Result<Vec<AbortedTransaction>, StorageError> {
     let mut found = Vec::new();
-    for segment in view.segments.iter().skip(view.floor(start)) {
+    for (index, segment) in view.segments.iter().enumerate().skip(view.floor(start)) {
+        if segment.marks.has(Mark::Short) {
+            view.check_ended_before((start, end), index)?;
+        }
         let entries = segment.aborted_transactions();
         let entries = entries.map_err(|error| scan_failed(segment, error.into()))?;
         for entry in entries {

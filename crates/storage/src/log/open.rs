@@ -7,7 +7,7 @@ use std::{
 };
 
 use ottla_records::{AnyHeader, BatchError};
-use ottla_types::{LeaderEpoch, Now, Offset, Saturate};
+use ottla_types::{LeaderEpoch, Now, Offset};
 use parking_lot::Mutex;
 
 use super::{
@@ -24,16 +24,12 @@ use super::{
     },
     scan::Scan,
     segment::Segment,
+    segment_list::ListState,
     status::Status,
 };
-use crate::{
-    directory::incomplete::Incomplete,
-    fault::Fault,
-    file_names,
-    file_names::Kind,
-    fs::{Access, FileSystem},
-};
+use crate::{directory::incomplete::Incomplete, fault::Fault, file_names::Kind, fs::FileSystem};
 
+mod missing;
 mod remote_start;
 mod segments;
 
@@ -92,6 +88,28 @@ pub struct Cut {
     pub quarantined: u64,
 }
 
+impl Cut {
+    /// A log that ends at `end`, before any bytes are removed.
+    pub(super) const fn at(end: Offset) -> Self {
+        Self {
+            end,
+            error: None,
+            bytes: 0,
+            segments: 0,
+            quarantined: 0,
+        }
+    }
+}
+
+/// The ways of opening a log.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum OpenMode {
+    Plain,
+    Tiered,
+    Replica(ReplicaState),
+    Unlisted,
+}
+
 impl Log {
     /// Opens the log in `dir`, which is created if it does not exist.
     ///
@@ -99,6 +117,9 @@ impl Log {
     /// read, and the log ends before the first batch that is damaged or incomplete. If intact
     /// batches follow that one, the bytes are kept in files whose names end in `.quarantined`. A
     /// stored recovery point must be lowered to the end of the log before anything is appended.
+    ///
+    /// A missing segment is logged, and an empty one takes its place. Reads of its offsets fail until the file is put back, or
+    /// [`delete_records_before`](Self::delete_records_before) gives them up.
     ///
     /// # Errors
     /// [`StorageError`] when the disk fails, or a file has an unknown version (a [`Fault`] of the kind
@@ -109,7 +130,21 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, (false, None))
+        Self::open_as(fs, dir, config.into(), start, OpenMode::Plain)
+    }
+
+    /// Like [`open`](Self::open), without a segment list. For the metadata log, whose owner checks and moves the files itself.
+    ///
+    /// # Errors
+    /// The errors of [`open`](Self::open).
+    #[doc(hidden)]
+    pub fn open_unlisted(
+        fs: Arc<dyn FileSystem>,
+        dir: PathBuf,
+        config: LogConfig,
+        start: OpenState,
+    ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_as(fs, dir, config.into(), start, OpenMode::Unlisted)
     }
 
     /// Like [`open`](Self::open), for a log whose first records may be only in a remote store.
@@ -126,7 +161,7 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, (true, None))
+        Self::open_as(fs, dir, config.into(), start, OpenMode::Tiered)
     }
 
     pub(super) fn open_as(
@@ -134,8 +169,13 @@ impl Log {
         dir: PathBuf,
         config: Arc<LogConfig>,
         start: OpenState,
-        (is_tiered, replica): (bool, Option<ReplicaState>),
+        mode: OpenMode,
     ) -> Result<(Self, Recovered), StorageError> {
+        let (is_tiered, replica) = match mode {
+            OpenMode::Plain | OpenMode::Unlisted => (false, None),
+            OpenMode::Tiered => (true, None),
+            OpenMode::Replica(replica) => (replica.is_tiered, Some(replica)),
+        };
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
@@ -155,6 +195,11 @@ impl Log {
         let mut opening = Opening {
             replica,
             incomplete,
+            list_state: match (mode, listing.list.checksum) {
+                (OpenMode::Unlisted, _) => ListState::Disabled,
+                (_, checksum) => checksum.map_or(ListState::Absent, ListState::Written),
+            },
+            has_lost_unknown_end: false,
             quarantined: Vec::new(),
             has_quarantined: false,
             names_dirty: listing.is_dirty,
@@ -182,9 +227,10 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
-        opening.restore_vanished_start()?;
+        opening.replace_missing()?;
         opening.open_segments()?;
         opening.judge_end()?;
+        opening.note_missing()?;
         let local_start = opening.settle_start()?;
         let log_start = opening.remote_start(local_start)?;
         opening.settle_epochs(log_start, local_start)?;
@@ -194,7 +240,9 @@ impl Log {
         opening.complete_transaction_indexes()?;
         let producers = opening.replay_producers()?;
         opening.rewrite_gap_snapshots()?;
-        Ok(opening.finish(log_start, producers))
+        let (log, recovered) = opening.finish(log_start, producers);
+        log.rebuild_list()?;
+        Ok((log, recovered))
     }
 }
 
@@ -233,6 +281,9 @@ pub(super) struct Opening {
     pub(super) quarantined: Vec<(String, bool)>,
     /// Whether it has tried to, even if there was no space.
     pub(super) has_quarantined: bool,
+    /// Whether the active segment is missing, and it is unknown where it ended.
+    pub(super) has_lost_unknown_end: bool,
+    list_state: ListState,
     pub(super) names_dirty: bool,
     is_new_dir: bool,
     is_tiered: bool,
@@ -260,65 +311,13 @@ impl Opening {
         }
     }
 
-    /// Puts an empty segment in the place of a replica's first ones, if the log has not deleted them itself. They are then
-    /// repaired like any gap. Otherwise the log start would rise, and reach the other replicas once this one leads.
-    fn restore_vanished_start(&mut self) -> Result<(), Fault> {
-        let (Some(_), Some(&first), false) = (
-            self.replica,
-            self.listing.logs.keys().next(),
-            self.is_tiered,
-        ) else {
-            return Ok(());
-        };
-        let stored = self.start.log_start_offset.0;
-        // Only a clean stop is sure to have removed the epochs of deleted records. A stored start may be within a batch.
-        let by_epochs = self
-            .epochs
-            .entries()
-            .first()
-            .filter(|it| self.start.clean && it.1.0 < first);
-        let by_epochs = by_epochs.map(|it| {
-            if stored > 0 {
-                (stored - (1 << 20)).max(0)
-            } else {
-                it.1.0
-            }
-        });
-        let base = self
-            .listing
-            .vanished
-            .first()
-            .copied()
-            .filter(|it| *it < first)
-            .or(by_epochs);
-        let Some(base) = base.filter(|it| stored < first && i32::try_from(first - it).is_ok())
-        else {
-            return Ok(());
-        };
-        let [path, next] = [base, first].map(|it| file_names::path(&self.dir, it, Kind::Log));
-        tracing::error!(
-            "The segments before {} are missing. They are fetched again if another replica has them",
-            next.display()
-        );
-        // In a compacted log, a gap alone is no sign of damage.
-        let content: &[u8] = if self.config.compact { &[0xff] } else { &[] };
-        let create = || {
-            self.fs.replace(&path, content)?;
-            self.fs
-                .open(&path, Access::Write)?
-                .set_modified(self.fs.metadata(&next)?.modified_ms)
-        };
-        create().map_err(|error| Fault::new("create", &path, error))?;
-        self.listing.logs.insert(base, content.len().saturate());
-        Ok(())
-    }
-
     /// Decides where the local log starts, and creates its first segment if it has none.
     fn settle_start(&mut self) -> Result<Offset, StorageError> {
         let mut log_start = self.start.log_start_offset;
         if self.end < log_start {
             let bases: Vec<_> = self.listing.logs.keys().copied().collect();
             self.segments.clear();
+            self.unlist_end()?;
             self.drop_segments(&bases)?;
             self.epochs = Epochs::default();
             self.drop_snapshots(Offset::NONE)?;
@@ -430,6 +429,7 @@ impl Opening {
                 snapshots: self.listing.snapshots.into_iter().collect(),
                 has_new_epochs: false,
             }),
+            list: Mutex::new(self.list_state),
             flush_turns: FlushTurns::default(),
             writer: Mutex::new(Writer {
                 config: Arc::clone(&self.config),

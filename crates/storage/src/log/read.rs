@@ -1,5 +1,7 @@
 //! Reading batches, into memory or as a range of a file.
 
+pub(super) mod consumer;
+
 use std::{
     io,
     sync::{Arc, atomic::AtomicU64},
@@ -20,6 +22,7 @@ use super::{
     file_bytes::LogBytes,
     scan::{Scan, ScanError},
     segment::Segment,
+    segment_list::Mark,
 };
 
 /// Batches as they are in the log.
@@ -106,19 +109,30 @@ impl Log {
         at_least_one: bool,
         copy_bytes: usize,
     ) -> Result<Chunk, ReadError> {
+        let wanted = (offset, max_bytes, upper_bound, at_least_one);
+        let chunk = self.find(wanted, |segment, mut extent, wanted| {
+            self.chunk_of(segment, &mut extent, wanted, copy_bytes)
+        })?;
+        Ok(chunk.unwrap_or_default())
+    }
+
+    /// The requested part of the extent, in memory or as a range of its file.
+    fn chunk_of(
+        &self,
+        segment: &Arc<Segment>,
+        extent: &mut Extent,
+        wanted: &SegmentRead,
+        copy_bytes: usize,
+    ) -> Result<Chunk, ScanError> {
         let copy_bytes: u64 = copy_bytes.saturate();
         let stays_in_file = |len| {
             len >= LEAST_RANGE
                 || len > copy_bytes && len >= LEAST_SMALL_RANGE && self.fs.open_files().has_room()
         };
-        let wanted = (offset, max_bytes, upper_bound, at_least_one);
-        let chunk = self.find(wanted, |segment, extent, wanted| {
-            match segment.range(extent, wanted, &self.published.truncations, stays_in_file)? {
-                Some(chunk) => Ok(chunk),
-                None => segment.read(extent, wanted).map(Chunk::from),
-            }
-        })?;
-        Ok(chunk.unwrap_or_default())
+        match segment.range(extent, wanted, &self.published.truncations, stays_in_file)? {
+            Some(chunk) => Ok(chunk),
+            None => segment.read(*extent, wanted).map(Chunk::from),
+        }
     }
 
     /// Finds the segment with the requested batches, and takes them with `take`. `None` if there are
@@ -149,7 +163,8 @@ impl Log {
                     .get(index + 1)
                     .map_or(end, |next| Offset(next.base()));
                 let wanted = SegmentRead {
-                    offset,
+                    // A read that comes from a gap must meet a hole at the start of this segment.
+                    offset: offset.max(Offset(segment.base())),
                     max_bytes: max_bytes.saturate(),
                     upper_bound: (limit < next).then_some(limit),
                     next,
@@ -171,18 +186,20 @@ impl Log {
                 if let Some(taken) = taken.map_err(|error| scan_failed(segment, error))? {
                     return Ok(Some(taken));
                 }
-                // The gap may be the lost end of the file. With compaction, only the index can tell.
-                let is_closed = index + 1 < view.segments.len();
-                if is_closed
-                    && self.is_replicated()
-                    && !segment.health.is_gap_accepted()
-                    && (!self.config().compact || segment.has_indexed_from(offset))
-                {
+                if index + 1 < view.segments.len() && self.may_lack_end(segment, offset) {
                     return Err(scan_failed(segment, missing_at(segment.size())).into());
                 }
             }
             Ok(None)
         })
+    }
+
+    /// Whether a closed segment without a batch from `offset` on may have lost some.
+    fn may_lack_end(&self, segment: &Segment, offset: Offset) -> bool {
+        segment.marks.has(Mark::Short)
+            || self.is_replicated()
+                && !segment.health.is_gap_accepted()
+                && !segment.is_compacted_from(offset, self.config().compact)
     }
 
     /// Runs `read` on the view of readers, and again if the log was truncated meanwhile.
@@ -316,10 +333,10 @@ impl Segment {
     }
 
     /// The requested part of the extent as a range of the file; `None` if reading it is possible only
-    /// in memory, or `stays_in_file` refuses its length.
+    /// in memory, or `stays_in_file` refuses its length. With a range, the extent gets the size of its first batch.
     fn range(
         self: &Arc<Self>,
-        extent: Extent,
+        extent: &mut Extent,
         wanted: &SegmentRead,
         cuts: &Arc<AtomicU64>,
         stays_in_file: impl Fn(u64) -> bool,
@@ -337,8 +354,9 @@ impl Segment {
         }
         let size = match extent.first_size {
             Some(size) => extent.check_first(size)?,
-            None => extent.parse_first_size(&self.bytes(extent, HEADER_BYTES)?)?,
+            None => extent.parse_first_size(&self.bytes(*extent, HEADER_BYTES)?)?,
         };
+        extent.first_size = Some(size);
         let len = wanted.bytes_with_first(size).min(extent.len());
         if len == 0 {
             return Ok(Some(Chunk::default()));

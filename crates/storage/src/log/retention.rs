@@ -178,6 +178,7 @@ impl Log {
         self.void_first(count)?;
         let (gone, delay_ms) = self.take_first(count, removal)?;
         self.write_first_snapshot(flushing)
+            .and_then(|()| self.shrink_list(flushing, &self.view().segments))
             .inspect_err(|_| self.put_back(&gone))?;
         let mut deletion = PendingDeletion {
             paths: Vec::new(),

@@ -214,6 +214,7 @@ impl Log {
         old.trim()
             .map_err(|error| self.failed("cut", &old.path(Kind::Log), error))?;
         self.sync_first_segment_name()?;
+        self.begin_list()?;
         let first_len = writer.config.first_len();
         let new = Segment::empty(&self.fs, &self.dir, base.0, now.wall.0);
         let created = new.create_file(first_len);

@@ -21,6 +21,7 @@ use super::{
     index::{OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
     read::ReadEnds,
     scan::{Scan, ScanError, ScannedBatch},
+    segment_list::{Mark, Marks},
 };
 use crate::{
     file_names::{self, Kind},
@@ -52,6 +53,7 @@ pub(crate) struct Segment {
     /// Whether compaction has replaced the segment.
     pub(super) is_replaced: AtomicBool,
     pub(super) health: Health,
+    pub(super) marks: Marks,
     pub(crate) offsets: Mutex<SparseIndex<OffsetEntry>>,
     pub(crate) times: Mutex<TimeIndexState>,
     pub(crate) aborted: Mutex<SparseIndex<TxnEntry>>,
@@ -139,6 +141,7 @@ impl Segment {
             has_tail: AtomicBool::new(false),
             is_replaced: AtomicBool::new(false),
             health: Health::default(),
+            marks: Marks::new(parts.size),
             offsets: Mutex::new(parts.offsets),
             times: Mutex::new(TimeIndexState {
                 index: parts.times,
@@ -484,6 +487,13 @@ impl Segment {
     /// Whether the time index shows a batch at or after `offset`. If there is none, the file has lost its end.
     pub(super) fn has_indexed_from(&self, offset: Offset) -> bool {
         matches!(self.largest_timestamp(), Ok(Some((_, last))) if last >= offset)
+    }
+
+    /// Whether compaction explains that the segment has no batch from `offset` on. `is_compacted` is the log's policy.
+    pub(super) fn is_compacted_from(&self, offset: Offset, is_compacted: bool) -> bool {
+        (is_compacted || self.marks.has(Mark::Compacted))
+            && !self.marks.has(Mark::Short)
+            && !self.has_indexed_from(offset)
     }
 
     /// Gives up on the largest timestamp if its index entry cannot be read. The segment must be rewritten then.

@@ -141,11 +141,13 @@ fn contents(log: &Log) -> Vec<(i64, String)> {
     found
 }
 
+/// The names of the log's files, without the segment list.
 fn names(fs: &MemoryFileSystem) -> Vec<String> {
     let entries = fs.read_dir(DIR.as_ref()).unwrap();
     entries
         .into_iter()
         .map(|entry| entry.name.into_string().unwrap())
+        .filter(|name| name != crate::file_names::SEGMENT_LIST)
         .collect()
 }
 

@@ -94,6 +94,9 @@ impl Log {
         }
         self.leave_journal()?;
         self.lower_own_recovery_point(cut.kept.end)?;
+        if !cut.gone.is_empty() {
+            self.shrink_list(&flushing, &cut.kept.segments)?;
+        }
         self.publish_truncation(&cut);
         writer.bytes_since_index = 0;
         self.latch_if_failed(
@@ -165,6 +168,7 @@ impl Log {
         segment.health.truncate(cut.kept.position);
         segment.lower_promised(cut.kept.position);
         segment.set_sealed(false);
+        segment.marks.reopen();
         if cut.kept.position == 0 {
             segment.set_first_timestamp(None);
         }
@@ -294,6 +298,7 @@ impl Log {
         let segment = Segment::empty(&self.fs, &self.dir, offset.0, now.wall.0);
         let segment = Arc::new(segment);
         self.lower_own_recovery_point(offset)?;
+        self.shrink_list(flushing, &[])?;
         let old = self.publish_restart(&segment, offset, None, Producers::default());
         writer.bytes_since_index = 0;
         let first_len = writer.config.first_len();

@@ -185,6 +185,7 @@ const BLOCK: usize = 4096;
 
 /// The text of `ottla.replicas` or a file of the same format: whatever is parsed survives being written and parsed again.
 pub(crate) fn inventory(data: &[u8]) {
+    segment_list(data);
     let path = std::path::Path::new("file");
     if let Ok(list) = ReplicaList::parse(path, data) {
         assert_eq!(
@@ -211,5 +212,37 @@ pub(crate) fn inventory(data: &[u8]) {
     if let Ok(history) = DirectoryHistory::parse(path, data) {
         let again = DirectoryHistory::parse(path, history.encode().as_bytes());
         assert_eq!(again.unwrap(), history);
+    }
+}
+
+/// Opens a log with `data` as its segment list, both as it is and as the fields of intact lines. No record is removed.
+fn segment_list(data: &[u8]) {
+    let fs = MemoryFileSystem::new();
+    let open = || {
+        Log::open(
+            Arc::new(fs.clone()),
+            DIR.into(),
+            LogConfig::default(),
+            OpenState::default(),
+        )
+    };
+    let (log, _) = open().unwrap();
+    let record = ottla_storage::RecordDraft::default();
+    log.append(ottla_types::Now::default(), &[record]).unwrap();
+    let size = log.size();
+    drop(log);
+    let mut list = Vec::new();
+    for fields in String::from_utf8_lossy(data).lines().take(8) {
+        let line = format!("ottla-segment 1 {fields}");
+        list.extend(format!("{line} {:08x}\n", crc32c(line.as_bytes())).bytes());
+    }
+    list.extend(data);
+    write(&fs, "09223372036854775807.index.cleaned", &list);
+    match open() {
+        Ok((log, _)) => assert_eq!(log.size(), size),
+        Err(error) => assert_eq!(
+            error.fault().unwrap().kind(),
+            std::io::ErrorKind::Unsupported
+        ),
     }
 }

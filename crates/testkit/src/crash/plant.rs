@@ -134,7 +134,11 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "compacted-segment-sync-skipped",
-        rule: Rule::SkipSync(&[".cleaned"]),
+        rule: Rule::SkipSync(&[".log.cleaned"]),
+    },
+    Bug {
+        name: "segment-list-sync-skipped",
+        rule: Rule::SkipSync(&["09223372036854775807.index.cleaned"]),
     },
     Bug {
         name: "directory-sync-after-swap-skipped",

@@ -123,6 +123,8 @@ impl HostedPartitions {
                     partition.name(),
                     if segment.is_unreadable() {
                         "unreadable"
+                    } else if segment.is_missing() {
+                        "missing"
                     } else {
                         "damaged"
                     },
@@ -225,6 +227,7 @@ impl HostedPartitions {
                     };
                     (it.is_running, it.not_before) = (false, now.mono + it.pause);
                 });
+                hosted.skip_lost_start(now.mono, partition, out);
                 hosted.note_damage(now.mono, partition, out);
                 hosted.scrubber.wake_fetchers(out);
             },

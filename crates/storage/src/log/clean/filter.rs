@@ -19,6 +19,10 @@ struct LastBatch {
     epoch: ProducerEpoch,
 }
 
+/// The last batch of each known producer.
+#[derive(Debug)]
+pub(super) struct LastBatches(BTreeMap<i64, LastBatch>);
+
 /// Decides about one batch after the other, in the order of the log.
 #[derive(Debug)]
 pub(super) struct Filter<'a> {
@@ -29,7 +33,9 @@ pub(super) struct Filter<'a> {
     /// Tombstones and markers from this offset on do not expire.
     pub(super) keep_from: Offset,
     pub(super) transactions: Transactions,
-    producers: BTreeMap<i64, LastBatch>,
+    pub(super) first_uncleanable: Offset,
+    pub(super) log_end: Offset,
+    pub(super) last_batches: LastBatches,
 }
 
 /// The decision about a batch.
@@ -45,37 +51,11 @@ pub(super) struct Decision {
     pub(super) aborted: Option<TxnEntry>,
 }
 
-impl<'a> Filter<'a> {
-    pub(super) fn new(
-        map: &'a OffsetMap,
-        mapped_end: Offset,
-        now_ms: i64,
-        transactions: Transactions,
-        producers: &Producers,
-    ) -> Self {
-        let last = producers.iter().map(|(id, state)| {
-            let offset = state.batches.last().map(|batch| batch.last_offset);
-            let epoch = state.epoch;
-            (id.0, LastBatch { offset, epoch })
-        });
-        Self {
-            map,
-            mapped_end,
-            now_ms,
-            transactions,
-            keep_from: Offset(i64::MAX),
-            producers: last.collect(),
-        }
-    }
-
-    /// Decides about a v2 batch in a group of segments that ends at `group_end`.
-    pub(super) fn batch(
-        &mut self,
-        header: &BatchHeader,
-        marker: Option<EndTxnMarker>,
-        group_end: Offset,
-    ) -> Decision {
-        let keeps_place = header.next_offset() == group_end || self.is_last_of_producer(header);
+impl Filter<'_> {
+    /// Decides about a v2 batch.
+    pub(super) fn batch(&mut self, header: &BatchHeader, marker: Option<EndTxnMarker>) -> Decision {
+        let keeps_place =
+            header.next_offset() == self.first_uncleanable || self.last_batches.contains(header);
         if !header.is_control() {
             return Decision {
                 keeps_place,
@@ -90,7 +70,9 @@ impl<'a> Filter<'a> {
             .is_some_and(|horizon| horizon <= self.now_ms && header.last_offset() < self.keep_from);
         Decision {
             keeps_place,
-            drops_records: used == MarkerUse::Emptied && is_over,
+            drops_records: used == MarkerUse::Emptied
+                && is_over
+                && header.next_offset() < self.log_end,
             is_passing_marker: used == MarkerUse::Emptied,
             aborted: match used {
                 MarkerUse::Needed { aborted } => aborted,
@@ -110,13 +92,16 @@ impl<'a> Filter<'a> {
         if record.offset >= self.mapped_end {
             return true;
         }
+        // C7. Superseded records of that batch are removed, or they would outlive a tombstone in it.
+        let is_last_batch = batch.last_offset().next() >= self.log_end;
         let Some(key) = record.key else {
-            return false;
+            return is_last_batch;
         };
         if self.map.get(key).is_some_and(|last| record.offset.0 < last) {
             return false;
         }
         record.value.is_some()
+            || is_last_batch
             || record.offset >= self.keep_from
             || match batch {
                 AnyHeader::V2(header) => header
@@ -125,13 +110,24 @@ impl<'a> Filter<'a> {
                 AnyHeader::Legacy(_) => keeps_old_tombstones,
             }
     }
+}
+
+impl LastBatches {
+    pub(super) fn of(producers: &Producers) -> Self {
+        let last = producers.iter().map(|(id, state)| {
+            let offset = state.batches.last().map(|batch| batch.last_offset);
+            let epoch = state.epoch;
+            (id.0, LastBatch { offset, epoch })
+        });
+        Self(last.collect())
+    }
 
     /// Whether this batch alone records the last sequence number, or the epoch, of its producer.
-    fn is_last_of_producer(&self, header: &BatchHeader) -> bool {
+    pub(super) fn contains(&self, header: &BatchHeader) -> bool {
         if !header.has_producer_id() {
             return false;
         }
-        match self.producers.get(&header.producer_id().0) {
+        match self.0.get(&header.producer_id().0) {
             None => false,
             Some(LastBatch {
                 offset: Some(offset),

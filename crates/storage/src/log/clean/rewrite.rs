@@ -17,7 +17,7 @@ use super::{
         segment::Segment,
     },
     CleanError, CleanTools, Cleaned, Dirtiness, FULL_SCAN_BYTES, Throttle, failed,
-    filter::{Decision, Filter},
+    filter::{Decision, Filter, LastBatches},
     output::Output,
     plan::{Limits, SegmentSize, groups},
 };
@@ -82,9 +82,16 @@ impl<'a> Rewrite<'a> {
             None => 0,
         };
         let transactions = log.transactions_from(&view.segments, Offset(0))?;
-        let producers = log.producers.lock();
-        let filter = Filter::new(tools.map, cleaned.end, now.wall.0, transactions, &producers);
-        drop(producers);
+        let filter = Filter {
+            map: tools.map,
+            mapped_end: cleaned.end,
+            now_ms: now.wall.0,
+            keep_from: Offset(i64::MAX),
+            transactions,
+            first_uncleanable: dirty.first_uncleanable,
+            log_end: view.end,
+            last_batches: LastBatches::of(&log.producers.lock()),
+        };
         Ok(Self {
             log,
             config,
@@ -116,20 +123,15 @@ impl<'a> Rewrite<'a> {
             index_bytes: self.config.segment_index_bytes,
         };
         for group in groups(&sizes, limits) {
-            let sources = self
-                .segments
-                .get(group.clone())
-                .unwrap_or_default()
-                .to_vec();
-            let end = sizes.get(group.end - 1).map_or(0, |last| last.next_base);
-            self.group(&sources, Offset(end))?;
+            let sources = self.segments.get(group).unwrap_or_default().to_vec();
+            self.group(&sources)?;
         }
         Ok(())
     }
 
-    fn group(&mut self, sources: &[Arc<Segment>], end: Offset) -> Result<(), CleanError> {
+    fn group(&mut self, sources: &[Arc<Segment>]) -> Result<(), CleanError> {
         let mut output = Output::new(self.log, sources, self.config.index_interval_bytes);
-        let written = self.fill(&mut output, sources, end);
+        let written = self.fill(&mut output, sources);
         let Some(last) = sources.last() else {
             return written;
         };
@@ -143,6 +145,7 @@ impl<'a> Rewrite<'a> {
         let replacement = match replacement {
             Ok(Some(replacement)) => replacement,
             Ok(None) => {
+                last.marks.note_cleaned();
                 self.cleaned.bytes_kept += before;
                 return Ok(());
             }
@@ -151,6 +154,7 @@ impl<'a> Rewrite<'a> {
                 return Err(error);
             }
         };
+        replacement.segment.marks.note_cleaned();
         let after = replacement.segment.size();
         self.log.swap(self.now, sources, replacement, self.cuts)?;
         self.cleaned.bytes_kept += after;
@@ -162,7 +166,6 @@ impl<'a> Rewrite<'a> {
         &mut self,
         output: &mut Output<'_>,
         sources: &[Arc<Segment>],
-        end: Offset,
     ) -> Result<(), CleanError> {
         for segment in sources {
             let keeps_old_tombstones = self.log.modified_ms(segment)? > self.legacy_horizon_ms;
@@ -175,7 +178,7 @@ impl<'a> Rewrite<'a> {
                 let position = found.position;
                 let left = batch
                     .check_crc()
-                    .and_then(|()| self.left_of(&batch, output, end, keeps_old_tombstones));
+                    .and_then(|()| self.left_of(&batch, output, keeps_old_tombstones));
                 let left = left.map_err(|error| fail(ScanError::Bad { position, error }))?;
                 let (header, bytes) = (batch.header(), batch.bytes());
                 match left {
@@ -204,13 +207,12 @@ impl<'a> Rewrite<'a> {
         &mut self,
         batch: &AnyBatch<'_>,
         output: &mut Output<'_>,
-        end: Offset,
         keeps_old_tombstones: bool,
     ) -> Result<Remainder, BatchError> {
         match batch {
             AnyBatch::V2(batch) => {
                 let marker = marker_of(batch);
-                let fate = self.filter.batch(batch, marker, end);
+                let fate = self.filter.batch(batch, marker);
                 if let Some(entry) = fate.aborted {
                     output.push_aborted(entry);
                 }
@@ -368,7 +370,7 @@ fn count<T>(items: &[T]) -> u64 {
 
 impl Log {
     /// When the segment's file was last changed.
-    fn modified_ms(&self, segment: &Segment) -> Result<i64, CleanError> {
+    pub(super) fn modified_ms(&self, segment: &Segment) -> Result<i64, CleanError> {
         let path = segment.path(Kind::Log);
         match self.fs.metadata(&path) {
             Ok(metadata) => Ok(metadata.modified_ms),

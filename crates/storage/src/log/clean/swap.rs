@@ -1,7 +1,7 @@
 //! Replacing a group of segments by the rewritten one.
 //!
 //! ```text
-//! 1  the new files lie beside the old ones as `.cleaned`, written and synced
+//! 1  the new files lie beside the old ones as `.cleaned`, written and synced, and the segment list names the group
 //! 2  they are renamed to `.swap`, and the directory is synced: from here on the new segment counts
 //! 3  readers get the new segment
 //! 4  the old files are renamed to `.deleted`, and the directory is synced
@@ -23,7 +23,7 @@ use std::{
 use ottla_types::Now;
 
 use super::{
-    super::{Log, PendingDeletion, View, segment::Segment},
+    super::{Log, PendingDeletion, View, segment::Segment, segment_list::Mark},
     CleanError,
     output::Replacement,
 };
@@ -48,12 +48,18 @@ impl Log {
         self.status.check_open()?;
         // Under this lock the log is not truncated, and no closed segment is removed.
         let is_cut = self.published.truncation_count() != cuts;
-        if is_cut || place_of(&self.view(), old).is_none() {
+        let view = self.view();
+        let next = place_of(&view, old).and_then(|it| view.segments.get(it + old.len()));
+        let (Some(first), Some(next), false) = (old.first(), next, is_cut) else {
             self.remove_with(new.segment.base(), Suffix::Cleaned);
             return Err(CleanError::Interrupted);
-        }
-        let forgotten = self.void_closed(old);
-        if let Err(fault) = forgotten.and_then(|()| self.commit(&new)) {
+        };
+        new.segment.marks.set(Mark::Listed);
+        let committed = self
+            .void_closed(old)
+            .and_then(|()| self.list_replacement(&flushing, (first, &new.segment), next.base()))
+            .and_then(|()| self.commit(&new));
+        if let Err(fault) = committed {
             if self.fault().is_none() {
                 self.undo(&new);
             }
@@ -77,6 +83,7 @@ impl Log {
             return Err(fault.into());
         }
         new.segment.unpin();
+        self.update_list(&flushing)?;
         if let Some(last) = flushing.snapshots.last() {
             self.drop_stray_snapshots(&mut flushing, last)?;
         }

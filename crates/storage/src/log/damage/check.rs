@@ -19,7 +19,7 @@ use crate::{
     file_names::Kind,
     log::{
         Log, Segment, StorageError, clean::Throttle, epochs::EpochRun, scan::FULL_SCAN_BYTES,
-        segment::LargestTimestamp,
+        segment::LargestTimestamp, segment_list::Mark,
     },
 };
 
@@ -112,12 +112,16 @@ impl SegmentCheck {
 
     fn finish(&mut self, log: &Log) {
         let gap = self.walk.offsets.clone();
-        if self.positions.has_entry_in(&gap) {
+        let is_short =
+            self.segment.marks.has(Mark::Short) || self.is_closed && self.walk.file.is_missing();
+        let is_compacted = log.config().compact || self.segment.marks.has(Mark::Compacted);
+        let had_batches = self.segment.marks.has(Mark::Short) && !gap.is_empty();
+        if had_batches || self.positions.has_entry_in(&gap) {
             self.add(Hole {
                 bytes: self.walk.bytes.clone(),
                 offsets: gap.clone(),
             });
-        } else if !gap.is_empty() && !log.config().compact {
+        } else if !gap.is_empty() && !is_compacted {
             self.findings.doubts.push(gap.clone());
             let is_dense = self.unseen == gap.end.0 - gap.start.0 && !self.aborts.is_compacted();
             self.findings.has_unexplained_gap = is_dense && self.is_closed;
@@ -136,6 +140,9 @@ impl SegmentCheck {
         if self.is_closed && findings.doubts.is_empty() {
             health.flags.fetch_or(GAP_ACCEPTED, Ordering::AcqRel);
         }
+        self.segment
+            .marks
+            .set_if(Mark::Short, is_short && !findings.holes.is_empty());
         health.set(findings);
         health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
     }
@@ -223,11 +230,22 @@ impl Log {
         {
             let base = Offset(segment.base());
             let is_needed = base < end || !segment.aborted.lock().is_blank();
-            if is_needed && !self.begin_check(base, true)?.passes(self, throttle) {
+            if is_needed && !self.is_intact(segment, throttle)? {
                 return Ok(false);
             }
         }
         Ok(true)
+    }
+
+    /// Checks a whole segment through the page cache. Returns false if it needs a repair, or `throttle` has stopped the check.
+    pub(in crate::log) fn is_intact(
+        &self,
+        segment: &Segment,
+        throttle: &mut Throttle<'_>,
+    ) -> Result<bool, StorageError> {
+        Ok(self
+            .begin_check(Offset(segment.base()), true)?
+            .passes(self, throttle))
     }
 
     fn begin_check(&self, offset: Offset, is_cached: bool) -> Result<SegmentCheck, StorageError> {

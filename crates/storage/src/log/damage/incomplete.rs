@@ -22,12 +22,12 @@ use super::{
 use crate::{
     directory::incomplete::Incomplete,
     fault::Fault,
-    file_names::{self, Kind, SegmentFileName},
+    file_names::{self, Kind, base_of},
     fs::{Access, File, FileSystem},
     log::{
         AbortedTransaction, Log, LogConfig, OpenState, Recovered, StorageError,
         append::marker_of,
-        open::Opening,
+        open::{OpenMode, Opening},
         recovery::quarantine,
         scan::{FULL_SCAN_BYTES, Scan},
     },
@@ -163,7 +163,9 @@ impl Opening {
         };
         let durable = self.start.recovery_point.max(committed);
         found.is_unsynced = !replica.syncs && !self.start.clean;
-        found.is_short = self.end < durable || found.end.is_some() && (replica.syncs || is_flipped);
+        found.is_short = self.end < durable
+            || self.has_lost_unknown_end
+            || found.end.is_some() && (replica.syncs || is_flipped);
         if !(found.is_short || found.is_unsynced || is_flipped || self.has_quarantined) {
             return Ok(());
         }
@@ -232,12 +234,6 @@ fn replace_unreadable(fs: &dyn FileSystem, dir: &Path, path: &Path) -> Result<bo
     Ok(true)
 }
 
-fn base_of(path: &Path) -> Option<Offset> {
-    Some(Offset(
-        SegmentFileName::parse(path.file_name()?.to_str()?)?.offset,
-    ))
-}
-
 #[doc(hidden)]
 impl Log {
     /// Like [`Self::open`], for a log that has other replicas. It checks the end of the log more strictly, notes a loss in
@@ -254,13 +250,13 @@ impl Log {
     ) -> Result<(Self, Recovered), StorageError> {
         let mut suspects = Vec::new();
         loop {
-            let kind = (replica.is_tiered, Some(replica));
+            let mode = OpenMode::Replica(replica);
             let error = match Self::open_as(
                 Arc::clone(fs),
                 dir.to_owned(),
                 Arc::clone(config),
                 start,
-                kind,
+                mode,
             ) {
                 Ok((log, recovered)) => {
                     suspects

@@ -20,6 +20,7 @@ use crate::{
         append::marker_of,
         index::{Entry, OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
         producers::snapshot,
+        segment_list::Mark,
     },
 };
 
@@ -192,7 +193,7 @@ impl Aborts {
             } else {
                 0
             },
-            is_compacted: log.config().compact,
+            is_compacted: log.config().compact || segment.marks.has(Mark::Compacted),
         }
     }
 

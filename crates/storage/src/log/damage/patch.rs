@@ -17,7 +17,7 @@ use crate::{
     fs::Access,
     log::{
         AbortedTransaction, CleanError, Log, Segment, StorageError, clean::output::Output,
-        recovery::quarantine,
+        recovery::quarantine, segment_list::Mark,
     },
 };
 
@@ -81,8 +81,7 @@ impl Log {
                     }
                     Some(Item::Hole(hole)) => hole.offsets.end,
                     None if patch.offsets.end == end => break,
-                    None if self.config().compact
-                        && !segment.has_indexed_from(patch.offsets.end)
+                    None if segment.is_compacted_from(patch.offsets.end, self.config().compact)
                         && segment.health.next_hole(patch.offsets.end).is_none() =>
                     {
                         patch.offsets.end = end;
@@ -193,6 +192,9 @@ impl Log {
             self.roll(now)?;
         }
         self.flush_closed_segments()?;
+        if damaged.is_missing() {
+            self.restore_snapshot_at(&damaged.segment, patches)?;
+        }
         let mut check = self.check_segment(damaged.base())?;
         if !Arc::ptr_eq(&check.segment, &damaged.segment) || check.next_base().is_none() {
             return Err(CleanError::Interrupted);
@@ -215,6 +217,12 @@ impl Log {
                 damaged.check_again();
             })?;
         let is_whole = rewrite.holes.is_empty();
+        let marks = &new.segment.marks;
+        marks.set_if(Mark::Short, damaged.is_missing() && !is_whole);
+        marks.set_if(
+            Mark::Compacted,
+            self.config().compact || damaged.segment.marks.has(Mark::Compacted),
+        );
         new.segment.health.set(Findings {
             holes: rewrite.holes,
             ..Findings::default()

@@ -36,6 +36,10 @@ impl TolerantFile {
         })
     }
 
+    pub(super) const fn is_missing(&self) -> bool {
+        self.file.is_none()
+    }
+
     /// Whether the disk has refused a read.
     pub(super) fn has_failed(&self) -> bool {
         self.has_failed.load(Ordering::Relaxed)

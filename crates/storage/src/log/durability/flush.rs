@@ -295,7 +295,7 @@ impl Log {
         for (segment, _) in unsealed {
             segment.set_sealed(true);
         }
-        Ok(())
+        self.list_durable(flushing, &segments)
     }
 
     pub(in crate::log) fn write_snapshot(

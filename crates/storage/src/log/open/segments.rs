@@ -13,6 +13,7 @@ use super::{
         index::{OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
         scan::Scan,
         segment::{LargestTimestamp, Segment, SegmentParts},
+        segment_list::Mark,
     },
     Cut, Opening,
 };
@@ -56,16 +57,17 @@ impl Opening {
             let is_last = base == last;
             let is_lost = base > suspect && self.has_lost_end_before(base)?;
             if base > suspect && (is_lost || self.has_gap_before(base)) {
-                let was_synced = self.doubtful_snapshots.contains(&base);
-                if is_lost || !was_synced {
+                let has_snapshot = self.doubtful_snapshots.contains(&base);
+                let was_synced = has_snapshot || self.is_last_marked(Mark::Listed);
+                if is_lost || !(was_synced || self.accepts_any_gap()) {
                     if let Some(replica) = self.replica.as_mut().filter(|_| was_synced) {
                         replica.committed = replica.committed.max(Offset(base));
                     }
-                    self.note_cut(None);
+                    self.note_cut(None)?;
                     self.remove_or_quarantine(bases.get(index..).unwrap_or_default())?;
                     break;
                 }
-                self.gap_snapshots.insert(base);
+                self.gap_snapshots.extend(has_snapshot.then_some(base));
             }
             if self.start.clean && self.len_of(base) > 0 && self.parts_of_files(base).is_none() {
                 let path = file_names::path(&self.dir, base, Kind::Log);
@@ -79,7 +81,7 @@ impl Opening {
                 self.open_trusted(base, next)?;
             } else if self.start.clean && is_last && self.open_clean_end(base)? {
             } else if let Some(error) = self.recover(base, base >= suspect || is_last)? {
-                self.note_cut(error);
+                self.note_cut(error)?;
                 self.cut_off(bases.get(index + 1..).unwrap_or_default())?;
                 break;
             }
@@ -183,16 +185,15 @@ impl Opening {
                 outcome.parts.size
             );
         }
-        let is_suspect = has_bad_field
-            || outcome.parts.size < len
-            || self.replica.is_some() && outcome.end.0 < next && !self.config.compact;
+        let is_suspect = has_bad_field || outcome.parts.size < len;
+        let has_odd_gap = self.replica.is_some() && outcome.end.0 < next && !self.config.compact;
         let parts = SegmentParts {
             size,
             synced: true,
             ..outcome.parts
         };
         let segment = self.push(base, parts);
-        if is_suspect {
+        if is_suspect || has_odd_gap && !segment.marks.has(Mark::Compacted) {
             segment.health.suspect();
         }
         Ok(())
@@ -368,12 +369,27 @@ impl Opening {
         self.end >= self.start.recovery_point && base > self.end.max(self.start.log_start_offset).0
     }
 
+    /// Whether the log is the only copy of a compacted partition, and has no list that would tell its gaps from lost writes.
+    fn accepts_any_gap(&self) -> bool {
+        self.config.compact && self.replica.is_none() && self.listing.list.checksum.is_none()
+    }
+
+    fn is_last_marked(&self, mark: Mark) -> bool {
+        self.segments.last().is_some_and(|it| it.marks.has(mark))
+    }
+
     /// Whether a replica takes a gap before the segment for the lost end of the previous one, whatever the snapshots say.
-    /// Compaction leaves no such gap (C6), and an append only if an index entry cannot span it. The epochs and producers
-    /// must not be rebuilt without those batches, and the other replicas have them.
+    /// An append leaves such a gap only if an index entry cannot span it. The epochs and producers must not be rebuilt
+    /// without those batches, and the other replicas have them.
     fn has_lost_end_before(&self, base: i64) -> Result<bool, Fault> {
         let gap = base.saturating_sub(self.end.max(self.start.log_start_offset).0);
         let is_gap = self.replica.is_some() && (1..FAR_GAP).contains(&gap);
+        if self.is_last_marked(Mark::Short) {
+            return Ok(is_gap);
+        }
+        if self.is_last_marked(Mark::Compacted) {
+            return Ok(false);
+        }
         let indexed = self.segments.last().filter(|it| {
             self.listing
                 .indexes
@@ -382,7 +398,7 @@ impl Opening {
         let Some(last) = indexed.filter(|_| is_gap && self.config.compact) else {
             return Ok(is_gap);
         };
-        // Apache Kafka's compaction does leave gaps, but no index entry in them.
+        // Compaction leaves no index entry in its gaps.
         let path = last.path(Kind::TimeIndex);
         let bytes = self
             .fs
@@ -394,14 +410,13 @@ impl Opening {
         Ok(entries.any(|it| it.timestamp > 0 && it.relative >= last.relative(self.end.0)))
     }
 
-    fn note_cut(&mut self, error: Option<BatchError>) {
+    /// To be called before the last opened segment is truncated, or later ones are removed.
+    fn note_cut(&mut self, error: Option<BatchError>) -> Result<(), Fault> {
         self.recovered.cut = Some(Cut {
-            end: self.end,
             error,
-            bytes: 0,
-            segments: 0,
-            quarantined: 0,
+            ..Cut::at(self.end)
         });
+        self.unlist_end()
     }
 
     fn recovery(&self, base: i64, is_thorough: bool) -> Recovery<'_> {
@@ -427,6 +442,9 @@ impl Opening {
     fn push(&mut self, base: i64, parts: SegmentParts) -> Arc<Segment> {
         let (fs, dir) = (Arc::clone(&self.fs), Arc::clone(&self.dir));
         let segment = Arc::new(Segment::new(fs, dir, base, parts));
+        if let Some(entry) = self.listing.list.entries.get(&base) {
+            segment.restore_marks(entry, self.len_of(base));
+        }
         self.segments.push(Arc::clone(&segment));
         segment
     }

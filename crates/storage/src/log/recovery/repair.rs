@@ -3,7 +3,7 @@
 //! Compaction replaces segments in steps: it writes `.cleaned` files, renames them to `.swap`, removes
 //! the old files, and renames the new ones again. While there is a `.cleaned` file, the new files are
 //! incomplete and the old ones count. Otherwise the `.swap` files count, and replace all old segments
-//! that they cover.
+//! that they cover. The segment list tells which those are. Without it, the last batch does, as in Apache Kafka.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,9 +15,12 @@ use ottla_types::Offset;
 use super::quarantine::is_quarantined;
 use crate::{
     fault::Fault,
-    file_names::{self, Kind, LOST_EPOCHS, RESTARTING, STAGED, SegmentFileName, Suffix, UNSYNCED},
+    file_names::{
+        self, Kind, LOST_EPOCHS, RESTARTING, SEGMENT_LIST, STAGED, SegmentFileName, Suffix,
+        UNSYNCED,
+    },
     fs::{Access, DirEntry, FileSystem},
-    log::{epochs, scan::Scan},
+    log::{epochs, scan::Scan, segment_list::file::StoredList},
 };
 
 /// The files of a log, with their sizes, by offset.
@@ -26,6 +29,8 @@ pub(crate) struct Listing {
     pub(crate) logs: BTreeMap<i64, u64>,
     pub(crate) indexes: BTreeMap<(i64, Kind), u64>,
     pub(crate) snapshots: BTreeSet<i64>,
+    /// The segments that the log should have.
+    pub(crate) list: StoredList,
     /// The number of quarantined files.
     pub(crate) quarantined: usize,
     /// Whether a file was renamed or removed.
@@ -49,9 +54,14 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         is_unsynced: false,
         has_lost_epochs: false,
         is_incomplete: false,
+        has_list: false,
         quarantined: 0,
     };
     let mut entries = repair.list()?;
+    let mut listing = Listing::default();
+    if repair.has_list {
+        listing.list = StoredList::read(fs, dir)?;
+    }
     let is_renamed = |name: &&SegmentFileName| name.suffix.is_some();
     let renamed: BTreeSet<i64> = entries
         .iter()
@@ -61,10 +71,9 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         .collect();
     if !renamed.is_empty() {
         repair.remove_unfinished(&entries)?;
-        repair.finish_swap()?;
+        repair.finish_swap(&listing.list)?;
         entries = repair.list()?;
     }
-    let mut listing = Listing::default();
     for (name, len) in &entries {
         match name.kind {
             Kind::Log => drop(listing.logs.insert(name.offset, *len)),
@@ -103,6 +112,7 @@ struct Repair<'a> {
     is_unsynced: bool,
     is_incomplete: bool,
     has_lost_epochs: bool,
+    has_list: bool,
     quarantined: usize,
 }
 
@@ -124,6 +134,7 @@ impl Repair<'_> {
         self.quarantined = entries.iter().filter(is_aside).count();
         self.is_unsynced = entries.iter().any(|entry| entry.name == UNSYNCED);
         self.has_lost_epochs = entries.iter().any(|entry| entry.name == LOST_EPOCHS);
+        self.has_list = entries.iter().any(|entry| entry.name == SEGMENT_LIST);
         self.is_incomplete = entries
             .iter()
             .any(|entry| entry.name == file_names::INCOMPLETE);
@@ -198,7 +209,7 @@ impl Repair<'_> {
         synced.map_err(|error| Fault::new("sync", self.dir, error))
     }
 
-    fn finish_swap(&mut self) -> Result<(), Fault> {
+    fn finish_swap(&mut self, list: &StoredList) -> Result<(), Fault> {
         let entries = self.list()?;
         let swaps = || {
             let is_swap = |(name, _): &&(SegmentFileName, u64)| name.suffix == Some(Suffix::Swap);
@@ -208,8 +219,12 @@ impl Repair<'_> {
         if let Some(start) = logs().map(|(name, _)| name.offset).min() {
             let mut end = start;
             for (name, len) in logs() {
+                let next = next_offset(self.fs, &self.path_of(name), name.offset, *len)?.0;
+                let next = list
+                    .entries
+                    .get(&name.offset)
+                    .map_or(next, |it| it.next.max(next));
                 // Even an empty new segment replaces the old one with its name.
-                let next = self.next_offset(name, *len)?.0;
                 end = end.max(next).max(name.offset.saturating_add(1));
             }
             for (name, _) in &entries {
@@ -232,22 +247,25 @@ impl Repair<'_> {
         }
         Ok(())
     }
+}
 
-    /// The offset behind the last intact batch of a file.
-    fn next_offset(&self, name: &SegmentFileName, len: u64) -> Result<Offset, Fault> {
-        let path = self.path_of(name);
-        let file = self
-            .fs
-            .open(&path, Access::Read)
-            .map_err(|error| Fault::new("open", &path, error))?;
-        let mut scan = Scan::new(&*file, 0, len);
-        let mut next = Offset(name.offset);
-        while let Some(found) = scan
-            .next_intact()
-            .map_err(|error| Fault::new("read", &path, error))?
-        {
-            next = found.header.last_offset().next();
-        }
-        Ok(next)
+/// The offset behind the last intact batch of a file with `len` bytes, or `base` if it has none.
+pub(crate) fn next_offset(
+    fs: &dyn FileSystem,
+    path: &Path,
+    base: i64,
+    len: u64,
+) -> Result<Offset, Fault> {
+    let file = fs
+        .open(path, Access::Read)
+        .map_err(|error| Fault::new("open", path, error))?;
+    let mut scan = Scan::new(&*file, 0, len);
+    let mut next = Offset(base);
+    while let Some(found) = scan
+        .next_intact()
+        .map_err(|error| Fault::new("read", path, error))?
+    {
+        next = found.header.last_offset().next();
     }
+    Ok(next)
 }

@@ -5,6 +5,8 @@ use std::{io::IoSlice, ops::Range};
 use super::*;
 use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
 
+mod missing;
+
 const FIRST: &str = "00000000000000000000.log";
 const END: Offset = Offset(16);
 

@@ -128,6 +128,7 @@ impl Log {
         remote.producers.expire(now.wall.0, expiration_ms);
         self.leave_journal()?;
         self.lower_own_recovery_point(remote.offset)?;
+        self.shrink_list(&flushing, &[])?;
         let segment = Segment::empty(&self.fs, &self.dir, remote.offset.0, now.wall.0);
         let segment = Arc::new(segment);
         if let Err(fault) = self.add_new_files(&mut flushing, &remote, &segment) {

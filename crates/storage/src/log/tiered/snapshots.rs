@@ -16,16 +16,16 @@ use crate::{
 };
 
 /// The state of all producers at an offset.
-pub(super) struct Snapshot {
+pub(in crate::log) struct Snapshot {
     pub(super) bytes: Vec<u8>,
     pub(super) producers: Producers,
     /// Whether it is in an intact file, which no flush writes again.
-    pub(super) is_written: bool,
+    pub(in crate::log) is_written: bool,
 }
 
 impl Log {
     /// The snapshot at `offset`, where the closed segments `before` end. They are all local segments up to there.
-    pub(super) fn snapshot_after(
+    pub(in crate::log) fn snapshot_after(
         &self,
         flushing: &mut Flushing,
         before: &[Arc<Segment>],

@@ -232,6 +232,11 @@ impl Stage {
                 continue;
             };
             let cleaned = process.in_each_directory(|node, now, _, out| {
+                for partition in node.unhealed() {
+                    if node.heal(now, &partition, &mut |_| true).is_err() {
+                        node.log_failed(&partition, out);
+                    }
+                }
                 let job = node.take_filthiest(now, &mut Vec::new()).ok_or(())?;
                 let mut map = OffsetMap::new(1 << 14, 0.9, 1);
                 let cleaned = node.clean(now, &job, &mut map, &mut |_| true);

@@ -299,3 +299,63 @@ fn a_closed_segment_that_has_lost_its_last_batches_is_healed() {
         }
     }
 }
+
+/// Deletes all files of the segment with this number in the first partition. Returns the base offset of the next one.
+fn remove_segment(stage: &Stage, id: i32, number: usize) -> i64 {
+    let disk = stage.cluster.disk(id);
+    let segments = files::list(disk, &files::directory(0), "log");
+    for extension in ["log", "index", "timeindex", "txnindex", "snapshot"] {
+        let path = segments[number].with_extension(extension);
+        if disk.metadata(&path).is_ok() {
+            disk.remove_file(&path).unwrap();
+        }
+    }
+    let next = segments[number + 1].file_stem().unwrap();
+    next.to_str().unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_missing_segment_of_the_last_leader_is_copied_from_the_other_replicas() {
+    for (number, is_compacted, exit) in [
+        (0, false, Exit::Kill),
+        (1, false, Exit::Stop),
+        (0, true, Exit::Stop),
+        (1, true, Exit::Kill),
+    ] {
+        let mut stage = filled(Setup {
+            is_compacted,
+            has_transactions: true,
+            segment_bytes: 1024,
+            ..SEPARATE
+        });
+        stage.write(12);
+        stage.end(&[3, 2, 1], exit);
+        remove_segment(&stage, 1, number);
+        stage.keeps_reading = true;
+        stage.start(&BROKERS);
+        stage.check_recovery();
+    }
+}
+
+#[test]
+fn the_log_start_passes_first_segments_that_no_replica_has() {
+    let mut stage = filled(Setup {
+        segment_bytes: 1024,
+        ..SEPARATE
+    });
+    stage.write(12);
+    stage.end(&[3, 2, 1], Exit::Stop);
+    // Broker 1 also lacks the second segment, which the others can give it.
+    remove_segment(&stage, 1, 1);
+    let starts = BROKERS.map(|id| remove_segment(&stage, id, 0));
+    stage.partitions[0].expected.start = starts.into_iter().min().unwrap();
+    stage.start(&BROKERS);
+    stage.check_recovery();
+    let problems = BROKERS
+        .map(|id| crate::client::problems(|it| stage.cluster.ask(id, 4, it)))
+        .concat();
+    assert!(
+        problems.iter().any(|it| it.contains("are lost")),
+        "{problems:?}"
+    );
+}

@@ -81,7 +81,7 @@ fn the_last_batch_of_a_producer_stays_without_records() {
 }
 
 #[test]
-fn a_segment_ends_where_the_next_begins() {
+fn a_segment_without_records_keeps_no_batch_and_is_merged_later() {
     let log = open_compacted(&disk());
     put(&log, &[("a", Some("1"))]);
     roll(&log);
@@ -95,8 +95,7 @@ fn a_segment_ends_where_the_next_begins() {
     clean(&log, 0, 0);
     let bases: Vec<_> = log.segments().iter().map(|(base, _)| base.0).collect();
     assert_eq!(bases, [0, 1, 2]);
-    assert_eq!(shapes(&log), [(0, 0, 0), (1, 1, 1), (2, 2, 1)]);
-    // Of the two in one segment only the last is needed.
+    assert_eq!(shapes(&log), [(1, 1, 1), (2, 2, 1)]);
     log.update_config(compacted());
     roll(&log);
     clean(&log, 0, 2);

@@ -1,0 +1,176 @@
+//! Missing segments, and the list that reveals them.
+
+use super::*;
+use crate::file_names::SEGMENT_LIST;
+
+/// A copy of the disk without the files whose names begin with one of the prefixes.
+fn without(fs: &MemoryFileSystem, prefixes: &[&str]) -> MemoryFileSystem {
+    let fs = fs.fork();
+    for name in names(&fs).into_iter().chain([SEGMENT_LIST.to_owned()]) {
+        if prefixes.iter().any(|it| name.starts_with(it)) {
+            fs.remove_file(&PathBuf::from(DIR).join(name)).unwrap();
+        }
+    }
+    fs
+}
+
+fn stem(base: i64) -> String {
+    format!("{base:020}")
+}
+
+fn bases(fs: &MemoryFileSystem) -> Vec<i64> {
+    let segments = replica(&fs.fork(), true).segments();
+    segments.iter().map(|(base, _)| base.0).collect()
+}
+
+#[test]
+fn a_missing_segment_is_a_hole_until_another_replica_fills_it() {
+    let fs = stored();
+    let intact = replica(&fs.fork(), true);
+    for pair in bases(&fs).windows(2) {
+        let hole = pair[0]..pair[1];
+        for (clean, files) in [(true, ""), (false, ""), (true, ".log"), (false, ".log")] {
+            let fs = without(&fs, &[&(stem(hole.start) + files)]);
+            // The second start must know as much as the first.
+            drop(replica(&fs, clean));
+            let log = replica(&fs, clean);
+            assert_eq!(
+                (log.log_start_offset(), log.log_end_offset()),
+                (Offset(0), END)
+            );
+            assert!(log.read(Offset(hole.start), 1, END, true).is_err());
+            assert!(
+                log.read_intact(Offset(hole.start), 1)
+                    .unwrap()
+                    .offsets
+                    .is_empty()
+            );
+            assert_eq!(scan(&log), std::slice::from_ref(&hole));
+            repair(&log, &intact);
+            assert_eq!(answers(&log), answers(&intact));
+            log.close_clean().unwrap();
+            assert_eq!(scan(&replica(&fs, true)), []);
+        }
+    }
+}
+
+#[test]
+fn lookups_fail_if_their_answer_may_be_in_a_missing_segment() {
+    let fs = stored();
+    let log = replica(&without(&fs, &[&stem(bases(&fs)[1])]), true);
+    // The transaction at offset 3 is aborted in the missing segment.
+    assert!(log.aborted_transactions(Offset(3), Offset(4)).is_err());
+    assert_eq!(
+        log.aborted_transactions(Offset(0), Offset(3))
+            .unwrap()
+            .len(),
+        1
+    );
+    assert!(log.offset_for_timestamp(2001).is_err());
+    assert_eq!(
+        log.offset_for_timestamp(0).unwrap().unwrap().offset,
+        Offset(0)
+    );
+}
+
+#[test]
+fn the_only_copy_keeps_its_other_segments_and_its_end() {
+    let fs = stored();
+    let bases = bases(&fs);
+    for missing in &bases {
+        let log = reopen_clean(&without(&fs, &[&stem(*missing)]), END).0;
+        assert_eq!(log.log_end_offset(), END);
+        for base in &bases {
+            assert_eq!(
+                log.read(Offset(*base), 1, END, true).is_err(),
+                base == missing
+            );
+        }
+        assert!(log.replay(Offset(0), |_| {}).is_err());
+    }
+}
+
+#[test]
+fn a_missing_active_segment_is_reported_after_a_crash() {
+    let fs = stored();
+    let last = bases(&fs)[2];
+    let fs = without(&fs, &[&stem(last)]);
+    let (_, recovered) = open_with(&fs.fork(), small(), OpenState::default());
+    assert_eq!(recovered.cut.unwrap().end, Offset(last));
+    assert!(replica(&fs, false).incomplete().unwrap().is_short);
+}
+
+#[test]
+fn first_segments_are_missed_even_if_they_were_never_synced() {
+    let fs = disk();
+    let log = open_small(&fs);
+    for _ in 0..3 {
+        append(&log, &["a"]);
+        log.roll(at(0)).unwrap();
+    }
+    let log = replica(&without(&fs, &[&stem(0), &stem(1)]), false);
+    assert_eq!(scan(&log), std::slice::from_ref(&(0..2)));
+    assert_eq!(log.log_end_offset(), Offset(3));
+}
+
+#[test]
+fn a_file_that_is_put_back_ends_the_hole() {
+    let stored = stored();
+    let fs = without(&stored, &[FIRST]);
+    reopen_clean(&fs, END).0.close_clean().unwrap();
+    let fs = changed(&fs, FIRST, |bytes| *bytes = file(&stored, FIRST));
+    let log = reopen_clean(&fs, END).0;
+    assert_eq!(contents(&log), contents(&reopen_clean(&stored, END).0));
+    assert_eq!(scan(&log), []);
+}
+
+#[test]
+fn the_list_is_rebuilt_after_another_program_has_deleted_it_and_a_segment() {
+    let fs = stored();
+    let bases = bases(&fs);
+    let fs = without(&fs, &[SEGMENT_LIST, &stem(0)]);
+    let log = reopen_clean(&fs, END).0;
+    assert_eq!((scan(&log), log.log_start_offset().0), (vec![], bases[1]));
+    let log = reopen_clean(&without(&fs, &[&stem(bases[1])]), END).0;
+    assert_eq!(scan(&log), std::slice::from_ref(&(bases[1]..bases[2])));
+}
+
+#[test]
+fn a_damaged_list_reports_no_loss() {
+    let fs = stored();
+    for position in 0..file(&fs, SEGMENT_LIST).len() {
+        let flipped = changed(&fs, SEGMENT_LIST, |bytes| bytes[position] ^= 1);
+        for fs in [
+            flipped,
+            changed(&fs, SEGMENT_LIST, |it| it.truncate(position)),
+        ] {
+            let log = replica(&fs, true);
+            assert_eq!((scan(&log), log.segment_count()), (vec![], 3));
+            assert_eq!(
+                String::from_utf8(file(&fs, SEGMENT_LIST))
+                    .unwrap()
+                    .lines()
+                    .count(),
+                2
+            );
+        }
+    }
+}
+
+#[test]
+fn a_list_of_an_unknown_version_is_refused_and_kept() {
+    let line = "ottla-segment 2 new";
+    let line = format!("{line} {:08x}\n", ottla_records::crc32c(line.as_bytes()));
+    let fs = changed(&stored(), SEGMENT_LIST, |it| *it = line.clone().into());
+    let opened = Log::open(
+        Arc::new(fs.clone()),
+        DIR.into(),
+        small(),
+        OpenState::default(),
+    );
+    assert_eq!(
+        opened.unwrap_err().fault().unwrap().kind(),
+        std::io::ErrorKind::Unsupported
+    );
+    assert_eq!(file(&fs, SEGMENT_LIST), line.as_bytes());
+}
