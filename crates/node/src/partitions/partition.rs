@@ -597,7 +597,8 @@ impl Partition {
     /// log.
     pub(crate) fn delete_records(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
         let config = self.config.load_full();
-        match config.cleanup.delete && !config.mirror_state().is_copy() {
+        match (config.cleanup.delete || !config.cleanup.compact) && !config.mirror_state().is_copy()
+        {
             true => self.raise_start(before),
             false => Err(ErrorCode::POLICY_VIOLATION),
         }
@@ -618,10 +619,8 @@ impl Partition {
         Ok(self.log().log_start_offset())
     }
 
-    /// Rolls the active segment if it is due, and deletes segments by the retention settings.
+    /// Deletes segments by the retention settings.
     pub(crate) fn apply_retention(&self, now: Now) -> Result<(), StorageError> {
-        self.log().expire_producers(now);
-        self.log().roll_if_old(now)?;
         self.log().apply_retention(now, self.high_watermark())?;
         self.log().delete_pending(now)?;
         Ok(())

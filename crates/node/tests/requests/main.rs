@@ -29,6 +29,7 @@ mod produce;
 mod recreated;
 mod replicas;
 mod restore;
+mod retention;
 mod schemas;
 mod shares;
 mod streams_groups;

@@ -90,14 +90,16 @@ impl Log {
         Ok(view.position > 0)
     }
 
-    /// Begins a new segment if the last one has taken appends for `segment.ms`. Returns whether it did.
+    /// Begins a new segment if the last one was created or opened more than `segment.ms` ago, whatever the timestamps
+    /// of its records. Returns whether it did.
     ///
     /// # Errors
     /// [`StorageError`].
     pub fn roll_if_old(&self, now: Now) -> Result<bool, StorageError> {
         let mut writer = self.lock_writer()?;
         let view = self.view();
-        if view.position == 0 || !self.is_old(&writer, view.active(), now, None)? {
+        let age_ms = now.wall.0.saturating_sub(view.active().created_ms());
+        if view.position == 0 || age_ms <= self.max_age_ms(&writer, view.active()) {
             return Ok(false);
         }
         self.roll_at(&mut writer, now, view.end)?;
@@ -151,7 +153,7 @@ impl Log {
         let size = segment.size();
         Ok(size > config.segment_bytes.saturating_sub(incoming.size)
             || size + incoming.size > MAX_SEGMENT_BYTES
-            || (size > 0 && self.is_old(writer, segment, now, Some(incoming.max_timestamp))?)
+            || (size > 0 && self.is_old(writer, segment, now, incoming.max_timestamp)?)
             || segment.offsets.lock().count() + entries
                 > capacity::<OffsetEntry>(config.segment_index_bytes)
             // The last place is for the entry that is added when the segment is closed.
@@ -160,12 +162,13 @@ impl Log {
             || !segment.can_hold(incoming.last.0))
     }
 
+    /// Whether the segment is too old for a batch with `timestamp`. The clock counts only if it has no first timestamp.
     fn is_old(
         &self,
         writer: &Writer,
         segment: &Segment,
         now: Now,
-        timestamp: Option<i64>,
+        timestamp: i64,
     ) -> Result<bool, StorageError> {
         let first = match segment
             .first_timestamp()
@@ -180,13 +183,17 @@ impl Log {
             first => first?,
         };
         let waited = match first.filter(|first| *first >= 0) {
-            Some(first) => timestamp.unwrap_or(now.wall.0).saturating_sub(first),
+            Some(first) => timestamp.saturating_sub(first),
             None => now.wall.0.saturating_sub(segment.created_ms()),
         };
+        Ok(waited > self.max_age_ms(writer, segment))
+    }
+
+    fn max_age_ms(&self, writer: &Writer, segment: &Segment) -> i64 {
         let config = &writer.config;
         let limit_ms = config.segment_jitter_ms.min(config.segment_ms);
         let jitter = self.jitter_ms(segment.base(), limit_ms);
-        Ok(waited > config.segment_ms_max().saturating_sub(jitter))
+        config.segment_ms_max().saturating_sub(jitter)
     }
 
     /// A number between 0 and `limit_ms` that depends on the segment, so that not all partitions roll

@@ -166,7 +166,14 @@ impl Partition {
         }
         self.skip_offsets_without_epoch()?;
         let (log, high_watermark) = (self.log(), self.high_watermark());
-        log.roll_if_old(now)?;
+        if self
+            .config()
+            .tiering()
+            .is_some_and(|it| !it.is_copy_disabled)
+        {
+            // Only closed segments are uploaded, and an idle partition has no append that would close one.
+            log.roll_if_old(now)?;
+        }
         if work.roll.is_some() && log.segments().last().map(|(base, _)| *base) == work.roll {
             log.roll_if_not_empty(now)?;
         }

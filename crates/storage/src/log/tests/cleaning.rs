@@ -368,10 +368,12 @@ fn overdue_records_make_a_log_dirty_enough() {
     assert_eq!(pick(&[(half, 0.5)]), None, "not more than the least ratio");
     assert_eq!(pick(&[(fresh, 0.5), (overdue, 1.0)]), Some(1));
     // A new segment begins when the oldest record is due for compaction.
-    let bytes = keyed_at(BatchBuilder::new(), &[("a", Some("v"))], 3000);
-    try_append(&log, &bytes, EPOCH).unwrap();
-    assert!(!log.roll_if_old(at(3500)).unwrap());
-    assert!(log.roll_if_old(at(3501)).unwrap());
+    let [first, early, due] = [3000, 3500, 3501].map(|timestamp| {
+        let bytes = keyed_at(BatchBuilder::new(), &[("a", Some("v"))], timestamp);
+        try_append(&log, &bytes, EPOCH).unwrap();
+        log.segment_count()
+    });
+    assert_eq!([early, due], [first, first + 1]);
 }
 
 #[test]

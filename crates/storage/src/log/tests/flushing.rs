@@ -108,7 +108,6 @@ fn jitter_shortens_the_time_of_a_segment_within_bounds() {
         (0..=segment_ms + 2)
             .find(|ms| log.roll_if_old(at(*ms)).unwrap())
             .unwrap()
-            - 1
     };
     assert_eq!(rolls_after(1000, 0), 1001);
     let jittered = rolls_after(1000, 400);

@@ -174,8 +174,10 @@ fn a_segment_is_closed_by_size_time_index_and_offset() {
         try_append(&log, &batch(&["a"], timestamp), EPOCH).unwrap();
     }
     assert_eq!(bases(&log), [0, 2], "time of the records");
-    assert!(!log.roll_if_old(at(251)).unwrap());
-    assert!(log.roll_if_old(at(252)).unwrap());
+    log.roll(at(500)).unwrap();
+    try_append(&log, &batch(&["a"], 153), EPOCH).unwrap();
+    assert!(!log.roll_if_old(at(600)).unwrap(), "only the clock counts");
+    assert!(log.roll_if_old(at(601)).unwrap());
     assert!(!log.roll_if_old(at(999)).unwrap(), "an empty one stays");
 
     for (segment_index_bytes, batches) in [(4, 1), (12, 1), (23, 1), (24, 2)] {
