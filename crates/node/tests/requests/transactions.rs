@@ -24,7 +24,7 @@ use ottla_protocol::{
         write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
     },
 };
-use ottla_records::{BatchBuilder, RecordDraft};
+use ottla_records::{BatchBuilder, BatchView, RecordDraft, TimestampType};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{
     Answer, Hold, Response, Sequence, TestNode, config, fetch_request, produce_request, records_of,
@@ -545,4 +545,34 @@ fn metrics_count_transactions_and_groups() {
     let after = metrics(&node);
     assert!(after.topics.iter().all(|it| &*it.name != TOPIC));
     assert!(after.traffic.messages_in >= before.traffic.messages_in);
+}
+
+#[test]
+fn duplicates_and_markers_have_the_append_time() {
+    let (_, mut node) = node();
+    assert_eq!(
+        node.configure((2, TOPIC), "message.timestamp.type", "LogAppendTime"),
+        OK
+    );
+    let mut producer = init(&mut node, 60_000).expect("a producer");
+    let (mut retrying, appended_at) = (producer, node.now().wall.0);
+    assert_eq!(produce(&mut node, ADDS, &mut producer, "a"), OK);
+    node.advance(Duration::from_secs(1));
+    let token = put(&mut node, ADDS, &mut retrying, "a");
+    let response = node.response(token);
+    let retry = &response.read(ProduceResponse::decode).responses[0].partition_responses[0];
+    assert_eq!(
+        (retry.base_offset, retry.log_append_time_ms),
+        (0, appended_at)
+    );
+
+    assert_eq!(end(&mut node, &mut producer, true), OK);
+    let records = node.fetch(TOPIC, 0, 1).records.expect("records");
+    let bytes = records.to_vec().expect("bytes");
+    let (marker, _) = BatchView::parse(&bytes).expect("a marker");
+    assert!(marker.header().is_control() && marker.check_crc().is_ok());
+    assert_eq!(
+        marker.header().timestamp_type(),
+        TimestampType::LogAppendTime
+    );
 }

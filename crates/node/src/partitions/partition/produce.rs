@@ -513,7 +513,12 @@ impl Partition {
             wants_sync |= waits && append.acks == Acks::All && syncs_for_ack;
             Ok(Produced {
                 base_offset: appended.first_offset,
-                log_append_time: appended.log_append_time,
+                // As in Apache Kafka, a duplicate gets the timestamp of the stored batch, whatever its type.
+                log_append_time: if appended.duplicate {
+                    WallMs(appended.max_timestamp)
+                } else {
+                    appended.log_append_time
+                },
                 log_start_offset: log.log_start_offset(),
                 wait_for: waits.then_some(CommitWait {
                     offset,

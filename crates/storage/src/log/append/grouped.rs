@@ -223,12 +223,11 @@ impl<'a> BatchDraft<'a> {
         }
     }
 
-    /// Stamps the batch with the time of the append, if the settings changed to that since it was
-    /// validated.
+    /// Stamps the batch with the time of the append, if the settings ask for that and validation has not done it:
+    /// the broker has built the batch, or the settings have changed since.
     pub(super) fn set_append_time(&mut self, writer: &Writer, now: Now) -> Result<(), AppendError> {
         if writer.config.timestamp_type == TimestampType::LogAppendTime
             && self.fields.timestamp_type() == TimestampType::CreateTime
-            && !self.fields.is_control()
         {
             set_max_timestamp(&mut self.header, TimestampType::LogAppendTime, now.wall.0);
             recompute_crc(&mut self.header, self.payload);
