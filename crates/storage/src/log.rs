@@ -211,6 +211,15 @@ impl Log {
         self.published.lock().segments.len()
     }
 
+    /// The base offset of the segment that covers `offset`, or of the first one if none does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn segment_base_at(&self, offset: Offset) -> Offset {
+        let view = self.published.lock();
+        let segment = view.segments.get(view.floor(offset));
+        segment.map_or(view.end, |it| Offset(it.base()))
+    }
+
     /// Base offsets and sizes of the segments.
     #[must_use]
     pub fn segments(&self) -> Vec<(Offset, u64)> {

@@ -5,8 +5,10 @@
 //! watermark, which is ignored).
 //!
 //! If the partitions have fewer than `min_bytes`, the request subscribes to them and is parked. Each append
-//! counts down the missing bytes. The request is woken when none are missing, and reads its partitions again.
+//! counts down the missing bytes. The request is woken when none are missing or a new segment begins, and reads its
+//! partitions again.
 
+mod minimum;
 mod nearest;
 mod remote;
 mod repair;
@@ -59,6 +61,8 @@ struct FetchState {
     rack: Option<Box<str>>,
     /// The leader epoch of each partition when the request began to wait; empty before.
     waited_in: Vec<LeaderEpoch>,
+    /// The base offset of the segment in which each partition was first read; empty until it is needed.
+    first_segments: Vec<Offset>,
     /// Whether the deadline is that of `remote.fetch.max.wait.ms`, in place of the client's.
     has_remote_deadline: bool,
     wait: Option<Subscription>,
@@ -90,6 +94,8 @@ struct PartitionResult {
     /// The follower from which the consumer should read instead.
     preferred: Option<BrokerId>,
     throttled: Throttled,
+    /// The limit of the read, if its first batch has exceeded it. At least so many bytes are readable.
+    left_out: usize,
     /// Set if the records are in the object store, and were not read yet.
     remote: Option<RemoteWait>,
     partition: Option<Arc<Partition>>,
@@ -143,7 +149,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
             return call.respond(response);
         }
     };
-    let limit = call.fetch_limit();
+    let limit = call.fetch_limit().min(request.max_bytes);
     let state = FetchState {
         plan,
         bound: match (replica_id >= 0, request.isolation_level) {
@@ -151,13 +157,14 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
             (false, 1) => ReadBound::LastStable,
             (false, _) => ReadBound::HighWatermark,
         },
-        max_bytes: request.max_bytes.min(limit).saturate_bytes(),
+        max_bytes: limit.saturate_bytes(),
         min_bytes: request.min_bytes.min(limit).saturate_bytes(),
         replica_id,
         replica_epoch: BrokerEpoch(request.replica_state.replica_epoch),
         wants_high_watermark: replica_id >= 0 && nearest::is_enabled(call),
         rack: nearest::rack_of(call, &request, replica_id),
         waited_in: Vec::new(),
+        first_segments: Vec::new(),
         has_remote_deadline: false,
         wait: None,
     };
@@ -283,12 +290,13 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, mut deadline: Mono
             state.has_remote_deadline = true;
             deadline = call.now.mono + call.node.config().tiering().fetch_max_wait;
         }
+        let missing = state.missing_bytes(&parts, bytes);
         let has_changes = || {
             let answers: Vec<PartitionAnswer> = parts.iter().map(answer_of).collect();
             state.plan.has_changes(&answers)
         };
         let done = must_answer
-            || bytes >= state.min_bytes
+            || missing == 0
             || call.now.mono >= deadline
             || state.wants_high_watermark && has_changes();
         if done || reads_left == 0 || state.plan.partitions.is_empty() {
@@ -297,7 +305,7 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, mut deadline: Mono
             }
             return respond(call, &state, parts);
         }
-        if state.subscribe(call.token, &parts, state.min_bytes - bytes) {
+        if state.subscribe(call.token, &parts, missing) {
             return call.park(Some(deadline), Box::new(state));
         }
     }
@@ -370,6 +378,10 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
         }
         if let Some(read) = &part.read {
             bytes += read.size;
+            let is_behind = request.offset < read.visible_end.0 && part.awaits_appends();
+            if is_behind && read.size == 0 && !request.min_one {
+                part.left_out = request.max_bytes;
+            }
             if read.records.iter().any(|chunk| chunk.as_slice().is_some()) {
                 copy_bytes = copy_bytes.saturating_sub(read.size);
             }
@@ -393,6 +405,7 @@ fn read_one(
         leader,
         preferred: None,
         throttled: Throttled::No,
+        left_out: 0,
         remote: None,
         partition: None,
         refused_by_log: false,
@@ -442,6 +455,7 @@ fn read_one(
             leader: None,
             preferred,
             throttled,
+            left_out: 0,
             remote: None,
             partition: Some(partition),
             refused_by_log: false,

@@ -449,12 +449,29 @@ impl Partition {
             progress.assert_commits_are_durable(self.log().durable_end_offset());
         }
         let log_end = progress.role.log_end();
-        self.log_end.store(log_end.0, Ordering::Release);
+        let former_end = Offset(self.log_end.swap(log_end.0, Ordering::AcqRel));
+        // A read covers one segment, so a fetch gains nothing by waiting once a new one has begun.
+        let has_rolled = |from, to| from < to && self.log().segment_base_at(to) >= from;
+        progress.wake_fetches_if(ReadBound::LogEnd, || has_rolled(former_end, log_end), out);
         let watermark = progress.role.high_watermark();
-        let before = self.high_watermark.swap(watermark.0, Ordering::AcqRel);
-        if watermark.0 > before {
-            self.log().release_transactions(watermark);
+        let before = Offset(self.high_watermark.swap(watermark.0, Ordering::AcqRel));
+        if watermark > before {
+            // This also frees the transactions that have ended.
+            let stable = self.log().last_stable_offset(watermark);
+            let former = std::mem::replace(&mut progress.stable_end, stable);
             progress.wake_satisfied_fetches(out);
+            progress.wake_fetches_if(
+                ReadBound::HighWatermark,
+                || has_rolled(before, watermark),
+                out,
+            );
+            // The end of a transaction makes more bytes readable than those of its marker.
+            let is_unblocked = former < before.min(stable);
+            progress.wake_fetches_if(
+                ReadBound::LastStable,
+                || is_unblocked || has_rolled(former, stable),
+                out,
+            );
         }
         progress.wake_completed_appends(out);
     }
@@ -499,7 +516,7 @@ impl Partition {
         if self.leader_epoch() != leader_epoch || self.check_in_service().is_err() {
             return false;
         }
-        progress.subscribe(wait, bound == ReadBound::LogEnd);
+        progress.subscribe(wait, bound);
         true
     }
 

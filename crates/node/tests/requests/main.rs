@@ -23,6 +23,7 @@ mod leader_epochs;
 #[expect(dead_code, reason = "only the tests of recovery use all of it")]
 mod lines;
 mod log_settings;
+mod min_bytes;
 mod moving;
 mod odd_requests;
 mod produce;

@@ -574,3 +574,21 @@ fn an_interrupted_fetch_leaves_no_session_behind() {
     assert_eq!(leader.session, (7, 1, 500));
     assert_eq!(add_partition(&mut leader, 3), Some((7, 0, 0)));
 }
+
+#[test]
+fn a_new_segment_ends_the_wait_of_a_follower() {
+    let mut node = node(&[("log.roll.ms", "1000")]);
+    add_follower(&node, &[node.node().node_id().0, FOLLOWER]);
+    let token = node.put(
+        12,
+        &FetchRequest {
+            replica_id: FOLLOWER,
+            ..crate::min_bytes::patient(2)
+        },
+    );
+    assert_eq!(node.answer(token), None);
+    node.advance_wall(Duration::from_secs(2));
+    let batches = [(0, batch(node.now().wall, &["d"], None))];
+    node.ask(12, &produce_request(1, "orders", &batches));
+    assert_eq!(crate::min_bytes::offsets(&mut node, token), [2]);
+}

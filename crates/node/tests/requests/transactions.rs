@@ -576,3 +576,19 @@ fn duplicates_and_markers_have_the_append_time() {
         TimestampType::LogAppendTime
     );
 }
+
+#[test]
+fn a_commit_wakes_a_fetch_that_waits_for_more_bytes_than_the_marker_has() {
+    let (_, mut node) = node();
+    let mut producer = init(&mut node, 60_000).expect("a producer");
+    assert_eq!(
+        produce(&mut node, ADDS, &mut producer, &"a".repeat(2000)),
+        OK
+    );
+    let mut request = crate::min_bytes::patient(0);
+    request.isolation_level = 1;
+    let token = node.put(12, &request);
+    assert_eq!(node.answer(token), None);
+    assert_eq!(end(&mut node, &mut producer, true), OK);
+    assert_eq!(crate::min_bytes::offsets(&mut node, token), [0, 1]);
+}

@@ -6,10 +6,14 @@ use ottla_metadata::LogCondition;
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset};
 
 use super::{
+    ReadBound,
     role::{LeaderAndIsr, Role},
     uncommitted_bytes::UncommittedBytes,
 };
 use crate::partitions::{fetch_wait::FetchWait, output::Output};
+
+/// A waiting fetch, and the offset up to which it reads.
+type Waiter = (Arc<FetchWait>, ReadBound);
 
 /// The state machine of the leader or follower, and the waiting fetches. The lock of this value is never held
 /// during a call that may wait for a disk.
@@ -18,9 +22,11 @@ pub(super) struct Progress {
     /// A change of the role that waits for the end of an append.
     pub(super) next_role: Option<Box<LeaderAndIsr>>,
     /// Fetches of consumers, which wait for the high watermark.
-    fetches: Vec<Arc<FetchWait>>,
+    fetches: Vec<Waiter>,
     /// Fetches of followers, which wait for the log end.
-    followers: Vec<Arc<FetchWait>>,
+    followers: Vec<Waiter>,
+    /// The last stable offset when the high watermark last rose.
+    pub(super) stable_end: Offset,
     pub(super) uncommitted: UncommittedBytes,
     pub(super) condition: LogCondition,
     /// Whether the log dates from a time when the other replicas did not keep their tombstones for it.
@@ -56,6 +62,7 @@ impl Progress {
             next_role: None,
             fetches: Vec::new(),
             followers: Vec::new(),
+            stable_end: Offset::NONE,
             uncommitted: UncommittedBytes::default(),
             condition: LogCondition::Intact,
             may_lack_deletions: false,
@@ -108,18 +115,35 @@ impl Progress {
         }
     }
 
-    pub(super) fn subscribe(&mut self, wait: &Arc<FetchWait>, is_follower: bool) {
-        let waiting = if is_follower {
-            &mut self.followers
-        } else {
-            &mut self.fetches
-        };
-        waiting.push(Arc::clone(wait));
+    const fn waiting_for(&mut self, bound: ReadBound) -> &mut Vec<Waiter> {
+        match bound {
+            ReadBound::LogEnd => &mut self.followers,
+            ReadBound::HighWatermark | ReadBound::LastStable => &mut self.fetches,
+        }
+    }
+
+    pub(super) fn subscribe(&mut self, wait: &Arc<FetchWait>, bound: ReadBound) {
+        self.waiting_for(bound).push((Arc::clone(wait), bound));
+    }
+
+    /// Wakes the fetches that read up to `bound`, however many bytes they lack. `condition` is evaluated only if there
+    /// are any.
+    pub(super) fn wake_fetches_if(
+        &mut self,
+        bound: ReadBound,
+        condition: impl FnOnce() -> bool,
+        out: &mut Vec<Output>,
+    ) {
+        let waiting = self.waiting_for(bound);
+        if waiting.iter().any(|(_, it)| *it == bound) && condition() {
+            let woken = waiting.extract_if(.., |(_, it)| *it == bound);
+            out.extend(woken.filter_map(|(wait, _)| wait.wake()).map(Output::Wake));
+        }
     }
 
     pub(super) fn unsubscribe(&mut self, wait: &Arc<FetchWait>) {
         for waiting in [&mut self.fetches, &mut self.followers] {
-            waiting.retain(|other| !Arc::ptr_eq(other, wait));
+            waiting.retain(|(other, _)| !Arc::ptr_eq(other, wait));
         }
     }
 
@@ -132,7 +156,7 @@ impl Progress {
     /// Wakes all fetches.
     pub(super) fn wake_all_fetches(&mut self, out: &mut Vec<Output>) {
         let waiting = self.fetches.drain(..).chain(self.followers.drain(..));
-        let woken = waiting.filter_map(|wait| wait.wake());
+        let woken = waiting.filter_map(|(wait, _)| wait.wake());
         out.extend(woken.map(Output::Wake));
     }
 
@@ -146,8 +170,8 @@ impl Progress {
 }
 
 /// Counts `bytes` for each fetch, and wakes those that have enough.
-fn wake_satisfied(waiting: &mut Vec<Arc<FetchWait>>, bytes: i64, out: &mut Vec<Output>) {
-    waiting.retain(|wait| match wait.arrived(bytes) {
+fn wake_satisfied(waiting: &mut Vec<Waiter>, bytes: i64, out: &mut Vec<Output>) {
+    waiting.retain(|(wait, _)| match wait.arrived(bytes) {
         Some(token) => {
             out.push(Output::Wake(token));
             false

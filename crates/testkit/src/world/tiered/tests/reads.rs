@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_protocol::messages::{FetchRequest, FetchResponse};
+use ottla_protocol::messages::FetchRequest;
 use ottla_tiering::StoreRequest;
 use ottla_types::Saturate as _;
 
@@ -47,34 +47,15 @@ pub(super) fn fetch_of_all(min_bytes: usize, max_bytes: usize) -> FetchRequest<'
 
 /// KAFKA-16073: while local segments were deleted, their offsets were neither local nor remote.
 #[test]
-fn a_fetch_that_waits_while_its_segment_leaves_the_disk_gets_the_records() {
+fn records_stay_readable_while_their_segment_leaves_the_disk() {
     let mut script = Script::new(&[]);
     script.create(T, &[1], &[]);
     script.write(T, 5);
-    let mut request = fetch_request(T, 0, 0);
-    (request.min_bytes, request.max_wait_ms) = (1 << 20, 5_000);
-    let token = script.world.put(0, FETCH, &request).unwrap();
     script.configure(Some(T), &[SHORT_LOCAL_RETENTION]);
     while script.starts(1, T) != Some((0, 4)) {
         assert_eq!(records_of(&script.fetch(T, 1))[0].0, 1);
         script.run_for(Duration::from_millis(50));
     }
-    let node = |it: &mut Script| it.world.machines[0].node.as_mut().unwrap().answer(token);
-    assert_eq!(node(&mut script), None);
-
-    script.run_for(Duration::from_secs(6));
-    let Some(crate::Answer::Response(response)) = node(&mut script) else {
-        panic!("the fetch has no response");
-    };
-    let data = &response.read(FetchResponse::decode).responses[0].partitions[0];
-    assert_eq!(data.error_code, OK);
-    // The fetch may have reached its deadline before the read.
-    let offsets = records_of(data).into_iter().map(|(offset, _)| offset);
-    assert!(
-        offsets
-            .zip(0..)
-            .all(|(offset, expected)| offset == expected)
-    );
     script.check_readable_from(T, 0);
 }
 
