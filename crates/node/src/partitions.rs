@@ -49,7 +49,7 @@ mod watch;
 use std::{sync::Arc, time::Duration};
 
 pub(crate) use alarm::Alarm;
-use arc_swap::{ArcSwap, Guard};
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 pub use cleaning::{CleaningFault, CleaningJob};
 pub use counters::Traffic;
 pub use directories::{Directories, Directory, DirectoryError, DirectoryMetrics};
@@ -61,6 +61,7 @@ pub(crate) use map::Partitions;
 pub use moves::{Move, MoveFault, MoveStep};
 pub(crate) use observer::PartitionObserver;
 use ottla_config::BrokerConfig;
+use ottla_metadata::Image;
 use ottla_replication::Throttle;
 use ottla_types::{Mono, Now, Saturate, Uuid};
 pub(crate) use output::Task;
@@ -91,6 +92,8 @@ pub(crate) struct HostedPartitions {
     context: Arc<NodeContext>,
     observer: Arc<dyn PartitionObserver>,
     map: ArcSwap<Partitions>,
+    /// The last image that has changed topics. It is set before any replica is removed, and so before it is published.
+    followed_image: ArcSwapOption<Image>,
     directories: Directories,
     pending_creations: PendingCreations,
     assignments: DirectoryAssignments,
@@ -130,6 +133,7 @@ impl HostedPartitions {
             context,
             observer,
             map: ArcSwap::from_pointee(Partitions::new(seed)),
+            followed_image: ArcSwapOption::empty(),
             directories,
             pending_creations: PendingCreations::default(),
             assignments: DirectoryAssignments::default(),

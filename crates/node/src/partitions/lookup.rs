@@ -120,20 +120,29 @@ impl HostedPartitions {
         let leader = partition
             .leader
             .filter(|leader| *leader != self.context.node_id());
-        // If this broker has a replica without a log, and none is being created, then its log directory has
-        // failed.
+        // If this broker has a replica without a log, which is neither being created nor removed, then its log
+        // directory has failed.
         let is_pending = || {
             let index = PartitionIndex(index);
             self.pending_creations.contains(topic.id, index)
         };
         let is_ours = partition.replicas.contains(&self.context.node_id());
-        let error_code = if is_ours && !is_pending() {
+        let error_code = if is_ours && !is_pending() && !self.is_removed(topic.id, index) {
             ErrorCode::KAFKA_STORAGE_ERROR
         } else {
             ErrorCode::NOT_LEADER_OR_FOLLOWER
         };
         let leader = leader.map(|leader| (leader.0, partition.leader_epoch.0));
         PartitionError { error_code, leader }
+    }
+
+    /// Whether the newest image, which may be unpublished, gives this broker no replica of the partition.
+    fn is_removed(&self, id: TopicId, index: i32) -> bool {
+        self.followed_image.load().as_ref().is_some_and(|image| {
+            let topic = image.topics().by_id(id);
+            let partition = topic.and_then(|it| it.partition(PartitionIndex(index)));
+            partition.is_none_or(|it| !it.replicas.contains(&self.context.node_id()))
+        })
     }
 
     /// A hosted partition whose log can be used.

@@ -625,6 +625,7 @@ impl Partition {
         let watermark = self.high_watermark();
         // A move to another log directory must not copy the old start of the log.
         let _appending = self.append_lock.lock();
+        self.check_in_service()?;
         let before = before.unwrap_or(watermark);
         if before.0 < 0 || before > watermark {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);

@@ -31,6 +31,7 @@ impl HostedPartitions {
         changes: &TopicChanges,
         out: &mut Vec<Output>,
     ) -> Partitions {
+        self.followed_image.store(Some(Arc::new(image.clone())));
         let mut partitions = Partitions::clone(&self.map.load());
         let mut retired = BTreeSet::new();
         for topic in &changes.removed {

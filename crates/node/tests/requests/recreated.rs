@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use ottla_metadata::Image;
 use ottla_storage::{
     StorageError,
     fs::{Crash, MemoryFileSystem},
 };
 use ottla_testkit::{TestNode, batch, config};
+use ottla_types::ErrorCode;
 
 fn produce(node: &mut TestNode, values: &[&str]) {
     let batch = batch(node.now().wall, values, None);
@@ -49,4 +51,26 @@ fn the_log_of_a_deleted_topic_does_not_change_the_new_directory() {
     assert!(closed(old.log().checkpoint().map(drop)));
     assert!(closed(old.log().flush().map(drop)));
     assert!(old.sync().is_ok(), "a sync of the old log has no effect");
+}
+
+#[test]
+fn a_replica_that_an_unpublished_image_removes_is_no_disk_error() {
+    let mut node =
+        TestNode::start(Arc::new(MemoryFileSystem::new()), config(&[])).expect("a start");
+    let without_topics = Image::clone(&node.node().image());
+    node.create_topic("hosted", 1, &[]);
+    node.hold_logs();
+    node.create_topic("pending", 1, &[]);
+    let _unpublished = node
+        .node()
+        .prepare(node.now(), without_topics, &mut Vec::new());
+    for topic in ["hosted", "pending"] {
+        let codes = [
+            node.fetch(topic, 0, 0).error_code,
+            node.produce(topic, 0, batch(node.now().wall, &["a"], None))
+                .error_code,
+            node.delete_records(topic, 0),
+        ];
+        assert_eq!(codes, [ErrorCode::NOT_LEADER_OR_FOLLOWER; 3], "{topic}");
+    }
 }

@@ -306,6 +306,8 @@ impl Partition {
 
     pub(super) fn storage_failed(&self, error: &StorageError) -> ErrorCode {
         match error {
+            // The replica was removed during the request.
+            _ if self.is_retired() => ErrorCode::NOT_LEADER_OR_FOLLOWER,
             // The log is out of service, which was reported when it happened.
             StorageError::Closed | StorageError::Latched(_) => error.code(),
             _ => self.read_failed(error, error.code()),
