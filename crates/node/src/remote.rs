@@ -46,7 +46,7 @@ pub use bucket::BucketUse;
 pub(crate) use catalogue::{SharedCatalogue, history_of, uploaded_end};
 pub(crate) use events::{Event, Sealed};
 pub(crate) use reads::throttle_of;
-pub(crate) use records::{RemoteRead, RemoteRecords};
+pub(crate) use records::{RemoteError, RemoteRead, RemoteRecords};
 pub use status::{RemoteCounts, TieredPartition, TieringStatus};
 
 /// Id of a partition.

@@ -160,6 +160,8 @@ mod api_key;
 mod compat;
 #[doc(hidden)]
 pub mod deleted_topics;
+#[doc(hidden)]
+pub mod fetch_errors;
 mod frame;
 #[allow(
     missing_docs,

@@ -228,6 +228,7 @@ pub(super) async fn request(
         session_id: 0,
         session_epoch: -1,
         rack_id: config.rack.as_str().into(),
+        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
         ..FetchRequest::default()
     };
     for position in wanted {

@@ -7,6 +7,9 @@
 //! If the partitions have fewer than `min_bytes`, the request subscribes to them and is parked. Each append
 //! counts down the missing bytes. The request is woken when none are missing or a new segment begins, and reads its
 //! partitions again.
+//!
+//! While a bucket is away or a repair is possible, a consumer waits as if the partition had no new records, since some
+//! clients give up at a storage error.
 
 mod minimum;
 mod nearest;
@@ -17,7 +20,7 @@ mod throttle;
 use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use ottla_protocol::{
-    Records,
+    Records, fetch_errors,
     messages::{
         FetchRequest, FetchResponse,
         fetch_response::{
@@ -65,6 +68,10 @@ struct FetchState {
     first_segments: Vec<Offset>,
     /// Whether the deadline is that of `remote.fetch.max.wait.ms`, in place of the client's.
     has_remote_deadline: bool,
+    /// The end of the request's `max_wait_ms`.
+    client_deadline: Mono,
+    /// Whether records that are unreadable for now give no error.
+    hides_outages: bool,
     wait: Option<Subscription>,
 }
 
@@ -81,6 +88,7 @@ struct Reader {
     /// The brokers in the rack of the consumer, if it may be sent to one of them.
     nearby: Vec<BrokerId>,
     throttle: Option<LeaderThrottle>,
+    hides_outages: bool,
 }
 
 /// The result for one partition.
@@ -98,13 +106,15 @@ struct PartitionResult {
     left_out: usize,
     /// Set if the records are in the object store, and were not read yet.
     remote: Option<RemoteWait>,
+    /// Whether the records are unreadable for now, and the client gets no error for that.
+    is_in_outage: bool,
     partition: Option<Arc<Partition>>,
 }
 
 impl PartitionResult {
     /// Whether appends to the partition count for the request.
     fn awaits_appends(&self) -> bool {
-        self.throttled != Throttled::HeldBack && self.remote.is_none()
+        self.throttled != Throttled::HeldBack && self.remote.is_none() && !self.is_in_outage
     }
 }
 
@@ -150,6 +160,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         }
     };
     let limit = call.fetch_limit().min(request.max_bytes);
+    let wait_ms: u64 = request.max_wait_ms.saturate();
+    let deadline = call.now.mono + Duration::from_millis(wait_ms);
     let state = FetchState {
         plan,
         bound: match (replica_id >= 0, request.isolation_level) {
@@ -166,10 +178,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         waited_in: Vec::new(),
         first_segments: Vec::new(),
         has_remote_deadline: false,
+        client_deadline: deadline,
+        hides_outages: replica_id < 0 && !fetch_errors::are_requested(&request.unknown_tags),
         wait: None,
     };
-    let wait_ms: u64 = request.max_wait_ms.saturate();
-    let deadline = call.now.mono + Duration::from_millis(wait_ms);
     finish_or_park(call, state, deadline)
 }
 
@@ -200,6 +212,31 @@ impl WaitingRequest for FetchState {
 impl FetchState {
     const fn is_consumer(&self) -> bool {
         self.replica_id < 0
+    }
+
+    /// The deadline after a read. Reports an outage that the response will not show.
+    fn next_deadline(
+        &mut self,
+        call: &Call<'_>,
+        parts: &[PartitionResult],
+        mut deadline: Mono,
+    ) -> Mono {
+        let now = call.now.mono;
+        if !self.has_remote_deadline && parts.iter().any(|part| part.remote.is_some()) {
+            self.has_remote_deadline = true;
+            deadline = now + call.node.config().tiering().fetch_max_wait;
+        }
+        let unreadable = parts.iter().find(|part| part.is_in_outage);
+        if let Some(partition) = unreadable.and_then(|part| part.partition.as_ref()) {
+            // A node that stops has moved the deadline to the present.
+            if now < deadline {
+                deadline = deadline.max(self.client_deadline);
+            }
+            call.node
+                .lasting_errors()
+                .note_unreadable(partition.name(), now..deadline);
+        }
+        deadline
     }
 
     /// Subscribes to the partitions, so that the request is woken when `missing` more bytes are readable.
@@ -286,10 +323,7 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, mut deadline: Mono
     loop {
         let (mut parts, bytes, must_answer) = read_and_report(call, &state);
         reads_left -= 1;
-        if !state.has_remote_deadline && parts.iter().any(|part| part.remote.is_some()) {
-            state.has_remote_deadline = true;
-            deadline = call.now.mono + call.node.config().tiering().fetch_max_wait;
-        }
+        deadline = state.next_deadline(call, &parts, deadline);
         let missing = state.missing_bytes(&parts, bytes);
         let has_changes = || {
             let answers: Vec<PartitionAnswer> = parts.iter().map(answer_of).collect();
@@ -345,6 +379,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
         replica_id: state.replica_id,
         nearby: rack.map_or_else(Vec::new, |rack| nearest::brokers_in(call, rack)),
         throttle: LeaderThrottle::of(call, state.replica_id),
+        hides_outages: state.hides_outages,
     };
     let mut parts = Vec::with_capacity(state.plan.partitions.len());
     for (index, asked) in state.plan.partitions.iter().enumerate() {
@@ -374,7 +409,13 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
         let mut part = read_one(call, asked, request, &reader);
         if part.read.as_ref().is_some_and(|read| read.is_remote) {
             let wanted = asked.max_bytes.saturate_bytes().min(state.max_bytes);
-            must_answer |= remote::read(call, &mut part, request, (wanted, &mut remote_budget));
+            must_answer |= remote::read(
+                call,
+                &mut part,
+                request,
+                (wanted, &mut remote_budget),
+                state.hides_outages,
+            );
         }
         if let Some(read) = &part.read {
             bytes += read.size;
@@ -407,6 +448,7 @@ fn read_one(
         throttled: Throttled::No,
         left_out: 0,
         remote: None,
+        is_in_outage: false,
         partition: None,
         refused_by_log: false,
     };
@@ -438,11 +480,18 @@ fn read_one(
         (request.max_bytes, request.min_one) = (0, false);
     }
     let preferred = partition.preferred_read_replica(Offset(request.offset), &reader.nearby);
-    let read = match preferred {
+    let mut read = match preferred {
         Some(_) => partition.read_offsets(&request),
         None => partition.read(&request, call.out),
     };
     partition.count_read(reader.replica_id >= 0, read.as_ref().err().copied());
+    let is_in_outage = reader.hides_outages
+        && read
+            .as_ref()
+            .is_err_and(|code| partition.may_recover_from(*code));
+    if is_in_outage {
+        read = partition.read_offsets(&request);
+    }
     if request.follower.is_some() {
         call.node
             .partitions()
@@ -457,6 +506,7 @@ fn read_one(
             throttled,
             left_out: 0,
             remote: None,
+            is_in_outage,
             partition: Some(partition),
             refused_by_log: false,
         },

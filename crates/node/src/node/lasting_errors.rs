@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use ottla_protocol::ApiKey;
-use ottla_types::{ErrorCode, Mono};
+use ottla_types::{ErrorCode, Mono, TopicPartition};
 use parking_lot::Mutex;
 
 use crate::health::{HealthSource, LASTING, Problem, Severity};
@@ -16,7 +16,11 @@ const MIN_WAIT: Duration = Duration::from_secs(1);
 const MAX_WAIT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
-pub(crate) struct LastingErrors(Mutex<BTreeMap<(ApiKey, ErrorCode), Series>>);
+pub(crate) struct LastingErrors {
+    sent: Mutex<BTreeMap<(ApiKey, ErrorCode), Series>>,
+    /// The failed reads for which consumers have got no error, and the partition of the last one.
+    unreadable: Mutex<Option<(Series, TopicPartition)>>,
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Series {
@@ -28,6 +32,26 @@ struct Series {
 }
 
 impl Series {
+    /// Continues `known` with an error during `times`, or begins a new series. The next one may take `next_wait` longer.
+    fn continued(known: Option<Self>, times: Range<Mono>, next_wait: Duration) -> Self {
+        let now = times.end;
+        let ends_at = now + MAX_PAUSE + next_wait.min(MAX_WAIT);
+        match known.filter(|it| now <= it.ends_at) {
+            Some(it) => Self {
+                first: it.first,
+                last: it.last.max(now),
+                ends_at: it.ends_at.max(ends_at),
+                count: it.count + 1,
+            },
+            None => Self {
+                first: times.start,
+                last: now,
+                ends_at,
+                count: 1,
+            },
+        }
+    }
+
     fn is_lasting(&self, now: Mono) -> bool {
         now <= self.ends_at && self.count > 1 && self.last.since(self.first) >= LASTING
     }
@@ -84,28 +108,27 @@ impl LastingErrors {
         }
         // Other requests wait on purpose, such as for records or a rebalance.
         let (first, next_wait) = match code {
-            ErrorCode::REQUEST_TIMED_OUT => (times.start, waited.min(MAX_WAIT)),
+            ErrorCode::REQUEST_TIMED_OUT => (times.start, waited),
             _ => (now, Duration::ZERO),
         };
-        let new = Series {
-            first,
-            last: now,
-            ends_at: now,
-            count: 0,
-        };
-        let mut all = self.0.lock();
-        let series = all.entry((api, code)).or_insert(new);
-        if series.ends_at < now {
-            *series = new;
-        }
-        series.last = series.last.max(now);
-        series.ends_at = series.ends_at.max(now + MAX_PAUSE + next_wait);
-        series.count += 1;
+        let mut all = self.sent.lock();
+        let series = Series::continued(all.get(&(api, code)).copied(), first..now, next_wait);
+        all.insert((api, code), series);
+    }
+
+    /// Notes a failed read for which a consumer waits during `wait`, in place of an error.
+    pub(crate) fn note_unreadable(&self, partition: TopicPartition, wait: Range<Mono>) {
+        let (now, mut last) = (wait.start, self.unreadable.lock());
+        let known = last.as_ref().map(|(series, _)| *series);
+        *last = Some((
+            Series::continued(known, now..now, wait.end.since(now)),
+            partition,
+        ));
     }
 
     /// Whether the broker keeps sending clients to other leaders or coordinators.
     pub(super) fn keeps_redirecting(&self, now: Mono) -> bool {
-        let all = self.0.lock();
+        let all = self.sent.lock();
         all.iter()
             .any(|((_, code), it)| is_redirection(*code) && it.is_lasting(now))
     }
@@ -113,7 +136,22 @@ impl LastingErrors {
 
 impl HealthSource for LastingErrors {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
-        for ((api, code), series) in &*self.0.lock() {
+        if let Some((series, partition)) = &*self.unreadable.lock()
+            && series.is_lasting(now)
+        {
+            let text = format!(
+                "Consumers have waited for unreadable records for {} s, last in {partition}. They get empty responses until a \
+                 repair succeeds or the bucket is back. If no other finding explains it, read the broker's log.",
+                series.last.since(series.first).as_secs()
+            );
+            let problem = Problem::new(
+                Severity::Degraded,
+                "consumers wait for unreadable records",
+                text,
+            );
+            problems.push(problem.symptom().of_topic(&partition.topic));
+        }
+        for ((api, code), series) in &*self.sent.lock() {
             if series.is_lasting(now) && !is_redirection(*code) {
                 let text = format!(
                     "{api} requests have got {code} {} times in {} s, last {} s ago. If no other finding explains it, read \

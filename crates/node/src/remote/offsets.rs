@@ -138,7 +138,7 @@ impl RemoteLogs {
             entry.is_used = !matches!(entry.state, State::Running(_));
             match &entry.state {
                 State::Running(_) => return Ok(Poll::Pending),
-                State::Failed => return Err(ErrorCode::KAFKA_STORAGE_ERROR),
+                State::Failed(_) => return Err(ErrorCode::KAFKA_STORAGE_ERROR),
                 State::Done(StoreOutcome::Found(Some(found)))
                     if found.offset >= log.log_start_offset()
                         && (purpose == Purpose::Search

@@ -15,7 +15,7 @@ use std::{
 use bytes::Bytes;
 use ottla_config::{RemoteQuota, TieringConfig};
 use ottla_replication::Throttle;
-use ottla_tiering::{StoreOutcome, StoreReply, StoreRequest};
+use ottla_tiering::{StoreErrorKind, StoreOutcome, StoreReply, StoreRequest};
 use ottla_types::{LeaderEpoch, Mono, Offset, RequestToken, Saturate};
 
 use super::{PartitionId, RemoteLogs, TieringStatus};
@@ -55,7 +55,7 @@ pub(super) struct Key {
 pub(super) enum State {
     Running(BTreeSet<RequestToken>),
     Done(StoreOutcome),
-    Failed,
+    Failed(StoreErrorKind),
 }
 
 #[derive(Debug)]
@@ -74,7 +74,7 @@ impl Entry {
         match self.state {
             State::Running(_) => false,
             State::Done(_) => now >= self.ended_at + LIFETIME,
-            State::Failed => now >= self.ended_at + FAILURE_LIFETIME,
+            State::Failed(_) => now >= self.ended_at + FAILURE_LIFETIME,
         }
     }
 
@@ -275,7 +275,9 @@ impl RemoteLogs {
                 reads.unfinished -= entry.charge;
             }
             // `Calls` has logged the error.
-            let state = reply.result.map_or(State::Failed, State::Done);
+            let state = reply
+                .result
+                .map_or_else(|error| State::Failed(error.kind()), State::Done);
             if let State::Running(waiters) = std::mem::replace(&mut entry.state, state) {
                 out.extend(waiters.into_iter().map(Output::Wake));
             }

@@ -5,7 +5,7 @@ use std::{sync::Arc, task::Poll};
 use bytes::Bytes;
 use ottla_records::AnyHeader;
 use ottla_storage::{AbortedTransaction, Patch};
-use ottla_tiering::{FetchQuery, FetchedRecords, StoreOutcome, StoreRequest};
+use ottla_tiering::{FetchQuery, FetchedRecords, StoreErrorKind, StoreOutcome, StoreRequest};
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken};
 
 use super::{
@@ -45,6 +45,31 @@ pub(crate) struct RemoteRecords {
     pub(crate) continues_at: Option<Offset>,
 }
 
+/// The error of a remote read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum RemoteError {
+    /// The bucket or the catalogue is unavailable for now, or a repair is possible.
+    Outage(ErrorCode),
+    /// Waiting is not known to help, as for a missing or damaged object.
+    Other(ErrorCode),
+}
+
+impl RemoteError {
+    /// The error for a failure in the local part of the read.
+    pub(crate) fn of_local(partition: &Partition, code: ErrorCode) -> Self {
+        if partition.may_recover_from(code) {
+            Self::Outage(code)
+        } else {
+            Self::Other(code)
+        }
+    }
+
+    pub(crate) const fn code(self) -> ErrorCode {
+        let (Self::Outage(code) | Self::Other(code)) = self;
+        code
+    }
+}
+
 impl RemoteLogs {
     /// Returns the records at an offset between the log start and the local start, or starts to read them.
     pub(crate) fn read(
@@ -52,7 +77,7 @@ impl RemoteLogs {
         now: Mono,
         partition: &Partition,
         mut read: RemoteRead,
-    ) -> Result<Poll<RemoteRecords>, ErrorCode> {
+    ) -> Result<Poll<RemoteRecords>, RemoteError> {
         loop {
             let end = partition.visible_end(read.bound);
             if read.offset >= end {
@@ -73,7 +98,8 @@ impl RemoteLogs {
             let mut fetched = match &entry.state {
                 State::Running(_) => return Ok(Poll::Pending),
                 State::Done(StoreOutcome::Fetched(fetched)) => fetched.clone(),
-                State::Done(_) | State::Failed => return Err(ErrorCode::KAFKA_STORAGE_ERROR),
+                State::Done(_) => return Err(RemoteError::Other(ErrorCode::KAFKA_STORAGE_ERROR)),
+                State::Failed(kind) => return Err(self.error_of(*kind)),
             };
             fetched.records = from_offset(fetched.records, read.offset);
             let records = fetched.within(read.max_bytes, end, read.min_one);
@@ -84,7 +110,9 @@ impl RemoteLogs {
                 read.offset = fetched.next_offset.max(read.offset.next());
                 continue;
             }
-            let Some(aborted) = aborted_in(partition, &read, &fetched, examined_to)? else {
+            let aborted = aborted_in(partition, &read, &fetched, examined_to);
+            let Some(aborted) = aborted.map_err(|code| RemoteError::of_local(partition, code))?
+            else {
                 self.reads.lock().discard(found);
                 return self.start_fetch(now, partition, &read, (end, usize::MAX));
             };
@@ -93,6 +121,16 @@ impl RemoteLogs {
                 aborted,
                 continues_at: None,
             }));
+        }
+    }
+
+    fn error_of(&self, kind: StoreErrorKind) -> RemoteError {
+        let is_object_fault = matches!(kind, StoreErrorKind::NotFound | StoreErrorKind::Corrupt);
+        // A location without the cluster's marker, such as an empty mount point, lacks every object.
+        if is_object_fault && self.bucket.lock().problem.is_none() {
+            RemoteError::Other(ErrorCode::KAFKA_STORAGE_ERROR)
+        } else {
+            RemoteError::Outage(ErrorCode::KAFKA_STORAGE_ERROR)
         }
     }
 
@@ -133,11 +171,14 @@ impl RemoteLogs {
                         records,
                     }))
                 }
-                State::Done(_) | State::Failed => Poll::Ready(Err(ErrorCode::KAFKA_STORAGE_ERROR)),
+                State::Done(_) | State::Failed(_) => {
+                    Poll::Ready(Err(ErrorCode::KAFKA_STORAGE_ERROR))
+                }
             };
         }
-        let _pending =
-            self.start_fetch(now, partition, &read, (span.offsets.end, NEAR_SEGMENTS))?;
+        let _pending = self
+            .start_fetch(now, partition, &read, (span.offsets.end, NEAR_SEGMENTS))
+            .map_err(RemoteError::code)?;
         Poll::Pending
     }
 
@@ -183,22 +224,27 @@ impl RemoteLogs {
         partition: &Partition,
         read: &RemoteRead,
         (end, depth): (Offset, usize),
-    ) -> Result<Poll<RemoteRecords>, ErrorCode> {
+    ) -> Result<Poll<RemoteRecords>, RemoteError> {
         let key = key_of(partition, read);
         let log = partition.log();
         let (history, local_start) = (history_of(&log), log.local_start_offset());
         let is_committed = key.purpose == Purpose::Committed;
         let count = if is_committed { depth } else { 1 + FOLLOWING };
-        let spans: Vec<_> = match self.catalogue.read().loaded_log(key.partition)? {
+        let spans: Vec<_> = match self
+            .catalogue
+            .read()
+            .loaded_log(key.partition)
+            .map_err(RemoteError::Outage)?
+        {
             Some(remote) => remote.chain(&history, read.offset).take(count).collect(),
             None => Vec::new(),
         };
         let (Some(first), Some(last)) = (spans.first(), spans.last()) else {
-            return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
+            return Err(RemoteError::Other(ErrorCode::REPLICA_NOT_AVAILABLE));
         };
         if depth == usize::MAX && last.offsets.end < local_start {
             // A gap in the catalogue may hide an abort.
-            return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
+            return Err(RemoteError::Other(ErrorCode::REPLICA_NOT_AVAILABLE));
         }
         let mut query = FetchQuery::new(
             Arc::clone(&first.segment),

@@ -16,6 +16,7 @@ mod silence;
 mod strays;
 mod undelete;
 mod voter_start;
+mod waiting_consumers;
 
 use lines::Lines;
 use ottla_types::ErrorCode;

@@ -10,14 +10,14 @@ use ottla_types::{ErrorCode, Mono, Offset};
 use super::PartitionResult;
 use crate::{
     partitions::ReadRequest,
-    remote::{RemoteRead, RemoteRecords},
+    remote::{RemoteError, RemoteRead, RemoteRecords},
     request::Call,
 };
 
 /// The reason why a partition has no records yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RemoteWait {
-    /// The read runs, or a limit holds it back.
+    /// The read runs, or a limit or an outage holds it back.
     Reading,
     /// The read has failed. The error does not end the wait, or the consumer would repeat its request at once.
     Failed(ErrorCode),
@@ -30,6 +30,7 @@ pub(super) fn read(
     part: &mut PartitionResult,
     request: ReadRequest,
     (wanted, budget): (usize, &mut usize),
+    hides_outages: bool,
 ) -> bool {
     let (Some(partition), Some(outcome)) = (&part.partition, &mut part.read) else {
         return false;
@@ -51,6 +52,7 @@ pub(super) fn read(
     if found.is_ok() {
         *budget = budget.saturating_sub(wanted);
     }
+    let mut failure = None;
     match found {
         Ok(Poll::Pending) => return false,
         Ok(Poll::Ready(RemoteRecords {
@@ -64,7 +66,7 @@ pub(super) fn read(
             };
             match partition.read(&request, call.out) {
                 Ok(local) => *outcome = local,
-                Err(code) => part.remote = Some(RemoteWait::Failed(code)),
+                Err(code) => failure = Some(RemoteError::of_local(partition, code)),
             }
         }
         Ok(Poll::Ready(found)) if !found.records.is_empty() => {
@@ -72,7 +74,12 @@ pub(super) fn read(
             outcome.records.push(found.records.into());
         }
         Ok(Poll::Ready(_)) => {}
-        Err(code) => part.remote = Some(RemoteWait::Failed(code)),
+        Err(error) => failure = Some(error),
+    }
+    match failure {
+        Some(RemoteError::Outage(_)) if hides_outages => part.is_in_outage = true,
+        Some(error) => part.remote = Some(RemoteWait::Failed(error.code())),
+        None => {}
     }
     if outcome.size > 0 {
         part.remote = None;
@@ -82,7 +89,8 @@ pub(super) fn read(
 
 /// Ends the wait for remote reads: failed ones become errors of their partitions.
 pub(super) fn give_up(call: &Call<'_>, parts: &mut [PartitionResult], deadline: Mono) {
-    let is_reading = |part: &PartitionResult| part.remote == Some(RemoteWait::Reading);
+    let is_reading =
+        |part: &PartitionResult| part.remote == Some(RemoteWait::Reading) && !part.is_in_outage;
     if call.now.mono >= deadline && parts.iter().any(is_reading) {
         call.node.remote().fetch_expired();
     }

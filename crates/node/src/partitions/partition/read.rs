@@ -137,7 +137,7 @@ impl Partition {
         self.read_from(&current, request, out)
     }
 
-    /// Returns the offsets of the partition without records, for a consumer that is sent to another replica.
+    /// Returns the offsets of the partition without records, for a consumer that is sent to another replica or has to wait.
     pub(crate) fn read_offsets(&self, request: &ReadRequest) -> Result<ReadOutcome, ErrorCode> {
         let leader_epoch = self.check_request(request)?;
         Ok(self.without_records(&self.log(), request.bound, leader_epoch))
@@ -324,12 +324,21 @@ impl Partition {
                 with_causes(error)
             );
         }
-        // Clients retry this error, and a repair may be a moment away.
+        // Unlike `CORRUPT_MESSAGE`, this code leaves open that a repair brings the records back.
         if log.is_replicated() || log.is_tiered() {
             ErrorCode::KAFKA_STORAGE_ERROR
         } else {
             code
         }
+    }
+
+    /// Whether a read that has failed with `code` may succeed later: the log is in service, and another copy may have
+    /// the records.
+    pub(crate) fn may_recover_from(&self, code: ErrorCode) -> bool {
+        let log = self.log();
+        code == ErrorCode::KAFKA_STORAGE_ERROR
+            && log.fault().is_none()
+            && (log.is_replicated() || log.is_tiered())
     }
 
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be

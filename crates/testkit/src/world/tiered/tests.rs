@@ -211,6 +211,20 @@ impl Script {
         self.fetch_with(leader, &request).remove(0)
     }
 
+    /// Checks that a consumer at offset 0 waits and gets nothing, and that only a reader that asks for errors gets one.
+    #[track_caller]
+    fn check_outage(&mut self, topic: &str) {
+        let (leader, began) = (self.leader(topic).expect("a leader"), self.world.now);
+        let mut request = fetch_request(topic, 0, 0);
+        request.max_wait_ms = 2000;
+        let data = self.fetch_with(leader, &request).remove(0);
+        assert_eq!((data.error_code, size_of(&data)), (OK, 0));
+        assert!(data.high_watermark > 0 && self.world.now.since(began) >= Duration::from_secs(2));
+        self.run_for(Duration::from_secs(1));
+        request.unknown_tags = ottla_protocol::fetch_errors::request_tags();
+        check_retriable(self.fetch_with(leader, &request)[0].error_code);
+    }
+
     /// Checks that the leader reports this log start, and returns the committed batches from there to the end.
     #[track_caller]
     fn check_readable_from(&mut self, topic: &str, start: i64) {

@@ -22,9 +22,9 @@ fn with_unloaded_leader() -> Script {
 
 /// KAFKA-15181: reads were answered from metadata that was not fully loaded.
 #[test]
-fn remote_reads_get_retriable_errors_until_the_catalogue_is_loaded() {
+fn remote_reads_wait_until_the_catalogue_is_loaded() {
     let mut script = with_unloaded_leader();
-    check_retriable(script.fetch(T, 0).error_code);
+    script.check_outage(T);
     // A search by time, the largest timestamp, and the last uploaded offset.
     for timestamp in [0, -3, -5] {
         check_retriable(script.list_offset(T, timestamp).unwrap_err());

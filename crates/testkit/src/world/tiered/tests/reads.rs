@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use ottla_protocol::messages::FetchRequest;
-use ottla_tiering::StoreRequest;
-use ottla_types::Saturate as _;
+use ottla_tiering::{SegmentState, StoreCall, StoreRequest};
+use ottla_types::{ErrorCode, Saturate as _};
 
 use super::{
-    BATCH_BYTES, FAILS, FETCH, OK, Operation, Plan, SEGMENT_BYTES, SHORT_LOCAL_RETENTION, Script,
-    T, check_retriable, size_of,
+    BATCH_BYTES, FAILS, Operation, Plan, SEGMENT_BYTES, SHORT_LOCAL_RETENTION, Script, T,
+    check_retriable, size_of,
 };
 use crate::{fetch_request, records_of};
 
@@ -157,7 +157,7 @@ fn an_outage_of_the_store_delays_only_remote_reads() {
         script.force(operation, FAILS);
     }
     script.write(T, 4);
-    check_retriable(script.fetch(T, 0).error_code);
+    script.check_outage(T);
     check_retriable(script.list_offset(T, 0).unwrap_err());
     script.run_for(super::A_WHILE);
     assert_eq!(script.starts(1, T), Some((0, 8)));
@@ -178,4 +178,20 @@ fn an_outage_of_the_store_delays_only_remote_reads() {
     script.heal_store();
     script.wait_for_local_start(T, 12);
     script.check_readable_from(T, 0);
+}
+
+#[test]
+fn a_missing_object_is_an_error_unless_the_whole_bucket_is_missing() {
+    let mut script = Script::with_remote_records(&[]);
+    let lost = script.segments(T, SegmentState::CopyFinished).remove(0);
+    let deletion = StoreCall::new(0, StoreRequest::Delete(lost));
+    script.world.store().run(&deletion).result.unwrap();
+    assert_eq!(
+        script.fetch(T, 0).error_code,
+        ErrorCode::KAFKA_STORAGE_ERROR
+    );
+    let node = script.node(1);
+    node.node()
+        .report_bucket(node.now(), Some("no marker".into()));
+    script.check_outage(T);
 }
