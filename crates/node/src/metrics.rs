@@ -51,6 +51,8 @@ pub struct Snapshot {
     pub fetch_session_evictions: u64,
     /// The error codes in responses, including `NONE`.
     pub errors: BTreeMap<(ApiKey, ErrorCode), u64>,
+    /// The times that writes with `acks=0` were dropped, by client id.
+    pub dropped_writes: BTreeMap<String, u64>,
     /// The groups that this broker coordinates.
     pub groups: GroupCounts,
     /// The transactions that it coordinates.
@@ -163,6 +165,7 @@ impl Node {
             fetch_session_partitions,
             fetch_session_evictions: self.fetch_sessions().evictions.get(),
             errors: self.error_counts().totals(),
+            dropped_writes: self.partitions().dropped_writes.counts(),
             groups,
             transactions: self.transaction_metrics(now),
             dead_letters: self.dead_letter_metrics(),

@@ -22,6 +22,7 @@ mod counters;
 mod deletions;
 mod directories;
 mod disk_space;
+mod dropped_writes;
 mod fetch_wait;
 mod health;
 mod isr_proposals;
@@ -103,6 +104,7 @@ pub(crate) struct HostedPartitions {
     sync_retries: SyncRetries,
     watch: Watch,
     pauses: pauses::Pauses,
+    pub(crate) dropped_writes: dropped_writes::DroppedWrites,
     pub(crate) postponed: postponed::Postponed,
     log_reports: log_reports::LogReports,
     scrubber: scrub::Scrubber,
@@ -140,6 +142,7 @@ impl HostedPartitions {
             isr_proposals: IsrProposals::default(),
             lag_check: Alarm::default(),
             pauses: pauses::Pauses::default(),
+            dropped_writes: dropped_writes::DroppedWrites::default(),
             postponed: postponed::Postponed::default(),
             log_reports: log_reports::LogReports::default(),
             scrubber: scrub::Scrubber::default(),

@@ -27,6 +27,9 @@ pub(super) fn collect_broker(out: &mut Collector<'_>, node: &Snapshot) {
     let scrape = &mut *out.scrape;
     collect_groups(scrape, &node.groups);
     collect_dead_letters(scrape, &node.dead_letters);
+    for (client_id, count) in &node.dropped_writes {
+        scrape.add(&requests::DROPPED_WRITES, &[client_id], *count);
+    }
     scrape.set(&dead_letters::STORED, node.stored_dead_letters);
     scrape.set(&replicas::OFFLINE_REPLICAS, node.offline_replicas);
     scrape.set(&replicas::ISR_SHRINKS, node.isr_shrinks);

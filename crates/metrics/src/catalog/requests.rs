@@ -21,6 +21,10 @@ declare! {
         Jmx "kafka_network_requestmetrics_errors_total",
         Confluent "kafka_network_requestmetrics_errorspersec";
 
+    /// Times that writes with `acks=0` were dropped: a request was refused, or a former leader truncated them. Each may
+    /// stand for many records. After 64 client ids, further ones count as `(others)`.
+    DROPPED_WRITES: Counter ["client_id"] = Ottla "ottla_produce_acks_zero_drops_total";
+
     /// Milliseconds from the moment that the connection turns to a request until its handler is called. Time that
     /// the connection waits for a thread is not included.
     QUEUE_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_requestqueuetimems";

@@ -30,6 +30,10 @@ pub struct ConnectionFacts {
 }
 
 impl ConnectionFacts {
+    pub(crate) fn first_client_id(&self) -> &str {
+        self.client_id.get().map_or("", |id| id)
+    }
+
     /// Logs why the connection is closed without a response.
     pub(crate) fn closing(&self, reason: impl fmt::Display) {
         let (peer, listener) = (self.peer, &self.listener);

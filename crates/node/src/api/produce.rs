@@ -247,7 +247,10 @@ impl<'a> ProduceRequests<'a> {
             };
             let reply = match acks {
                 _ if let Some(held) = held => held.park(&mut call, deadline),
-                Some(Acks::None) if state.has_errors() => Reply::Close,
+                Some(Acks::None) if state.has_errors() => {
+                    state.report_dropped(&call);
+                    Reply::Close
+                }
                 Some(Acks::None) => call.end_without_response(),
                 _ => state.finish_or_park(&call, deadline),
             };
@@ -463,6 +466,12 @@ impl<'a> ProduceRequests<'a> {
                         to,
                         header,
                         refusal.code,
+                    );
+                }
+                if let (Acks::None, Ok(produced)) = (pending.append.acks, &outcome) {
+                    partition.note_unacknowledged(
+                        self.connection.first_client_id(),
+                        produced.base_offset,
                     );
                 }
                 request.state.appended(pending.position, partition, outcome);

@@ -39,6 +39,7 @@ mod stalls;
 mod stored_start;
 mod sync_turn;
 mod tiered;
+mod unacknowledged;
 mod uncommitted_bytes;
 mod writeback;
 

@@ -62,6 +62,17 @@ impl HostedPartitions {
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());
         self.scrub_soon(partition);
+        // A log that is copied again gets its committed records back.
+        let lost_from = if matches!(cut, Truncation::To(_)) {
+            new_end
+        } else {
+            new_end.max(committed)
+        };
+        for client_id in partition.take_unacknowledged(lost_from) {
+            let cause = "the leader was replaced before a follower had copied them";
+            self.dropped_writes
+                .note(now.mono, &client_id, (&name.topic, name.partition.0), cause);
+        }
         if matches!(cut, Truncation::FullyAndStartAt(_)) && start < end && new_end < end {
             info!(
                 "Copying {name} again from offset {new_end}: its leader may have compacted deletions that it lacks."

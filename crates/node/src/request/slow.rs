@@ -24,7 +24,7 @@ pub(crate) fn log_slow(connection: &ConnectionFacts, api_key: ApiKey, took: Dura
     warn!(
         "Slow request: {} from client {} at {} took {} ms.",
         api_key.name(),
-        Quoted(connection.client_id.get().map_or("", |id| id)),
+        Quoted(connection.first_client_id()),
         connection.peer,
         took.as_millis()
     );

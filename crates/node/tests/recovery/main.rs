@@ -4,6 +4,7 @@ mod audit;
 mod coordinators;
 mod deleted_topics;
 mod disks;
+mod dropped_writes;
 mod eligible_leaders;
 mod first_start;
 mod followers;

@@ -53,6 +53,33 @@ impl<'a> ProduceState<'a> {
             .any(|response| response.error_code != ErrorCode::NONE)
     }
 
+    /// Reports the first error of a request with `acks=0`.
+    pub(super) fn report_dropped(&self, call: &Call<'_>) {
+        let first = self.responses.iter().find_map(|topic| {
+            let mut partitions = topic.partition_responses.iter();
+            Some((topic, partitions.find(|it| !it.error_code.is_none())?))
+        });
+        let Some((topic, refused)) = first else {
+            return;
+        };
+        let name = match call.node.image().topics().by_id(topic.topic_id) {
+            Some(known) => known.name.to_string(),
+            None if topic.name.is_empty() => topic.topic_id.to_string(),
+            None => topic.name.to_string(),
+        };
+        let cause = format!(
+            "a request was refused with {}, which closes the connection",
+            refused.error_code
+        );
+        let dropped = &call.node.partitions().dropped_writes;
+        dropped.note(
+            call.now.mono,
+            call.connection.first_client_id(),
+            (&name, refused.index),
+            &cause,
+        );
+    }
+
     /// Refuses the whole request.
     pub(super) fn refuse_all(&mut self, code: ErrorCode) {
         let topics = self.responses.iter_mut();

@@ -28,6 +28,8 @@ pub(super) struct Progress {
     /// The last stable offset when the high watermark last rose.
     pub(super) stable_end: Offset,
     pub(super) uncommitted: UncommittedBytes,
+    /// The client ids of recent writers with `acks=0`, each with the offset of its last batch.
+    pub(super) unacknowledged: Vec<(Box<str>, Offset)>,
     pub(super) condition: LogCondition,
     /// Whether the log dates from a time when the other replicas did not keep their tombstones for it.
     pub(super) may_lack_deletions: bool,
@@ -64,6 +66,7 @@ impl Progress {
             followers: Vec::new(),
             stable_end: Offset::NONE,
             uncommitted: UncommittedBytes::default(),
+            unacknowledged: Vec::new(),
             condition: LogCondition::Intact,
             may_lack_deletions: false,
             lost: Box::default(),
