@@ -11,6 +11,8 @@
 #[doc(hidden)]
 pub mod exact;
 #[doc(hidden)]
+pub mod joiner;
+#[doc(hidden)]
 pub mod producer_floor;
 #[doc(hidden)]
 pub mod writer;

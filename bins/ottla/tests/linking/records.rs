@@ -143,6 +143,7 @@ fn a_compacted_topic_keeps_its_gaps_through_a_crash() {
     target.link(&source, "");
     target.assert_equal(&source, TOPIC);
     assert_eq!(target.offsets(TOPIC, OffsetSpec::Earliest), [0]);
+    assert!(target.batches(0).iter().all(|it| it.1 > 0));
     target.mirrors("--verify");
     target.mirrors("--promote --execute");
     target.kafka.kill_node(1).unwrap();
@@ -215,6 +216,41 @@ fn deleted_offsets_are_reported_and_end_the_transactions_before_them() {
     target.catch_up(&source, TOPIC);
     assert_eq!(target.read(TOPIC), "0:a=1 5:e=1");
     target.wait_for_text("the source deleted offsets 2 to 4");
+    assert_eq!(target.batches(0), [(0, 1), (1, 1), (2, 1), (3, 1)]);
+}
+
+#[test]
+fn a_new_copy_begins_with_the_first_record_of_its_source() {
+    let (source, target) = pair();
+    source.write("a=1 b=1 c=1 d=1");
+    source.delete_before(3).unwrap();
+    target.link(&source, "follow.log.start=false");
+    target.assert_equal(&source, TOPIC);
+    assert_eq!(target.offsets(TOPIC, OffsetSpec::Earliest), [3]);
+    assert!(!target.mirrors("--describe").contains("deleted offsets"));
+}
+
+#[test]
+fn repeated_losses_at_the_end_leave_no_two_empty_batches_in_a_row() {
+    let (source, target) = pair();
+    source.write("a=1");
+    target.link(&source, "follow.log.start=false");
+    for end in [4, 7] {
+        target.catch_up(&source, TOPIC);
+        target.mirrors("--pause");
+        source.write("b=1 c=1 d=1");
+        source.delete_before(end).unwrap();
+        target.mirrors("--resume");
+    }
+    target.catch_up(&source, TOPIC);
+    source.write("e=1");
+    target.catch_up(&source, TOPIC);
+    assert_eq!(target.read(TOPIC), "0:a=1 7:e=1");
+    let batches = target.batches(0);
+    assert!(
+        batches.windows(2).all(|it| it[0].1 + it[1].1 > 0),
+        "{batches:?}"
+    );
 }
 
 #[test]

@@ -319,6 +319,25 @@ impl Side {
         })
     }
 
+    /// The first offset and the number of records of each batch that one fetch of [`TOPIC`] returns.
+    pub(crate) fn batches(&self, offset: i64) -> Vec<(i64, i32)> {
+        self.runtime.block_on(async {
+            let fetcher = BatchFetcher::new(self.connector(), ConsumerConfig::default());
+            let metadata = fetcher.metadata(&[TOPIC.into()]).await.unwrap();
+            let leader = metadata.partition(TOPIC, 0).unwrap().leader;
+            let position = [FetchPosition::new(
+                TopicPartition::new(TOPIC, 0),
+                offset,
+                None,
+            )];
+            let outcomes = fetcher.fetch(&metadata, leader, &position, i32::MAX).await;
+            let found = outcomes.unwrap().remove(0).unwrap().batches.unwrap();
+            let all = ottla_records::batches(found.bytes()).map(Result::unwrap);
+            all.map(|it| (it.base_offset().0, it.records_count()))
+                .collect()
+        })
+    }
+
     /// The committed records of partition 0.
     pub(crate) fn read(&self, topic: &str) -> String {
         self.read_partition(

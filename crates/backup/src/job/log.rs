@@ -81,7 +81,7 @@ pub(super) struct BatchSummary {
     pub(super) anchor: Anchor,
     pub(super) size: usize,
     pub(super) max_timestamp: i64,
-    /// Whether compaction may have changed it without lowering [`Anchor::records`].
+    /// Whether compaction may have changed it without lowering [`Anchor::records`]. An empty marker may lose its control flag.
     pub(super) may_be_rewritten: bool,
 }
 
@@ -104,7 +104,8 @@ impl BatchSummary {
             },
             size: header.size_in_bytes(),
             max_timestamp: header.max_timestamp(),
-            may_be_rewritten: current.is_none_or(BatchHeader::has_delete_horizon),
+            may_be_rewritten: current
+                .is_none_or(|it| it.has_delete_horizon() || it.records_count() == 0),
         }
     }
 }

@@ -238,8 +238,6 @@ impl PartitionCopy<'_> {
             // The gap may have had the marker of a transaction. The producer's next marker must not commit it.
             if previous_end < start && self.writer.end() <= start {
                 self.aborted += self.writer.abort_open(start).await?;
-                // A broker takes a gap between two segments for a loss, so the gap is closed within the current one.
-                self.writer.fill_to(start).await?;
             }
             previous_end = piece.offsets.end;
             let reason = piece
@@ -276,9 +274,9 @@ impl PartitionCopy<'_> {
                 let prepared = batch.and_then(|it| prepare(&it, &piece.offsets, &mut decompressor));
                 if let Some(batch) = prepared.map_err(unreadable)? {
                     let marker = self.plan.unfinished.revoke(&batch).map_err(unreadable)?;
-                    let end = self.writer.end();
-                    self.writer.add(marker.as_ref().unwrap_or(&batch)).await?;
-                    self.aborted += u64::from(marker.is_some() && self.writer.end() > end);
+                    let (end, is_revoked) = (self.writer.end(), marker.is_some());
+                    self.writer.add(marker.unwrap_or(batch)).await?;
+                    self.aborted += u64::from(is_revoked && self.writer.end() > end);
                 }
             }
             let bytes = (block.len() as u64).min(piece.size() - done);

@@ -74,7 +74,8 @@ pub fn prepare(
     Ok(Some(bytes))
 }
 
-fn rebuild(
+/// A batch that covers the offsets `kept`, with the records that `batch` has there.
+pub(super) fn rebuild(
     batch: &AnyBatch<'_>,
     kept: Range<i64>,
     decompressor: &mut Decompressor,
@@ -106,14 +107,10 @@ fn rebuild(
     builder.build().map_err(corrupt)
 }
 
-/// A batch without records, after which the log ends at `end`.
-///
-/// # Errors
-/// When the batch is invalid.
-pub fn filler(end: i64) -> Result<Vec<u8>, Failure> {
-    let last = Offset(end - 1);
-    let mut builder = BatchBuilder::new().base_offset(last);
-    builder.keep_last_offset(last);
+/// A batch without records that covers `offsets`.
+pub(super) fn filler(offsets: Range<i64>) -> Result<Vec<u8>, Failure> {
+    let mut builder = BatchBuilder::new().base_offset(Offset(offsets.start));
+    builder.keep_last_offset(Offset(offsets.end - 1));
     builder.build().map_err(corrupt)
 }
 

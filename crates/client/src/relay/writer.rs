@@ -13,7 +13,10 @@ use ottla_records::{BatchHeader, batches};
 use ottla_types::{Saturate, TopicId};
 use tokio::time::{Instant, sleep};
 
-use super::exact::{Context, Failure, abort_marker, filler};
+use super::{
+    exact::{Context, Failure, abort_marker},
+    joiner::{Joiner, LastBatch, is_far},
+};
 use crate::{
     Admin, ClientError, ErrorCode, Isolation, TopicPartition,
     admin::OffsetQuery,
@@ -94,6 +97,8 @@ pub struct Writer<'a> {
     /// Batches that follow it, and the offset after them.
     pending: Vec<u8>,
     pending_end: i64,
+    /// The batches that follow those.
+    joiner: Joiner,
     backlog: Backlog,
 }
 
@@ -104,6 +109,8 @@ impl<'a> Writer<'a> {
         partition: TopicPartition,
         offsets: Range<i64>,
     ) -> Result<Self, Failure> {
+        // A log without records still needs a batch to reach its end.
+        let start = offsets.start.min(offsets.end - 1).max(0);
         let mut writer = Self {
             client,
             partition,
@@ -112,52 +119,51 @@ impl<'a> Writer<'a> {
             log_end: 0,
             pending: Vec::new(),
             pending_end: 0,
+            joiner: Joiner::new(start, LastBatch::None),
             backlog: Backlog::default(),
         };
         writer.log_end = writer
             .ask(OffsetQuery::Latest, Isolation::ReadUncommitted)
             .await?;
+        if writer.log_end > start {
+            writer.joiner = Joiner::new(writer.log_end, LastBatch::Filled);
+        }
         Ok(writer)
     }
 
     /// The offset after all batches that were added.
     #[must_use]
     pub fn end(&self) -> i64 {
-        self.log_end.max(self.pending_end)
+        self.log_end.max(self.joiner.end())
     }
 
-    /// Adds a batch, unless the log has it.
-    pub async fn add(&mut self, batch: &[u8]) -> Result<(), Failure> {
-        let header = BatchHeader::parse(batch).context("read a batch")?;
-        let (base, Range { start, end }) = (header.base_offset().0, self.offsets.clone());
-        // An empty log starts at its first batch, but compaction may have removed the one at the source's log start.
-        if self.end() <= start && start < base {
-            self.queue(&filler(start + 1).context("build a batch")?)
-                .await?;
-        }
-        // After a crash, recovery takes a gap before the last batch for a damaged offset.
-        if header.next_offset().0 == end && self.end().max(start) < base {
-            self.queue(&filler(base).context("build a batch")?).await?;
-        }
-        self.queue(batch).await
+    /// Adds a batch, unless it is empty or the log has it.
+    pub async fn add(&mut self, batch: Vec<u8>) -> Result<(), Failure> {
+        self.joiner.push(batch)?;
+        self.queue_joined().await
     }
 
-    async fn queue(&mut self, batch: &[u8]) -> Result<(), Failure> {
-        let header = BatchHeader::parse(batch).context("read a batch")?;
-        // A leader cannot append batches together that do not fit into one segment.
-        let is_far = header.last_offset().0.saturating_sub(self.log_end) > i32::MAX.into();
-        if is_far || self.pending.len() + batch.len() > REQUEST_BYTES {
-            self.flush().await?;
-        }
-        if header.next_offset().0 > self.end() {
-            self.pending.extend_from_slice(batch);
-            self.pending_end = header.next_offset().0;
+    async fn queue_joined(&mut self) -> Result<(), Failure> {
+        for batch in self.joiner.take() {
+            let header = BatchHeader::parse(&batch).context("read a batch")?;
+            let next = header.next_offset().0;
+            if is_far(&(self.log_end..next)) || self.pending.len() + batch.len() > REQUEST_BYTES {
+                self.send_pending().await?;
+            }
+            if next > self.log_end {
+                self.pending.extend_from_slice(&batch);
+                self.pending_end = next;
+            }
         }
         Ok(())
     }
 
     /// Sends the batches that were added.
-    pub async fn flush(&mut self) -> Result<(), Failure> {
+    async fn flush(&mut self) -> Result<(), Failure> {
+        self.fill_to(0).await
+    }
+
+    async fn send_pending(&mut self) -> Result<(), Failure> {
         let size = self.pending.len().saturate();
         let mut has_failed = false;
         let attempt = async || {
@@ -265,19 +271,17 @@ impl<'a> Writer<'a> {
             }
             let id = (producer.producer_id, producer.producer_epoch);
             let marker = abort_marker(id, self.end(), producer.last_timestamp_ms);
-            self.add(&marker.context("build a marker")?).await?;
+            self.add(marker.context("build a marker")?).await?;
         }
         self.flush().await?;
         Ok(open.len().saturate())
     }
 
-    /// Makes the log reach `end`, also if it has no records there.
+    /// Sends the batches that were added, and makes the log reach `end`, also if it has no records there.
     pub async fn fill_to(&mut self, end: i64) -> Result<(), Failure> {
-        if end <= self.end() {
-            return Ok(());
-        }
-        self.add(&filler(end).context("build a batch")?).await?;
-        self.flush().await
+        self.joiner.finish(end)?;
+        self.queue_joined().await?;
+        self.send_pending().await
     }
 
     /// Moves the start of a log without records past its empty batch.

@@ -2,8 +2,11 @@
 
 use std::ops::Range;
 
-use ottla_client::relay::exact::{Failure, abort_marker, filler, prepare};
-use ottla_records::{AnyBatch, Decompressor, RecordView, any_batches};
+use ottla_client::relay::{
+    exact::{Failure, abort_marker, prepare},
+    joiner::{Joiner, LastBatch, SEPARATOR_PRODUCER, is_far},
+};
+use ottla_records::{AnyBatch, BatchHeader, Decompressor, RecordView, any_batches};
 
 use crate::{Context as _, OpenTransaction};
 
@@ -15,43 +18,61 @@ pub(super) struct Prepared {
     pub(super) epochs: Vec<(i32, Range<i64>)>,
     /// Whether compaction has removed records from the offsets that they cover.
     pub(super) has_gap: bool,
+    /// The copy's end after the append, and whether its last batch is then empty.
+    pub(super) end: i64,
+    pub(super) ends_empty: bool,
+    /// The source's leader epoch of the last fetched batch, and the offset after it, if that batch is empty.
+    pub(super) skipped: Option<(i32, i64)>,
 }
 
-/// Prepares the fetched batches that follow the copy's `log`.
+/// The end of a copy, and the place in the source from which it continues.
+#[derive(Debug)]
+pub(super) struct Tail {
+    pub(super) log: Range<i64>,
+    pub(super) ends_empty: bool,
+    /// The offset of the fetch. The source has no record between the copy's end and it.
+    pub(super) from: i64,
+    /// The source's log start, if that lies beyond the copy's end.
+    pub(super) deleted_to: Option<i64>,
+    /// The transactions whose outcome was deleted.
+    pub(super) aborted: Vec<OpenTransaction>,
+}
+
+impl Tail {
+    fn joiner(&self, source_end: i64) -> Result<Joiner, Failure> {
+        let end = self.log.end;
+        let mut joiner = match self.deleted_to {
+            Some(start) if self.log.is_empty() && self.aborted.is_empty() => {
+                Joiner::new(start.min(source_end - 1).max(end), LastBatch::None)
+            }
+            _ if self.log.is_empty() => Joiner::new(end, LastBatch::None),
+            _ if self.ends_empty => Joiner::new(end, LastBatch::Empty),
+            _ => Joiner::new(end, LastBatch::Filled),
+        };
+        for (offset, it) in (end..).zip(&self.aborted) {
+            joiner.push(abort_marker(it.producer, offset, it.timestamp)?)?;
+        }
+        Ok(joiner)
+    }
+}
+
+/// Prepares the fetched batches that follow `tail`. There is nothing to append until a record or `source_end` is reached.
 pub(super) fn prepare_all(
-    fetched: &[u8],
-    log: &Range<i64>,
+    (fetched, source_end): (&[u8], i64),
+    tail: &Tail,
     decompressor: &mut Decompressor,
 ) -> Result<Prepared, Failure> {
-    let action = format!("read the source's batch at offset {}", log.end);
-    let mut all = Prepared::default();
+    let action = format!("read the source's batch at offset {}", tail.from);
+    let (mut all, mut joiner) = (Prepared::default(), tail.joiner(source_end)?);
     all.bytes.reserve(fetched.len());
-    // The position and the base offset of the last batch, if a gap precedes it.
-    let (mut end, mut after_gap) = (log.end, None);
+    all.end = tail.log.end;
+    let mut end = tail.from;
     for batch in any_batches(fetched) {
         let batch = batch.context(&action)?;
         batch.check_crc().context(&action)?;
-        let (base, next) = (
-            batch.base_offset(decompressor),
-            batch.header().last_offset().next().0,
-        );
-        let base = base.context(&action)?.0.max(end);
-        // A leader cannot append batches together that do not fit into one segment.
-        let is_far = next.saturating_sub(log.end) > i32::MAX.into();
-        if is_far && end > log.end {
-            break;
-        }
-        if base > end && end == log.start {
-            // An empty log would start at this batch, and refuse the source's earlier offsets.
-            all.bytes.extend(filler(end + 1)?);
-            (end, all.has_gap) = (end + 1, true);
-            if is_far {
-                break;
-            }
-        }
-        if is_far && base > end {
-            all.has_gap = true;
-            all.bytes = filler(base)?;
+        let base = batch.base_offset(decompressor).context(&action)?.0.max(end);
+        let next = batch.header().last_offset().next().0;
+        if is_far(&(tail.log.end..next)) && !all.epochs.is_empty() {
             break;
         }
         let Some(prepared) = prepare(&batch, &(end..i64::MAX), decompressor)? else {
@@ -65,16 +86,41 @@ pub(super) fn prepare_all(
             AnyBatch::Legacy(_) => (-1, false),
         };
         all.has_gap |= has_gap || base > end;
-        after_gap = (base > end).then_some((all.bytes.len(), base));
-        all.bytes.extend_from_slice(&prepared);
-        all.epochs.push((epoch, base..next));
+        joiner.push(prepared)?;
+        all.skipped = (joiner.end() < next).then_some((epoch, next));
+        if all.skipped.is_none() || next >= source_end {
+            all.epochs.push((epoch, base..next));
+        }
         end = next;
     }
-    // Once the topic is open, recovery takes a gap before the last batch for a damaged offset.
-    if let Some((position, base)) = after_gap {
-        all.bytes.splice(position..position, filler(base)?);
+    if end >= source_end || !all.epochs.is_empty() {
+        joiner.finish(if end >= source_end { end } else { 0 })?;
+        all.add(joiner.take())?;
     }
     Ok(all)
+}
+
+impl Prepared {
+    /// Adds as many of `batches` as one append can have. The others are fetched again.
+    fn add(&mut self, batches: Vec<Vec<u8>>) -> Result<(), Failure> {
+        let log_end = self.end;
+        for batch in batches {
+            let header = BatchHeader::parse(&batch).context("read a batch")?;
+            let next = header.next_offset().0;
+            if is_far(&(log_end..next)) && !self.bytes.is_empty() {
+                break;
+            }
+            self.bytes.extend_from_slice(&batch);
+            (self.end, self.ends_empty) = (next, header.records_count() == 0);
+        }
+        self.epochs.retain(|it| it.1.end <= self.end);
+        Ok(())
+    }
+}
+
+/// Whether `bytes` begin with a batch without records.
+pub(super) fn is_empty_batch(bytes: &[u8]) -> bool {
+    matches!(AnyBatch::parse(bytes), Ok((AnyBatch::V2(it), _)) if it.records_count() == 0)
 }
 
 /// The markers that abort `open` from the offset `end` on.
@@ -100,7 +146,9 @@ pub(super) enum Comparison {
 pub(super) fn compare_last(own: &[u8], fetched: &[u8]) -> Result<Comparison, Failure> {
     let action = "compare the copy's last batch";
     let (own, _) = AnyBatch::parse(own).context(action)?;
-    if matches!(own, AnyBatch::V2(it) if it.records_count() == 0 && !it.has_producer_id()) {
+    if matches!(own, AnyBatch::V2(it) if it.records_count() == 0 && !it.has_producer_id()
+        || it.producer_id().0 == SEPARATOR_PRODUCER)
+    {
         return Ok(Comparison::Filler);
     }
     let Some(theirs) = any_batches(fetched).next().transpose().context(action)? else {
@@ -152,15 +200,53 @@ mod tests {
         builder.build().unwrap()
     }
 
+    fn empty(offset: i64) -> Vec<u8> {
+        let mut builder = BatchBuilder::new().base_offset(Offset(offset)).control();
+        builder.keep_last_offset(Offset(offset));
+        builder.build().unwrap()
+    }
+
+    fn tail(log: Range<i64>) -> Tail {
+        Tail {
+            from: log.end,
+            log,
+            ends_empty: false,
+            deleted_to: None,
+            aborted: Vec::new(),
+        }
+    }
+
+    fn prepared(fetched: &[Vec<u8>], tail: &Tail, source_end: i64) -> Result<Prepared, Failure> {
+        prepare_all(
+            (&fetched.concat(), source_end),
+            tail,
+            &mut Decompressor::new(),
+        )
+    }
+
     /// The base offset and the number of records of each prepared batch, and whether there is a gap.
     fn shape(fetched: &[Vec<u8>], log: Range<i64>) -> (Vec<(i64, i32)>, bool) {
-        let prepared = prepare_all(&fetched.concat(), &log, &mut Decompressor::new()).unwrap();
+        let prepared = prepared(fetched, &tail(log), i64::MAX).unwrap();
         let all = batches(&prepared.bytes).map(Result::unwrap).inspect(|it| {
             it.check_crc().unwrap();
             assert!(it.records_count() == 0 || it.producer_id().0 == FIRST_RESTORED_PRODUCER + 3);
         });
         let all = all.map(|it| (it.base_offset().0, it.records_count()));
         (all.collect(), prepared.has_gap)
+    }
+
+    #[test]
+    fn empty_batches_are_skipped_unless_the_source_ends_with_them() {
+        let fetched = [batch(2, &["a"]), empty(3), empty(5)];
+        let end = |fetched, log, source_end| {
+            let all = prepared(fetched, &tail(log), source_end).unwrap();
+            assert!(all.has_gap && all.skipped == Some((-1, 6)));
+            (batches(&all.bytes).count(), all.end, all.ends_empty)
+        };
+        assert_eq!(end(&fetched[..], 0..2, 9), (1, 3, false));
+        assert_eq!(end(&fetched[1..], 0..3, 9), (0, 3, false));
+        assert_eq!(end(&fetched[..], 0..2, 6), (1, 6, false));
+        assert_eq!(end(&fetched[1..], 0..3, 6), (1, 6, true));
     }
 
     #[test]
@@ -172,11 +258,8 @@ mod tests {
     #[test]
     fn gaps_keep_the_log_start_and_never_precede_the_last_batch() {
         let fetched = [batch(4, &["a"]), batch(9, &["b"])];
-        assert_eq!(
-            shape(&fetched, 0..0),
-            (vec![(0, 0), (4, 1), (8, 0), (9, 1)], true)
-        );
-        assert_eq!(shape(&fetched[..1], 0..2), (vec![(3, 0), (4, 1)], true));
+        assert_eq!(shape(&fetched, 0..0), (vec![(0, 1), (5, 1)], true));
+        assert_eq!(shape(&fetched[..1], 0..2), (vec![(2, 1)], true));
     }
 
     #[test]
@@ -184,7 +267,7 @@ mod tests {
         let far = 1 << 40;
         let fetched = [batch(far, &["a"])];
         assert_eq!(shape(&fetched, 0..0).0, [(0, 0)]);
-        assert_eq!(shape(&fetched, 0..1).0, [(far - 1, 0)]);
+        assert_eq!(shape(&fetched, 0..1).0, [(far, 1)]);
         assert_eq!(shape(&fetched, 0..far).0, [(far, 1)]);
     }
 
@@ -192,7 +275,7 @@ mod tests {
     fn a_damaged_batch_gets_no_new_checksum() {
         let mut damaged = batch(0, &["abc"]);
         *damaged.iter_mut().nth_back(2).unwrap() ^= 1;
-        assert!(prepare_all(&damaged, &(0..0), &mut Decompressor::new()).is_err());
+        assert!(prepared(&[damaged], &tail(0..0), 1).is_err());
     }
 
     #[test]

@@ -7,12 +7,12 @@ use std::{
 
 use ottla_client::{
     ClientError, ClusterMetadata, Connection, Decompressor, ErrorCode, LeaderEpoch, TopicPartition,
-    relay::{FetchOutcome, FetchPosition, exact::filler},
+    relay::{FetchOutcome, FetchPosition},
 };
 use ottla_types::{Saturate, cluster_mirror::MirrorState};
 use tokio::time::Instant;
 
-use super::batches::{Comparison, aborts, compare_last, prepare_all};
+use super::batches::{Comparison, Prepared, Tail, compare_last, is_empty_batch, prepare_all};
 use crate::{
     AppendKind, Cause, Position, Problem, Replica,
     store::{Binding, Change, Fact, Records, Value},
@@ -43,6 +43,30 @@ pub(super) struct Append {
     bytes: Vec<u8>,
     /// The source's leader epoch of the last one.
     epoch: Option<i32>,
+    ends_empty: bool,
+}
+
+impl Append {
+    fn of(at: Position, prepared: Prepared) -> Option<Self> {
+        (!prepared.bytes.is_empty()).then(|| Self {
+            at,
+            epoch: prepared.epochs.last().map(|it| it.0).filter(|it| *it >= 0),
+            ends_empty: prepared.ends_empty,
+            bytes: prepared.bytes,
+        })
+    }
+}
+
+/// Offsets after the copy's end in which the source has no record. They are found again after any failure.
+#[derive(Clone, Copy, Debug)]
+struct Skip {
+    /// The copy's end.
+    start: i64,
+    /// The offset of the next fetch, and the source's leader epoch before it.
+    end: i64,
+    epoch: Option<i32>,
+    /// The source's log start, if that lies beyond the copy's end.
+    deleted_to: Option<i64>,
 }
 
 #[derive(Debug)]
@@ -64,6 +88,9 @@ pub(super) struct Partition {
     asks_for_end: bool,
     /// The source's leader epoch of the copy's last batch.
     last_epoch: Option<i32>,
+    /// Whether the checked copy's last batch has no record.
+    ends_empty: bool,
+    skip: Option<Skip>,
     /// The source's broker that has a Fetch for it. The answers of others were asked for by a predecessor.
     pub(super) fetching_from: Option<i32>,
     not_before: Instant,
@@ -92,6 +119,8 @@ impl Partition {
             older_since: None,
             expects_gaps: false,
             asks_for_end: false,
+            ends_empty: false,
+            skip: None,
             last_epoch: known.map(|it| it.epoch).filter(|it| *it >= 0),
             caught_up_ms: records.caught_up(run, index),
             epoch: at.epoch,
@@ -118,6 +147,8 @@ impl Partition {
 
     pub(super) fn back_off(&mut self) {
         self.not_before = Instant::now() + BACKOFF;
+        // The loss of the skipped offsets may not have been stored.
+        self.skip = None;
     }
 
     /// The source's leader, if that has the bound topic (L2).
@@ -174,10 +205,12 @@ impl Partition {
     pub(super) fn next_fetch(&self, now: Instant) -> Option<(FetchPosition, Position)> {
         let at = self.position()?;
         let is_ready = now >= self.not_before && at.committed >= self.awaited.min(at.end);
-        let (offset, epoch) = match self.is_checked || self.asks_for_end {
-            true => (at.end, self.last_epoch.map(LeaderEpoch)),
-            false => (at.end - 1, None),
+        let (offset, epoch) = match self.skip.filter(|it| it.start == at.end) {
+            Some(skip) => (skip.end, skip.epoch),
+            None if self.is_checked || self.asks_for_end => (at.end, self.last_epoch),
+            None => (at.end - 1, None),
         };
+        let epoch = epoch.map(LeaderEpoch);
         is_ready.then(|| (FetchPosition::new(self.name.clone(), offset, epoch), at))
     }
 
@@ -188,6 +221,7 @@ impl Partition {
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
         let has_asked_for_end = std::mem::take(&mut self.asks_for_end);
+        let skip = self.skip.take().filter(|it| it.start == at.end);
         let is_same_connection = round
             .connection
             .is_some_and(|it| std::mem::replace(&mut self.connection, it.clone()).ptr_eq(it));
@@ -208,6 +242,10 @@ impl Partition {
                 return Ok(None);
             }
             Answer::OutOfRange(start, end) => return self.out_of_range(at, (start, end), round),
+            // Only the skipped batches may differ. A fetch at the copy's end tells.
+            Answer::Fetched(outcome) if outcome.divergence.is_some() && skip.is_some() => {
+                return Ok(None);
+            }
             Answer::Fetched(outcome) => outcome,
         };
         if let Some((epoch, end)) = outcome.divergence {
@@ -228,7 +266,30 @@ impl Partition {
             return Ok(None);
         }
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
-        let prepared = prepare_all(fetched, &(at.start..at.end), round.decompressor);
+        self.skip = skip;
+        self.take_batches(at, (fetched, source_end), round)
+    }
+
+    fn tail(&self, at: Position) -> Tail {
+        let deleted_to = self.skip.and_then(|it| it.deleted_to);
+        Tail {
+            log: at.start..at.end,
+            ends_empty: self.ends_empty,
+            from: self.skip.map_or(at.end, |it| it.end),
+            deleted_to,
+            aborted: deleted_to.map_or_else(Vec::new, |_| self.replica.open_transactions()),
+        }
+    }
+
+    /// Decides about the batches that follow a checked copy.
+    fn take_batches(
+        &mut self,
+        at: Position,
+        (fetched, source_end): (&[u8], i64),
+        round: &mut Round<'_>,
+    ) -> Result<Option<Append>, Problem> {
+        let tail = self.tail(at);
+        let prepared = prepare_all((fetched, source_end), &tail, round.decompressor);
         let prepared = prepared.map_err(Problem::passing)?;
         self.expects_gaps = prepared.has_gap;
         if at.start == at.end && self.replica.open_transactions().is_empty() {
@@ -241,16 +302,22 @@ impl Partition {
             };
             self.check_deletions(at, retention_ms.min(at.delete_retention_ms), round.now_ms)?;
         }
-        let end = prepared.epochs.last().map_or(at.end, |it| it.1.end);
-        self.note_time(at, (end, source_end), round);
+        // A new copy stores no time before it has reached the source's log start, since that would count as a loss.
+        if at.end > 0 || tail.deleted_to.is_none() {
+            self.note_time(at, (prepared.end, source_end), round);
+        }
         for (epoch, offsets) in &prepared.epochs {
             self.note_epoch(*epoch, offsets, round);
         }
-        Ok((!prepared.bytes.is_empty()).then(|| Append {
-            at,
-            epoch: prepared.epochs.last().map(|it| it.0).filter(|it| *it >= 0),
-            bytes: prepared.bytes,
-        }))
+        if let Some((epoch, end)) = prepared.skipped.filter(|_| prepared.bytes.is_empty()) {
+            self.skip = Some(Skip {
+                start: at.end,
+                end,
+                epoch: (epoch >= 0).then_some(epoch),
+                deleted_to: tail.deleted_to,
+            });
+        }
+        Ok(Append::of(at, prepared))
     }
 
     pub(super) fn append(&mut self, append: Append) -> Result<(), Problem> {
@@ -263,12 +330,14 @@ impl Partition {
             )));
         }
         (self.awaited, self.last_epoch) = (append.at.end, append.epoch);
+        (self.ends_empty, self.skip) = (append.ends_empty, None);
         Ok(())
     }
 
     fn check(&mut self, at: Position, fetched: &[u8], records: &Records) -> Result<(), Problem> {
         let own = (at.start < at.end).then(|| self.replica.batch_at(at.end - 1));
         let own = own.transpose().map_err(Problem::passing)?.flatten();
+        self.ends_empty = own.as_deref().is_some_and(is_empty_batch);
         let comparison = own.map_or(Ok(Comparison::Unknown), |own| compare_last(&own, fetched));
         let mut epochs = records.epochs(&self.binding.run, self.index(), at.end - 1);
         match comparison.map_err(Problem::passing)? {
@@ -327,27 +396,21 @@ impl Partition {
             );
             return Err(Problem::new(Cause::NoRoom, text));
         }
-        let mut bytes = aborts(&open, at.end).map_err(Problem::passing)?;
-        // A leader cannot append batches together that do not fit into one segment.
-        let is_near = start - at.end < i32::MAX.into();
-        if is_near && after_markers < start - 1 {
-            // Once the topic is open, recovery takes a gap before the last batch for a damaged offset.
-            bytes.extend(filler(start - 1).map_err(Problem::passing)?);
-        }
-        if after_markers < start && (bytes.is_empty() || is_near) {
-            bytes.extend(filler(start).map_err(Problem::passing)?);
-        }
         // A new copy begins at the source's log start, and has lost nothing by that.
-        if at.end > 0 || self.caught_up_ms.is_some() {
+        let caught_up = round.records.caught_up(&self.binding.run, self.index());
+        if at.end > 0 || caught_up.is_some() {
             let lost = Fact::Lost(self.index(), at.end);
             (round.changes).push(self.binding.fact(lost, Some(Value::Lost(start))));
         }
         self.source = Some((start, end));
-        Ok(Some(Append {
-            at,
-            bytes,
+        self.skip = Some(Skip {
+            start: at.end,
+            end: start,
             epoch: None,
-        }))
+            deleted_to: Some(start),
+        });
+        let prepared = prepare_all((&[], end), &self.tail(at), round.decompressor);
+        Ok(Append::of(at, prepared.map_err(Problem::passing)?))
     }
 
     /// The offset at which the copy's first epoch after the source's `epoch` begins.

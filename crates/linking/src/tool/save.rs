@@ -146,10 +146,11 @@ impl Tool<'_> {
                         .and_then(|it| it.check_crc().map(|()| it))
                         .context(format_args!("read {partition}"))?;
                     if let Some(prepared) = prepare(&batch, offsets, &mut decompressor)? {
-                        writer.add(&prepared).await?;
+                        writer.add(prepared).await?;
                     }
                 }
             }
+            writer.fill_to(offsets.end).await?;
             writer.abort_open(i64::MAX).await?;
         }
         let committed = fetcher(&self.target, Isolation::ReadCommitted);
