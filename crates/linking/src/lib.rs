@@ -12,6 +12,7 @@
 //! L4  the stored fork is the point of no return: before it a switch can be undone, and after it only be finished
 //! L5  a link deletes no records on its own, apart from following the source's log start
 //! L6  a switch changes a topic only while it has the topic's latest claim
+//! L7  a command succeeds only when all unfenced brokers show its result, both in their metadata and in the links' state
 //!
 //! Spec: KIP-1279, for the names of commands and states.
 

@@ -190,6 +190,32 @@ fn a_reverse_after_a_promote_continues_in_place() {
 }
 
 #[test]
+fn each_switch_is_visible_when_it_returns() {
+    let (a, b) = (
+        Side::of(builder().topic(TOPIC, 1)),
+        Side::of(builder().nodes(3)),
+    );
+    b.link(&a, "");
+    b.catch_up(&a, TOPIC);
+    a.link(&b, "");
+    for (side, options, state) in [
+        (&b, "--pause", "PAUSED"),
+        (&b, "--resume", "MIRRORING"),
+        (&b, "--promote --execute", "STOPPED"),
+        (&a, "--reverse --execute", "MIRRORING"),
+        (&a, "--stop --execute", "STOPPED"),
+        (&b, "--reverse --execute", "MIRRORING"),
+        (&b, "--stop --execute", "STOPPED"),
+        (&b, "--start --topics t", "MIRRORING"),
+    ] {
+        side.mirrors(options);
+        assert_eq!(side.status(TOPIC)["state"], state, "{options}");
+        let described = side.mirrors("--describe");
+        assert!(!described.contains("is not finished"), "{described}");
+    }
+}
+
+#[test]
 fn a_reverse_after_a_stop_saves_the_records_that_only_the_old_source_has() {
     let (a, b) = pair();
     b.link(&a, "");

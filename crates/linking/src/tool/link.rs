@@ -83,7 +83,7 @@ impl Tool<'_> {
             self.name
         ));
         self.show(&round?);
-        Ok(())
+        self.await_visible(&[]).await
     }
 
     /// Lets a broker find the source's cluster id, and moves this cluster's producer ids beyond the source's.
@@ -186,7 +186,7 @@ impl Tool<'_> {
                 "Changed the link {}. It is paused, so the settings were not tried.",
                 self.name
             ));
-            return Ok(());
+            return self.await_visible(&[]).await;
         }
         let round = match self.store_and_await_round(&link).await {
             Ok(round) if round.cluster == link.cluster => round,
@@ -205,7 +205,7 @@ impl Tool<'_> {
         };
         self.say(format_args!("Changed the link {}.", self.name));
         self.show(&round);
-        Ok(())
+        self.await_visible(&[]).await
     }
 
     /// Deletes a link whose topics are all stopped. They stay, with their ACLs and groups.
@@ -260,7 +260,7 @@ impl Tool<'_> {
             changes.extend(acls.map(|it| (Key::Acl(self.name.clone(), (&it.1).into()), None)));
         }
         self.write(&changes).await?;
-        self.reports().await?;
+        self.await_visible(&[]).await?;
         self.say(format_args!("Deleted the link {}.", self.name));
         Ok(())
     }
@@ -303,6 +303,7 @@ impl Tool<'_> {
         }
         set_state(&self.target, &topics, state).await?;
         self.applied(&self.target, &topics, state).await?;
+        self.await_visible(&[]).await?;
         self.say(format_args!(
             "{done} {} topic(s) of the link {}.",
             topics.len(),
@@ -362,7 +363,9 @@ impl Tool<'_> {
                 .retain(|it| matches!(&it.subject, Subject::Topic(name) if options.selects(name)));
             self.show(&round);
         }
-        Ok(())
+        self.load().await?;
+        started.retain(|it| self.store.read().binding(it).is_some());
+        self.await_visible(&started).await
     }
 
     /// Turns topics without records, with their numbers of partitions, into copies, and deletes the bindings of `unbound`.

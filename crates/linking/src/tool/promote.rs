@@ -125,12 +125,15 @@ impl Tool<'_> {
         self.finish(&all)
             .await
             .map_err(|it| Failure(format!("{it} Repeat the command.")))?;
+        let pause = paused_at
+            .filter(|_| promotion.can_seal())
+            .map(|it| it.elapsed());
         if !all.is_empty() {
-            let pause = paused_at.filter(|_| promotion.can_seal());
+            self.await_visible(&[]).await?;
             let pause = pause.map(|it| {
                 format!(
                     " Neither side accepted writes for {:.1} s.",
-                    it.elapsed().as_secs_f64()
+                    it.as_secs_f64()
                 )
             });
             self.say(format_args!(
@@ -365,7 +368,8 @@ impl Tool<'_> {
         self.applied(source, &sealed, MirrorState::Open).await?;
         resumed?;
         self.write(&self.releases(&self.still_claimed(claimed, &topics).await?))
-            .await
+            .await?;
+        self.await_visible(&[]).await
     }
 
     /// Undoes the promote that has begun for any of `topics`.

@@ -371,7 +371,7 @@ impl Tool<'_> {
         .await
     }
 
-    /// Waits until the link has bound `topics`, and shows its findings.
+    /// Waits until the link has bound `topics` on all brokers, and shows its findings.
     pub(super) async fn await_copies(
         &self,
         topics: &[&str],
@@ -400,6 +400,7 @@ impl Tool<'_> {
         });
         let bound = bound.await;
         self.show_of(last.unwrap_or_default(), options);
-        bound
+        bound?;
+        self.await_visible(topics).await
     }
 }

@@ -169,10 +169,12 @@ impl Tool<'_> {
                 .map(String::as_str)
                 .filter(|it| !states.contains_key(it)),
         );
-        if !begun.is_empty() {
-            self.await_copies(&begun, options).await?;
+        if begun.is_empty() {
+            return Ok(());
         }
-        self.write(&self.releases(&begun)).await
+        self.await_copies(&begun, options).await?;
+        self.write(&self.releases(&begun)).await?;
+        self.await_visible(&[]).await
     }
 
     /// Seals `topics`, and turns each into a copy.

@@ -71,6 +71,7 @@ impl Tool<'_> {
             .filter(|it| ready.contains(&&*it.name))
             .for_each(|it| self.show_risks(it));
         self.finish(&ready).await?;
+        self.await_visible(&[]).await?;
         self.say(format_args!(
             "Stopped {} topic(s). Restart their clients on this cluster.",
             ready.len()

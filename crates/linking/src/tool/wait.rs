@@ -1,6 +1,9 @@
 //! Waits for the brokers of a cluster to reach a state.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use ottla_client::Admin;
 use ottla_types::cluster_mirror::MirrorState;
@@ -8,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Tool;
 use crate::{
-    Failure, Problem, Report,
+    Cause, Failure, Problem, Report,
     report::{self, PartitionReport, Round},
     status::{Merged, merge},
     store::{Key, Link, Value},
@@ -102,6 +105,40 @@ impl Tool<'_> {
         .await
     }
 
+    /// Ends a command (L7): waits until all brokers have read the present state of the links, and have `copies` as copies.
+    ///
+    /// Brokers poll that state, so one that has applied a topic's setting may still lack the fork or the binding before it.
+    pub(super) async fn await_visible(&self, copies: &[&str]) -> Result<(), Failure> {
+        let has_copies = async || {
+            for report in all_reports(&self.target).await? {
+                let known = report.topics.iter().filter(|it| {
+                    // A broker that still has a replaced topic misses the bound one.
+                    let cause = it.problem.as_ref().map(|it| it.cause);
+                    it.state().is_copy() && cause != Some(Cause::Deleted)
+                });
+                let known = BTreeSet::from_iter(known.map(|it| &*it.name));
+                if let Some(name) = copies.iter().find(|it| !known.contains(**it)) {
+                    let text = format!("Broker {} has no copy of {name}.", report.broker);
+                    return Err(Pending::Retry(text));
+                }
+            }
+            Ok(())
+        };
+        let visible = async {
+            self.load().await?;
+            self.reports().await?;
+            match copies {
+                [] => Ok(()),
+                _ => self.until(has_copies).await,
+            }
+        };
+        visible.await.map_err(|it| {
+            Failure(format!(
+                "The change is made, but not all brokers show it yet. {it}"
+            ))
+        })
+    }
+
     /// Waits until `topics` of `cluster` are settled in `state`, and `check` accepts each partition.
     pub(super) async fn settle(
         &self,
@@ -133,7 +170,7 @@ impl Tool<'_> {
         if topics.is_empty() {
             return Ok(());
         }
-        let topics = std::collections::BTreeSet::from_iter(topics.iter().copied());
+        let topics = BTreeSet::from_iter(topics.iter().copied());
         self.until(async || {
             let reports = all_reports(cluster).await?;
             let mut all = reports
