@@ -91,10 +91,10 @@ def earlier_chart(release: Release, commit: str = EARLIER) -> Path:
 
 def earlier_charts(release: Release) -> str:
     """Helm 3 patches objects on the client's side, and Helm 4 keeps doing so for its releases."""
-    for commit, server_side in itertools.product(("af7c19b", EARLIER), ("true", "false")):
+    for commit, server_side in itertools.product(("af7c19b", EARLIER, "f140516"), ("true", "false")):
         release.install({"controller": {"replicaCount": 1}}, f"--server-side={server_side}", chart=earlier_chart(release, commit))
         options = []
-        if commit != EARLIER and server_side == "true":
+        if commit == "af7c19b" and server_side == "true":
             # That chart leaves the strategy to its default, which a server-side apply cannot remove.
             release.expect_refusal(lambda: release.upgrade({}), "spec.updateStrategy.rollingUpdate")
             options = ["--server-side=false"]

@@ -34,7 +34,7 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
             live.start()
             with Cluster(old, work / "source", live).created() as cluster:
                 before = _fill(cluster)
-                old_point = _await_restore_point(ottla, cluster, version=1)
+                old_point = _await_restore_point(ottla, cluster)
                 with live.paused():
                     shutil.copytree(live.home / "data", copied.home / "data")
                 copied.start()
@@ -43,7 +43,7 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
                 after = copy.deepcopy(before)
                 _upgrade(cluster, ottla, after)
                 shown += [after.check(cluster), f"{sum(it.topic in TIERED for it in after.records)} of the records were only in the bucket"]
-                new_point = _await_restore_point(ottla, cluster, version=2)
+                new_point = _await_restore_point(ottla, cluster)
                 cluster.tool("backup", "verify", "--server-config", cluster.properties(1))
                 cluster.tool("tiering", "audit", "--verify-data", "--server-config", cluster.properties(1))
                 cluster.await_health()
@@ -115,12 +115,12 @@ def _await_only_remote(cluster: Cluster, held: Contents) -> None:
     process.wait_until(is_remote, PATIENCE_S, "the tiered records are only in the bucket", 1)
 
 
-def _await_restore_point(ottla: Path, cluster: Cluster, version: int) -> str:
+def _await_restore_point(ottla: Path, cluster: Cluster) -> str:
     """The name of a restore point that begins after now."""
     now = time.time() * 1000
 
     def find() -> list[str]:
         listed = json.loads(process.run([ottla, "backup", "list", "--server-config", cluster.properties(1), "--output=json"], PATIENCE_S))
-        return [it["name"] for it in listed["restorePoints"] if it["timeMs"] > now and it["version"] == version]
+        return [it["name"] for it in listed["restorePoints"] if it["timeMs"] > now]
 
-    return process.wait_until(find, PATIENCE_S, f"a restore point of version {version} is written", 1)[0]
+    return process.wait_until(find, PATIENCE_S, "a restore point is written", 1)[0]

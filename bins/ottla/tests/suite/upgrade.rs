@@ -2,6 +2,7 @@
 
 mod features;
 mod mirror;
+mod recovery;
 mod security;
 
 use std::{
@@ -283,6 +284,24 @@ fn logins_acls_quotas_and_a_mirror_of_af7c19b_work_after_a_clean_stop() {
 #[test]
 fn logins_acls_quotas_and_a_mirror_of_af7c19b_work_after_a_crash() {
     check_secured("af7c19b-killed");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_f140516_work_after_a_clean_stop() {
+    check_secured("f140516-stopped");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_f140516_work_after_a_crash() {
+    check_secured("f140516-killed");
+}
+
+#[test]
+fn records_that_are_only_in_a_journal_of_f140516_are_recovered() {
+    let server = start(unpack("f140516-power-cut"));
+    check_contents(&server);
+    check_transactions(&server);
+    check_after_restart(server);
 }
 
 #[test]

@@ -20,7 +20,7 @@ const LOG_DIRECTORIES: [&str; 2] = ["first", "second"];
 /// The ListOffsets timestamp for the first offset on the broker's disk.
 const EARLIEST_LOCAL: i64 = -4;
 
-fn bucket_url(home: &Path) -> String {
+pub(super) fn bucket_url(home: &Path) -> String {
     format!("file://{}/bucket", home.display())
 }
 
@@ -38,14 +38,14 @@ fn start(home: TempDir) -> (Server, String) {
 }
 
 /// Runs a tool against `server`. Spaces separate the arguments in `line`.
-fn tool(server: &Server, line: &str) -> String {
+pub(super) fn tool(server: &Server, line: &str) -> String {
     let mut arguments = Vec::from_iter(line.split(' '));
     arguments.splice(1..1, ["--bootstrap-server", server.address()]);
     run(&arguments)
 }
 
 #[track_caller]
-fn check_prints(server: &Server, line: &str, expected: &[&str]) {
+pub(super) fn check_prints(server: &Server, line: &str, expected: &[&str]) {
     let printed = tool(server, line);
     for text in expected {
         assert!(printed.contains(text), "no {text:?} in: {printed}");
