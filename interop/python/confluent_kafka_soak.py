@@ -10,7 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import confluent_kafka as kafka  # type: ignore[import-not-found]
-from confluent_kafka_offsets import TIMEOUT_S, send_offsets
+
+TIMEOUT_S = 15
 
 clients: dict[int, Any] = {}
 threads = ThreadPoolExecutor(64)
@@ -34,8 +35,7 @@ class Producer:
 
     def send_offsets(self, topic: str, ends: list[Any], consumer: int) -> None:
         offsets = [kafka.TopicPartition(topic, *end) for end in ends]
-        # A hang must be known well before the soak counts it as a stall.
-        send_offsets(self._producer, offsets, clients[consumer].group_metadata(), timeout_s=6)
+        self._producer.send_offsets_to_transaction(offsets, clients[consumer].group_metadata(), TIMEOUT_S)
 
     def init(self) -> None:
         self._producer.init_transactions(TIMEOUT_S)

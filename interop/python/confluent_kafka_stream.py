@@ -5,8 +5,8 @@ import sys
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from confluent_kafka_offsets import TIMEOUT_S, send_offsets
 
+TIMEOUT_S = 15
 PAUSE_S = 0.002
 # Every so many transactions of a copy are aborted.
 ABORTED = 7
@@ -135,7 +135,7 @@ def copy(bootstrap, topic, to, name):
             for message in messages:
                 producer.produce(to, message.value(), partition=message.partition())
             ends = consumer.position(consumer.assignment())
-            send_offsets(producer, ends, consumer.consumer_group_metadata())
+            producer.send_offsets_to_transaction(ends, consumer.consumer_group_metadata(), TIMEOUT_S)
             if transactions % ABORTED == 0:
                 raise KafkaException("as planned")
             producer.commit_transaction(TIMEOUT_S)

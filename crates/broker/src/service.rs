@@ -295,6 +295,7 @@ impl Service for NodeService {
             effort::take_delay();
         }
         connection.session.metrics.inspect(first);
+        connection.session.node.note_software(first);
         connection.session.handled_at = now.mono;
         if first.starts_with(&ApiKey::SASL_HANDSHAKE.0.to_be_bytes()) {
             self.use_current_sasl(connection);
@@ -345,6 +346,7 @@ impl Service for NodeService {
             connection.session.node.facts().handled_slowly(first, took);
         }
         self.throttle(connection, now.mono);
+        connection.set_check_at(connection.session.node.next_check(now.mono));
         self.dispatch.carry_out_waiting(out);
         if self
             .node
@@ -390,8 +392,17 @@ impl Service for NodeService {
             &mut out,
         );
         self.throttle(connection, now.mono);
+        connection.set_check_at(connection.session.node.next_check(now.mono));
         self.dispatch.carry_out_waiting(out);
         self.reply(&connection.session.node, reply)
+    }
+
+    fn check(&self, connection: &mut ConnectionContext<Client>) {
+        let now = self.clock.mono();
+        if self.node.must_reconnect(now, &connection.session.node) {
+            connection.set_close_at(Some(now));
+        }
+        connection.set_check_at(connection.session.node.next_check(now));
     }
 
     fn may_delay(&self, connection: &ConnectionContext<Client>, frame: &[u8]) -> bool {

@@ -246,6 +246,10 @@ impl<S: Service> Connection<S> {
             if mailbox.is_evicted() {
                 return Poll::Ready(Ok(End::Evicted));
             }
+            if self.check_at().is_some_and(|at| at <= now) {
+                self.context.set_check_at(None);
+                self.service.check(&mut self.context);
+            }
             if self.context.close_at().is_some_and(|at| at <= now) {
                 return Poll::Ready(Ok(End::Deadline));
             }
@@ -282,6 +286,7 @@ impl<S: Service> Connection<S> {
                 idle_at,
                 self.memory.next_check(),
                 self.context.close_at(),
+                self.check_at(),
                 self.context.muted_until(),
             ];
             let Some(next) = times.into_iter().flatten().min() else {
@@ -313,6 +318,13 @@ impl<S: Service> Connection<S> {
         }
         self.memory.stop_waiting();
         true
+    }
+
+    /// When the service wants to check the connection. `None` while a request is unanswered.
+    fn check_at(&self) -> Option<Mono> {
+        self.context
+            .check_at()
+            .filter(|_| self.queue.is_empty() && self.answers.is_empty())
     }
 
     /// When the connection is closed if nothing is received or sent until then. `None` while requests wait,

@@ -116,6 +116,10 @@ pub trait Service: Send + Sync + 'static {
     /// Reports the work of a connection after each wake-up. The default does nothing.
     fn active(&self, _connection: &mut ConnectionContext<Self::Session>, _activity: &Activity) {}
 
+    /// Called at the time of [`ConnectionContext::set_check_at`]. The default does nothing.
+    #[doc(hidden)]
+    fn check(&self, _connection: &mut ConnectionContext<Self::Session>) {}
+
     /// Reports the duration of a TLS handshake, or `None` if it has failed. The default does nothing.
     fn handshake_ended(&self, _peer: &Peer, _took: Option<Duration>) {}
 
@@ -210,6 +214,7 @@ pub struct ConnectionContext<S> {
     request_max_bytes: Option<usize>,
     login_bytes: Option<usize>,
     close_at: Option<Mono>,
+    check_at: Option<Mono>,
     muted_until: Option<Mono>,
     linger: Option<Duration>,
 }
@@ -225,6 +230,7 @@ impl<S> ConnectionContext<S> {
             request_max_bytes: None,
             login_bytes: None,
             close_at: None,
+            check_at: None,
             muted_until: None,
             linger: None,
         }
@@ -274,6 +280,16 @@ impl<S> ConnectionContext<S> {
     /// Sets or removes the time at which the connection is closed, even if requests wait or answers are unsent.
     pub fn set_close_at(&mut self, deadline: Option<Mono>) {
         self.close_at = deadline;
+    }
+
+    /// Sets or removes the time at which [`Service::check`] is called once. The call waits until all requests are answered.
+    #[doc(hidden)]
+    pub fn set_check_at(&mut self, time: Option<Mono>) {
+        self.check_at = time;
+    }
+
+    pub(crate) fn check_at(&self) -> Option<Mono> {
+        self.check_at
     }
 
     /// Reads nothing and starts no request until `time`. Answers are still sent, and parked requests resumed. A later

@@ -8,6 +8,7 @@ mod auto_creations;
 mod backup;
 mod compat;
 mod config_check;
+mod coordinator_moves;
 mod error_counts;
 mod health;
 mod injected;
@@ -37,8 +38,9 @@ use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
 pub use self::mirrors::MirrorReporter;
 use self::{
-    auto_creations::AutoCreations, error_counts::ErrorCounts, lasting_errors::LastingErrors,
-    missing_topics::RefusedCreations, replies::Replies, state_machines::StateMachines,
+    auto_creations::AutoCreations, coordinator_moves::CoordinatorMoves, error_counts::ErrorCounts,
+    lasting_errors::LastingErrors, missing_topics::RefusedCreations, replies::Replies,
+    state_machines::StateMachines,
 };
 pub use self::{
     backup::{BackupReport, BackupStatus},
@@ -78,6 +80,7 @@ pub struct Node {
     /// Verdicts of transaction coordinators for requests that wait for them.
     verdicts: Replies<Verdict>,
     auto_creations: AutoCreations,
+    coordinator_moves: CoordinatorMoves,
     random: Random,
     loggers: Arc<Loggers>,
     is_response_memory_low: AtomicBool,
@@ -122,6 +125,7 @@ impl Node {
             controller_replies: Replies::default(),
             verdicts: Replies::default(),
             auto_creations: AutoCreations::default(),
+            coordinator_moves: CoordinatorMoves::default(),
             random: Random::new(seed),
             loggers,
             is_response_memory_low: AtomicBool::new(false),
@@ -187,6 +191,10 @@ impl Node {
 
     pub(crate) fn schema_validator(&self) -> Option<&dyn SchemaValidator> {
         self.schema_validator.get().map(|validator| &**validator)
+    }
+
+    pub(crate) const fn coordinator_moves(&self) -> &CoordinatorMoves {
+        &self.coordinator_moves
     }
 
     pub(crate) const fn quotas(&self) -> &Quotas {

@@ -114,6 +114,7 @@ impl Node {
             .follow_brokers(now, &old, &image, &changes, out);
         self.share_partitions()
             .follow_dead_letter_settings(now.mono, &old, &changed_configs, out);
+        self.coordinator_moves().follow(now.mono, &changes);
         self.log_topic_changes(&old, &changes);
         self.partitions().review_changed(now.mono, &changes, out);
         self.partitions().report_changed(now.mono, &changes, out);

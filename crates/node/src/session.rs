@@ -1,6 +1,7 @@
 //! [`Session`]: the state of one connection.
 
 mod accounts;
+mod librdkafka;
 mod login;
 mod quotas;
 
@@ -12,10 +13,11 @@ use std::sync::{
 pub use login::LoginReply;
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
 use ottla_types::{Now, RequestToken};
+use parking_lot::Mutex;
 
 use self::login::{Login, Turn};
 use crate::{
-    admission::{Caller, ConnectionFacts, Throttle},
+    admission::{Caller, ConnectionFacts, OffsetsCall, Throttle},
     context::PolicyAgent,
     node::Node,
 };
@@ -29,6 +31,8 @@ pub struct Session {
     login: Option<Box<Login>>,
     throttle: Throttle,
     is_internal: AtomicBool,
+    /// Set if the client is librdkafka.
+    offsets_call: Option<Mutex<Option<OffsetsCall>>>,
 }
 
 impl Session {
@@ -41,6 +45,7 @@ impl Session {
             login: None,
             throttle: Throttle::new(),
             is_internal: AtomicBool::new(false),
+            offsets_call: None,
         }
     }
 
@@ -119,6 +124,7 @@ impl Session {
         Caller {
             throttle: Some(&self.throttle),
             is_internal: Some(&self.is_internal),
+            offsets_call: self.offsets_call.as_ref(),
             ..caller
         }
     }

@@ -210,10 +210,7 @@ class Copier(Workload):
             is_committed = False
             while not is_committed:
                 is_committed = self._transactor.run([Record(0, str(next(self.numbers)), row.value) for row in rows], **consumed)
-        except ClientError as error:
-            if "send_offsets_to_transaction hangs" in str(error):
-                self.hangs += 1
-                self.context.timeline.note("    librdkafka has ignored its timeout in send_offsets_to_transaction")
+        except ClientError:
             self._transactor.producer.close()
             self._consumer.close()
             raise

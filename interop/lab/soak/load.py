@@ -39,8 +39,6 @@ class Workload:
         self.producer = context.client(self.library, "producer", dict(self.producer_settings))
         self.numbers = itertools.count()
         self.acknowledged = 0
-        # Calls that the library has not ended at their own timeout. They are no evidence against the cluster's health.
-        self.hangs = 0
         context.create(self.topic, self.partitions, dict(self.topic_settings))
         self.prepare()
 
@@ -112,9 +110,9 @@ class Load:
         self._wait(what, lambda name: self._steps[name] <= before[name])
 
     def progress(self) -> dict[str, int]:
-        """The completed steps and the hangs of each client that has more to do."""
+        """The completed steps of each client that has more to do."""
         with self._lock:
-            writers = {it.name: self._steps[it.name] + it.hangs for it in self._workloads if not self._is_paused or it.name in self._writing}
+            writers = {it.name: self._steps[it.name] for it in self._workloads if not self._is_paused or it.name in self._writing}
         return writers | {f"{it.name} (consumer)": count for it in self._workloads if (count := it.consumed()) is not None}
 
     def pause(self) -> None:

@@ -163,3 +163,12 @@ fn a_login_leaves_the_budget_before_the_next_request_starts() {
     first.send(OTHER, Verb::ParkBriefly, "served");
     first.expect_answer("expired");
 }
+
+#[test]
+fn a_silent_connection_is_checked_at_the_time_that_the_service_has_set() {
+    let bench = Bench::new();
+    let mut client = bench.connect();
+    client.send(OTHER, Verb::CheckAfter, "5");
+    client.expect("5");
+    client.expect_end();
+}

@@ -28,6 +28,8 @@ pub(crate) enum Verb {
     LoginBytes,
     /// Has the connection closed after the text's number of milliseconds.
     CloseAfter,
+    /// Has the connection checked after the text's number of milliseconds. The check closes it.
+    CheckAfter,
     /// Mutes the connection for the text's number of milliseconds.
     Mute,
     /// As `Last`, and lingers for the text's number of milliseconds.
@@ -61,6 +63,7 @@ const VERBS: [Verb; 20] = [
     Verb::LimitFrames,
     Verb::LoginBytes,
     Verb::CloseAfter,
+    Verb::CheckAfter,
     Verb::Mute,
     Verb::Linger,
     Verb::Block,
@@ -149,11 +152,12 @@ impl Service for Script {
                 let next = self.prepared.lock().expect("no panic").pop_front();
                 Reply::Ready(next.expect("a frame"))
             }
-            Verb::LimitFrames | Verb::CloseAfter | Verb::Mute => {
+            Verb::LimitFrames | Verb::CloseAfter | Verb::CheckAfter | Verb::Mute => {
                 let time = self.now() + Duration::from_millis(text.parse().expect("a number"));
                 match verb {
                     Verb::LimitFrames => connection.set_request_max_bytes(text.parse().ok()),
                     Verb::CloseAfter => connection.set_close_at(Some(time)),
+                    Verb::CheckAfter => connection.set_check_at(Some(time)),
                     _ => connection.mute_until(time),
                 }
                 Reply::Ready(answer(text.as_bytes()))
@@ -206,6 +210,10 @@ impl Service for Script {
 
     fn may_delay_parked(&self, _: &Parked) -> bool {
         true
+    }
+
+    fn check(&self, connection: &mut ConnectionContext<Self::Session>) {
+        connection.set_close_at(Some(self.now()));
     }
 
     fn closed(&self, _: &mut ConnectionContext<RequestToken>, parked: Vec<Parked>) {

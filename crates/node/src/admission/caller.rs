@@ -11,8 +11,9 @@ use std::{
 
 use ottla_security::{Identity, quota::Client};
 use ottla_types::Mono;
+use parking_lot::Mutex;
 
-use super::{ConnectionFacts, Throttle};
+use super::{ConnectionFacts, OffsetsCall, Throttle};
 
 static ANONYMOUS: LazyLock<Identity> = LazyLock::new(Identity::anonymous);
 
@@ -28,6 +29,8 @@ pub struct Caller<'a> {
     pub(crate) throttle: Option<&'a Throttle>,
     /// The flag behind [`Session::is_internal_request`](crate::Session::is_internal_request).
     pub(crate) is_internal: Option<&'a AtomicBool>,
+    /// Set if the client is librdkafka.
+    pub(crate) offsets_call: Option<&'a Mutex<Option<OffsetsCall>>>,
 }
 
 impl<'a> Caller<'a> {
@@ -39,6 +42,7 @@ impl<'a> Caller<'a> {
             identity,
             throttle: None,
             is_internal: None,
+            offsets_call: None,
         }
     }
 
@@ -57,6 +61,12 @@ impl<'a> Caller<'a> {
     pub(crate) fn set_internal(self, is_internal: bool) {
         if let Some(flag) = self.is_internal {
             flag.store(is_internal, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn set_offsets_call(self, call: Option<OffsetsCall>) {
+        if let Some(current) = self.offsets_call {
+            *current.lock() = call;
         }
     }
 

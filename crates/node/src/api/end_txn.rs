@@ -17,6 +17,7 @@ const BUMPS_EPOCH: i16 = 5;
 const KNOWS_FENCED: i16 = 2;
 
 pub(crate) fn handle(call: &mut Call<'_>, request: EndTxnRequest<'_>) -> Reply {
+    call.connection.set_offsets_call(None);
     let admitted = call.access().transactional_id(&*request.transactional_id);
     if admitted.is_ok() {
         call.node.keep_producer_ids(call.out);

@@ -81,6 +81,7 @@ impl Node {
             fetch_sessions: _,
             controller_replies: _,
             verdicts: _,
+            coordinator_moves: _,
             random: _,
             loggers: _,
             quotas: _,

@@ -1,6 +1,7 @@
 //! Transactions from the first request of a producer to what consumers read, on one node.
 
 mod holds;
+mod librdkafka;
 
 use std::{sync::Arc, time::Duration};
 
