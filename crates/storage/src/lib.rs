@@ -156,8 +156,8 @@ pub use log::{
 };
 #[doc(hidden)]
 pub use log::{
-    ConsumerRead, DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, last_empty_batch,
-    suspicions, without_empty_batches,
+    ConsumerRead, DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, is_empty_batch,
+    last_empty_batch, suspicions, without_empty_batches,
 };
 // Re-exports, so that programs need only this crate.
 #[doc(inline)]

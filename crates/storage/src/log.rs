@@ -88,7 +88,7 @@ use producers::{ProducerTable, snapshot_offsets::Snapshots};
 use published::{Published, View};
 pub use read::{
     LogSlice,
-    consumer::{ConsumerRead, last_empty_batch, without_empty_batches},
+    consumer::{ConsumerRead, is_empty_batch, last_empty_batch, without_empty_batches},
 };
 pub(crate) use segment::Segment;
 use segment_list::ListState;

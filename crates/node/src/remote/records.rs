@@ -4,7 +4,9 @@ use std::{sync::Arc, task::Poll};
 
 use bytes::Bytes;
 use ottla_records::AnyHeader;
-use ottla_storage::{AbortedTransaction, Patch};
+use ottla_storage::{
+    AbortedTransaction, Patch, is_empty_batch, last_empty_batch, without_empty_batches,
+};
 use ottla_tiering::{FetchQuery, FetchedRecords, StoreErrorKind, StoreOutcome, StoreRequest};
 use ottla_types::{ErrorCode, Mono, Offset, RequestToken};
 
@@ -71,17 +73,22 @@ impl RemoteError {
 }
 
 impl RemoteLogs {
-    /// Returns the records at an offset between the log start and the local start, or starts to read them.
+    /// Returns the records at an offset between the log start and the local start, or starts to read them. Uploaded segments
+    /// are never healed, so their empty batches are left out, unless one ends the log.
     pub(crate) fn read(
         &self,
         now: Mono,
         partition: &Partition,
         mut read: RemoteRead,
     ) -> Result<Poll<RemoteRecords>, RemoteError> {
+        let mut skipped = None;
         loop {
             let end = partition.visible_end(read.bound);
             if read.offset >= end {
-                return Ok(Poll::Ready(RemoteRecords::default()));
+                return Ok(Poll::Ready(RemoteRecords {
+                    records: skipped.as_ref().map(last_empty_batch).unwrap_or_default(),
+                    ..RemoteRecords::default()
+                }));
             }
             if read.offset >= partition.log().local_start_offset() {
                 return Ok(Poll::Ready(RemoteRecords {
@@ -102,6 +109,13 @@ impl RemoteLogs {
                 State::Failed(kind) => return Err(self.error_of(*kind)),
             };
             fetched.records = from_offset(fetched.records, read.offset);
+            while let Ok(header) = AnyHeader::parse(&fetched.records)
+                && is_empty_batch(&header)
+                && header.last_offset() < end
+            {
+                fetched.records = fetched.records.slice(header.size_in_bytes()..);
+                skipped = Some(header);
+            }
             let records = fetched.within(read.max_bytes, end, read.min_one);
             entry.is_used |= records.len() == fetched.records.len();
             let examined_to = entry.examined_to;
@@ -117,7 +131,7 @@ impl RemoteLogs {
                 return self.start_fetch(now, partition, &read, (end, usize::MAX));
             };
             return Ok(Poll::Ready(RemoteRecords {
-                records,
+                records: without_empty_batches(records),
                 aborted,
                 continues_at: None,
             }));

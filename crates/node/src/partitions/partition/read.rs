@@ -3,8 +3,8 @@
 use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{AbortedTransaction, Log, Patch, ReadError, StorageError};
-use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, Saturate, WallMs};
+use ottla_storage::{AbortedTransaction, DamagedSegment, Log, Patch, ReadError, StorageError};
+use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, WallMs};
 use ottla_wire::Chunk;
 
 use super::Partition;
@@ -205,26 +205,34 @@ impl Partition {
             return Ok(outcome);
         }
         let offset = Offset(request.offset);
-        let read = log.read_to_send_within(
-            offset,
-            request.max_bytes,
-            outcome.visible_end,
-            request.min_one,
-            request.copy_bytes,
-        );
-        let chunk = match read {
-            Ok(chunk) => chunk,
+        let (max_bytes, end) = (request.max_bytes, outcome.visible_end);
+        let (min_one, copy_bytes) = (request.min_one, request.copy_bytes);
+        let read = match request.bound {
+            ReadBound::LogEnd => log
+                .read_to_send_within(offset, max_bytes, end, min_one, copy_bytes)
+                .map(|chunk| (chunk, None)),
+            bound => log
+                .read_for_consumer(offset, max_bytes, end, min_one, copy_bytes)
+                .map(|it| {
+                    (
+                        it.chunk,
+                        (bound == ReadBound::LastStable).then_some((it.offset, it.span)),
+                    )
+                }),
+        };
+        let (chunk, committed_read) = match read {
+            Ok(read) => read,
             Err(_) if self.is_remote(offset) => return left_to_store(outcome, request.bound),
-            Err(_) if self.is_lost(offset) => return Err(ErrorCode::CORRUPT_MESSAGE),
+            Err(ReadError::Storage(error)) => return Err(self.failed_at(offset, &error)),
             Err(error) => return Err(self.code_of(&error)),
         };
-        if request.bound == ReadBound::LastStable {
-            let aborted = log.aborted_transactions_read(offset, chunk.len().saturate());
+        if let Some((from, span)) = committed_read {
+            let aborted = log.aborted_transactions_read(from, span);
             // The segment may have left the disk since the read, with its transaction index.
             if self.is_remote(offset) {
                 return left_to_store(outcome, request.bound);
             }
-            outcome.aborted = aborted.map_err(|error| self.storage_failed(&error))?;
+            outcome.aborted = aborted.map_err(|error| self.failed_at(offset, &error))?;
         }
         outcome.size = chunk.len();
         if outcome.size > 0 {
@@ -285,6 +293,18 @@ impl Partition {
         self.progress.lock().lost = lost;
     }
 
+    /// The error code for a read at `offset`, which may have passed a gap and failed in a later segment.
+    fn failed_at(&self, offset: Offset, error: &StorageError) -> ErrorCode {
+        match self.is_lost(
+            error
+                .damaged_segment()
+                .map_or(offset, |base| base.max(offset)),
+        ) {
+            true => ErrorCode::CORRUPT_MESSAGE,
+            false => self.storage_failed(error),
+        }
+    }
+
     fn is_lost(&self, offset: Offset) -> bool {
         offset >= self.log().log_start_offset()
             && self
@@ -325,7 +345,7 @@ impl Partition {
             );
         }
         // Unlike `CORRUPT_MESSAGE`, this code leaves open that a repair brings the records back.
-        if log.is_replicated() || log.is_tiered() {
+        if may_become_readable(&log) {
             ErrorCode::KAFKA_STORAGE_ERROR
         } else {
             code
@@ -336,9 +356,7 @@ impl Partition {
     /// the records.
     pub(crate) fn may_recover_from(&self, code: ErrorCode) -> bool {
         let log = self.log();
-        code == ErrorCode::KAFKA_STORAGE_ERROR
-            && log.fault().is_none()
-            && (log.is_replicated() || log.is_tiered())
+        code == ErrorCode::KAFKA_STORAGE_ERROR && log.fault().is_none() && may_become_readable(&log)
     }
 
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be
@@ -407,6 +425,20 @@ impl Partition {
             .end_offset_for_epoch(epoch)
             .unwrap_or((LeaderEpoch(-1), Offset(-1))))
     }
+}
+
+/// Whether damage of the log may end by itself: another copy may have the records, or the log start is about to pass them.
+fn may_become_readable(log: &Log) -> bool {
+    let lacks_start = |it: &DamagedSegment| {
+        it.is_missing()
+            && it
+                .holes
+                .first()
+                .is_some_and(|it| it.start == log.log_start_offset())
+    };
+    log.is_replicated()
+        || log.is_tiered()
+        || log.damaged_segments().first().is_some_and(lacks_start)
 }
 
 /// The result of a read before the local start. A follower does not copy remote records, but starts after them.

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::log::{
     Log, Segment,
-    read::consumer::is_empty,
+    read::consumer::is_empty_batch,
     scan::{Scan, ScanError, ScannedBatch},
 };
 
@@ -43,7 +43,8 @@ impl Log {
         self.flush_closed_segments()?;
         let last_batches = LastBatches::of(&self.producers.lock());
         let is_surplus = |header: &AnyHeader| {
-            is_empty(header) && matches!(header, AnyHeader::V2(it) if !last_batches.contains(it))
+            is_empty_batch(header)
+                && matches!(header, AnyHeader::V2(it) if !last_batches.contains(it))
         };
         let mut removed = 0;
         for segment in segments {

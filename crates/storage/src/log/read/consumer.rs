@@ -38,21 +38,20 @@ enum Step {
 }
 
 /// Whether a batch has no records.
-pub(in crate::log) fn is_empty(header: &AnyHeader) -> bool {
+#[must_use]
+pub fn is_empty_batch(header: &AnyHeader) -> bool {
     matches!(header, AnyHeader::V2(it) if it.records_count() == 0 && it.size_in_bytes() == HEADER_LEN)
 }
 
-/// The whole batches of `records` that have a record, and the last empty batch if there is one. `records` is returned as it is
-/// if it has no empty batch.
+/// The whole batches of `records` that have a record, or `records` itself if it has no empty batch.
 #[must_use]
-pub fn without_empty_batches(records: Bytes) -> (Bytes, Option<AnyHeader>) {
+pub fn without_empty_batches(records: Bytes) -> Bytes {
     let batches = || any_batches(&records).map_while(Result::ok);
-    let Some(last) = batches().map(|it| it.header()).filter(is_empty).last() else {
-        return (records, None);
-    };
-    let kept = batches().filter(|it| !is_empty(&it.header()));
-    let kept = Vec::from_iter(kept.map(|it| it.bytes())).concat();
-    (kept.into(), Some(last))
+    if !batches().any(|it| is_empty_batch(&it.header())) {
+        return records;
+    }
+    let kept = batches().filter(|it| !is_empty_batch(&it.header()));
+    Vec::from_iter(kept.map(|it| it.bytes())).concat().into()
 }
 
 /// The empty batch with this header, which takes a consumer to the end of the log. A control batch becomes a plain one.
@@ -127,7 +126,7 @@ impl Log {
         let span: u64 = chunk.len().saturate();
         let bytes = extent.position..extent.position + span;
         let may_begin_empty = match &chunk {
-            Chunk::Bytes(data) => AnyHeader::parse(data).is_ok_and(|it| is_empty(&it)),
+            Chunk::Bytes(data) => AnyHeader::parse(data).is_ok_and(|it| is_empty_batch(&it)),
             Chunk::Range(_) => extent.first_size == Some(HEADER_BYTES),
         };
         if may_begin_empty && let Some(last) = segment.empty_run(extent, bytes.end, wanted)? {
@@ -147,7 +146,7 @@ impl Log {
             }
             Chunk::Range(_) => return Ok(Step::Send(chunk, span)),
         };
-        Ok(Step::Send(without_empty_batches(data).0.into(), span))
+        Ok(Step::Send(without_empty_batches(data).into(), span))
     }
 }
 
@@ -164,7 +163,7 @@ impl Segment {
         let mut last = None;
         while let Some(found) = scan.next()? {
             let position = found.position;
-            if !is_empty(&found.header) {
+            if !is_empty_batch(&found.header) {
                 return Ok(last.filter(|_| position + found.size() > read_end));
             }
             // Damaged offsets would make the read skip records.
@@ -188,7 +187,7 @@ impl Segment {
         let file = self.log()?;
         let mut scan = Scan::new(&*file, bytes.start, bytes.end);
         while let Some(found) = scan.next_intact()? {
-            if is_empty(&found.header) {
+            if is_empty_batch(&found.header) {
                 return Ok(true);
             }
         }
