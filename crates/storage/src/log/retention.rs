@@ -73,11 +73,10 @@ impl Log {
             return Ok(removed);
         }
         if let Ok(limit) = u64::try_from(config.retention_bytes) {
-            let mut excess = self.size().saturating_sub(limit);
+            let mut excess = self.size().checked_sub(limit);
             let too_large = self.count(high_watermark, |segment, _| {
-                let fits = excess >= segment.size() && excess > 0;
-                excess = excess.saturating_sub(segment.size());
-                Ok(fits)
+                excess = excess.and_then(|it| it.checked_sub(segment.size()));
+                Ok(excess.is_some())
             })?;
             self.remove_first(&mut flushing, now, &too_large, &mut removed)?;
         }
