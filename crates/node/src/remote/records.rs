@@ -50,7 +50,7 @@ pub(crate) struct RemoteRecords {
 /// The error of a remote read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum RemoteError {
-    /// The bucket or the catalogue is unavailable for now, or a repair is possible.
+    /// The bucket is unavailable, the catalogue does not list the segment yet, or a repair is possible.
     Outage(ErrorCode),
     /// Waiting is not known to help, as for a missing or damaged object.
     Other(ErrorCode),
@@ -254,11 +254,11 @@ impl RemoteLogs {
             None => Vec::new(),
         };
         let (Some(first), Some(last)) = (spans.first(), spans.last()) else {
-            return Err(RemoteError::Other(ErrorCode::REPLICA_NOT_AVAILABLE));
+            return Err(RemoteError::Outage(ErrorCode::REPLICA_NOT_AVAILABLE));
         };
         if depth == usize::MAX && last.offsets.end < local_start {
             // A gap in the catalogue may hide an abort.
-            return Err(RemoteError::Other(ErrorCode::REPLICA_NOT_AVAILABLE));
+            return Err(RemoteError::Outage(ErrorCode::REPLICA_NOT_AVAILABLE));
         }
         let mut query = FetchQuery::new(
             Arc::clone(&first.segment),
