@@ -169,6 +169,6 @@ fn a_silent_connection_is_checked_at_the_time_that_the_service_has_set() {
     let bench = Bench::new();
     let mut client = bench.connect();
     client.send(OTHER, Verb::CheckAfter, "5");
-    client.expect("5");
+    client.expect_answer("5");
     client.expect_end();
 }

@@ -105,7 +105,7 @@ impl Node {
         self.partitions.close_excess_files(directory);
     }
 
-    /// Applies retention in one log directory: rolls and deletes the segments that are due. Returns the first
+    /// Applies retention in one log directory: deletes the segments that are due. Returns the first
     /// error.
     ///
     /// # Errors

@@ -105,8 +105,13 @@ impl RemoteLogs {
             let mut fetched = match &entry.state {
                 State::Running(_) => return Ok(Poll::Pending),
                 State::Done(StoreOutcome::Fetched(fetched)) => fetched.clone(),
-                State::Done(_) => return Err(RemoteError::Other(ErrorCode::KAFKA_STORAGE_ERROR)),
-                State::Failed(kind) => return Err(self.error_of(*kind)),
+                State::Done(_)
+                | State::Failed(StoreErrorKind::NotFound | StoreErrorKind::Corrupt) => {
+                    return Err(RemoteError::Other(ErrorCode::KAFKA_STORAGE_ERROR));
+                }
+                State::Failed(_) => {
+                    return Err(RemoteError::Outage(ErrorCode::KAFKA_STORAGE_ERROR));
+                }
             };
             fetched.records = from_offset(fetched.records, read.offset);
             while let Ok(header) = AnyHeader::parse(&fetched.records)
@@ -135,16 +140,6 @@ impl RemoteLogs {
                 aborted,
                 continues_at: None,
             }));
-        }
-    }
-
-    fn error_of(&self, kind: StoreErrorKind) -> RemoteError {
-        let is_object_fault = matches!(kind, StoreErrorKind::NotFound | StoreErrorKind::Corrupt);
-        // A location without the cluster's marker, such as an empty mount point, lacks every object.
-        if is_object_fault && self.bucket.lock().problem.is_none() {
-            RemoteError::Other(ErrorCode::KAFKA_STORAGE_ERROR)
-        } else {
-            RemoteError::Outage(ErrorCode::KAFKA_STORAGE_ERROR)
         }
     }
 

@@ -43,7 +43,10 @@ fn run_tasks(node: &mut TestNode, round: usize) -> Result<(), Box<dyn std::error
         // A real node does not flush logs as small as these for a checkpoint either.
         let written =
             node.in_each_directory(|node, now, id, out| node.checkpoint(now, id, u64::MAX, out));
-        let retained = node.in_each_directory(ottla_node::Node::apply_retention);
+        let retained = node.in_each_directory(|node, now, id, out| {
+            node.expire_producers(now, id);
+            node.apply_retention(now, id, out)
+        });
         let removed = node.remove_deleted();
         written.and(removed)?;
         retained?;

@@ -181,7 +181,7 @@ fn an_outage_of_the_store_delays_only_remote_reads() {
 }
 
 #[test]
-fn a_missing_object_is_an_error_unless_the_whole_bucket_is_missing() {
+fn a_missing_object_is_an_error() {
     let mut script = Script::with_remote_records(&[]);
     let lost = script.segments(T, SegmentState::CopyFinished).remove(0);
     let deletion = StoreCall::new(0, StoreRequest::Delete(lost));
@@ -190,8 +190,4 @@ fn a_missing_object_is_an_error_unless_the_whole_bucket_is_missing() {
         script.fetch(T, 0).error_code,
         ErrorCode::KAFKA_STORAGE_ERROR
     );
-    let node = script.node(1);
-    node.node()
-        .report_bucket(node.now(), Some("no marker".into()));
-    script.check_outage(T);
 }
