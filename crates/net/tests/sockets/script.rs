@@ -52,7 +52,7 @@ pub(crate) enum Verb {
     HoldOthers,
 }
 
-const VERBS: [Verb; 20] = [
+const VERBS: [Verb; 21] = [
     Verb::Echo,
     Verb::NoReply,
     Verb::Last,
