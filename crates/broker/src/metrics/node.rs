@@ -27,8 +27,13 @@ pub(super) fn collect_broker(out: &mut Collector<'_>, node: &Snapshot) {
     let scrape = &mut *out.scrape;
     collect_groups(scrape, &node.groups);
     collect_dead_letters(scrape, &node.dead_letters);
+    // kafka-go sends no client id by default. A series that began with its first loss would show no increase.
+    if !node.dropped_writes.contains_key("") {
+        scrape.add(&requests::DROPPED_WRITES, &[""], 0_u64);
+    }
     for (client_id, count) in &node.dropped_writes {
-        scrape.add(&requests::DROPPED_WRITES, &[client_id], *count);
+        let client_id = ottla_types::text::Escaped(client_id).to_string();
+        scrape.add(&requests::DROPPED_WRITES, &[&client_id], *count);
     }
     scrape.set(&dead_letters::STORED, node.stored_dead_letters);
     scrape.set(&replicas::OFFLINE_REPLICAS, node.offline_replicas);

@@ -68,8 +68,8 @@ impl<'a> ProduceState<'a> {
             None => topic.name.to_string(),
         };
         let cause = format!(
-            "a request was refused with {}, which closes the connection",
-            refused.error_code
+            "a request was refused with {}, which closes the connection from {}",
+            refused.error_code, call.connection.peer
         );
         let dropped = &call.node.partitions().dropped_writes;
         dropped.note(
