@@ -30,6 +30,22 @@ pub(crate) const INCOMPLETE: &str = "ottla.incomplete";
 /// list delete such a file when they open the log, before they change any segment.
 pub(crate) const SEGMENT_LIST: &str = "09223372036854775807.index.cleaned";
 
+/// The end of the name of the marker beside an empty segment that stands for a missing one. It outlasts the segment list.
+const MISSING: &str = ".log.missing";
+
+/// The path of the marker for the missing segment at `base`.
+pub(crate) fn missing_marker(dir: &Path, base: i64) -> PathBuf {
+    dir.join(format!("{base:020}{MISSING}"))
+}
+
+/// The base offset, if this is the name of a marker for a missing segment.
+pub(crate) fn parse_missing_marker(name: &str) -> Option<i64> {
+    name.strip_suffix(MISSING)
+        .filter(|it| it.len() == 20)?
+        .parse()
+        .ok()
+}
+
 /// The files of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {

@@ -22,6 +22,8 @@ use crate::{
 
 /// The time after which healing gives way to compaction.
 const HEALING_TURN: Duration = Duration::from_secs(1);
+/// The most bytes per second for the healing of one thread. Nobody has asked for it, and the cleaner has no limit by default.
+const HEALING_RATE: f64 = 32.0 * 1024.0 * 1024.0;
 
 /// Starts the threads, and one more that restarts them when the settings change. A log whose compaction is interrupted
 /// remains as it was.
@@ -197,7 +199,11 @@ impl CleanerThread {
     /// Heals logs for about [`HEALING_TURN`]. Returns whether there may be more.
     fn heal_some(&self) -> bool {
         let begun = self.clock.mono();
-        let mut pace = |bytes| pace(&self.node, self.clock, &self.rate, &self.stopped, bytes);
+        let (own_rate, own_limit) = (Rate::default(), || (self.clock.mono(), HEALING_RATE));
+        let mut pace = |bytes| {
+            pace(&self.node, self.clock, &self.rate, &self.stopped, bytes)
+                && own_rate.pace(bytes, own_limit, |pause| wait(&self.stopped, pause))
+        };
         for partition in self.node.unhealed() {
             if !wait(&self.stopped, Duration::ZERO) {
                 break;

@@ -638,11 +638,11 @@ impl Partition {
         Ok(self.log().log_start_offset())
     }
 
-    /// Deletes segments by the retention settings.
+    /// Deletes segments by the retention settings, and lists the new ones.
     pub(crate) fn apply_retention(&self, now: Now) -> Result<(), StorageError> {
         self.log().apply_retention(now, self.high_watermark())?;
         self.log().delete_pending(now)?;
-        Ok(())
+        self.log().complete_list()
     }
 }
 

@@ -209,13 +209,6 @@ impl Log {
         live.any(|it| it.marks.has(Mark::Short))
     }
 
-    /// Writes the marks of the segments that the cleaner has left unchanged.
-    fn store_marks(&self) -> Result<(), StorageError> {
-        let flushing = self.flushing.lock();
-        self.status.check_open()?;
-        Ok(self.update_list(&flushing)?)
-    }
-
     /// Forgets how far the log was truncated since the last compaction: that part is clean again.
     fn note_cleaned(&self, cuts: u64) {
         let _flushing = self.flushing.lock();

@@ -177,7 +177,15 @@ impl Log {
             {
                 return Ok(Vec::new());
             }
-            aborted_in(view, offset, end_of_read(view, offset, size)?)
+            let (first, end) = (view.floor(offset), end_of_read(view, offset, size)?);
+            if view
+                .segments
+                .get(first)
+                .is_some_and(|it| it.marks.has(Mark::Short))
+            {
+                view.check_ended_before((offset, end), first)?;
+            }
+            aborted_in(view, offset, end)
         })
     }
 }
@@ -200,7 +208,8 @@ fn aborted_in(
 ) -> Result<Vec<AbortedTransaction>, StorageError> {
     let mut found = Vec::new();
     for (index, segment) in view.segments.iter().enumerate().skip(view.floor(start)) {
-        if segment.marks.has(Mark::Short) {
+        // Replicas with holes in the same segment must still be able to repair each other.
+        if segment.marks.has(Mark::Short) && start.0 < segment.base() {
             view.check_ended_before((start, end), index)?;
         }
         let entries = segment.aborted_transactions();

@@ -104,8 +104,11 @@ impl Cut {
 /// The ways of opening a log.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum OpenMode {
-    Plain,
-    Tiered,
+    /// The log has no other replica. `committed` is its stored high watermark, or 0.
+    Sole {
+        is_tiered: bool,
+        committed: Offset,
+    },
     Replica(ReplicaState),
     Unlisted,
 }
@@ -130,7 +133,7 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, OpenMode::Plain)
+        Self::open_sole(fs, dir, config.into(), start, (false, Offset(0)))
     }
 
     /// Like [`open`](Self::open), without a segment list. For the metadata log, whose owner checks and moves the files itself.
@@ -161,7 +164,32 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, OpenMode::Tiered)
+        Self::open_sole(fs, dir, config.into(), start, (true, Offset(0)))
+    }
+
+    /// Opens a log without other replicas. If its last segments are missing, it ends no earlier than at the stored high
+    /// watermark `committed`.
+    ///
+    /// # Errors
+    /// The errors of [`open`](Self::open).
+    #[doc(hidden)]
+    pub fn open_sole(
+        fs: Arc<dyn FileSystem>,
+        dir: PathBuf,
+        config: Arc<LogConfig>,
+        start: OpenState,
+        (is_tiered, committed): (bool, Offset),
+    ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_as(
+            fs,
+            dir,
+            config,
+            start,
+            OpenMode::Sole {
+                is_tiered,
+                committed,
+            },
+        )
     }
 
     pub(super) fn open_as(
@@ -171,10 +199,13 @@ impl Log {
         start: OpenState,
         mode: OpenMode,
     ) -> Result<(Self, Recovered), StorageError> {
-        let (is_tiered, replica) = match mode {
-            OpenMode::Plain | OpenMode::Unlisted => (false, None),
-            OpenMode::Tiered => (true, None),
-            OpenMode::Replica(replica) => (replica.is_tiered, Some(replica)),
+        let (is_tiered, committed, replica) = match mode {
+            OpenMode::Unlisted => (false, Offset(0), None),
+            OpenMode::Sole {
+                is_tiered,
+                committed,
+            } => (is_tiered, committed, None),
+            OpenMode::Replica(it) => (it.is_tiered, it.committed, Some(it)),
         };
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
@@ -200,6 +231,7 @@ impl Log {
                 (_, checksum) => checksum.map_or(ListState::Absent, ListState::Written),
             },
             has_lost_unknown_end: false,
+            fileless: BTreeSet::new(),
             quarantined: Vec::new(),
             has_quarantined: false,
             names_dirty: listing.is_dirty,
@@ -227,7 +259,7 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
-        opening.replace_missing()?;
+        opening.replace_missing(committed)?;
         opening.open_segments()?;
         opening.judge_end()?;
         opening.note_missing()?;
@@ -283,6 +315,8 @@ pub(super) struct Opening {
     pub(super) has_quarantined: bool,
     /// Whether the active segment is missing, and it is unknown where it ended.
     pub(super) has_lost_unknown_end: bool,
+    /// The missing segments whose placeholders could not be created.
+    fileless: BTreeSet<i64>,
     list_state: ListState,
     pub(super) names_dirty: bool,
     is_new_dir: bool,

@@ -14,6 +14,7 @@ use super::{
     append::scan_failed,
     scan::{Scan, ScanError},
     segment::Segment,
+    segment_list::Mark,
 };
 use crate::{
     fault::Fault,
@@ -145,10 +146,13 @@ impl Log {
             return Ok(timestamp);
         }
         let path = segment.path(Kind::Log);
-        let metadata = self.fs.metadata(&path);
-        Ok(metadata
-            .map_err(|error| Fault::new("read", &path, error))?
-            .modified_ms)
+        match self.fs.metadata(&path) {
+            Ok(metadata) => Ok(metadata.modified_ms),
+            Err(error) if error.kind() == ErrorKind::NotFound && segment.marks.has(Mark::Short) => {
+                Ok(segment.created_ms())
+            }
+            Err(error) => Err(Fault::new("read", &path, error).into()),
+        }
     }
 
     fn remove_first(
@@ -303,7 +307,7 @@ impl Log {
                 self.sync_names()?;
             }
         }
-        Ok(())
+        self.unmark_missing(segment)
     }
 
     /// Renames a file that is to be unlinked later, and returns its new name; `None` if it is gone. If

@@ -19,7 +19,7 @@ use file::ListEntry;
 pub(super) use marks::{Mark, Marks};
 use ottla_records::crc32c;
 
-use super::{Flushing, Log, Segment};
+use super::{Flushing, Log, Segment, StorageError};
 use crate::{fault::Fault, file_names::SEGMENT_LIST};
 
 /// The state of a log's list file.
@@ -49,6 +49,33 @@ impl Log {
         let flushing = self.flushing.lock();
         self.list_durable(&flushing, &self.view().segments)?;
         self.update_list(&flushing)
+    }
+
+    /// Syncs and lists the closed segments that no flush has reached, and repeats a write of the list that has failed.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn complete_list(&self) -> Result<(), StorageError> {
+        let view = self.view();
+        let Some(last_closed) = view.segments.iter().rev().nth(1) else {
+            return Ok(());
+        };
+        if !last_closed.marks.has(Mark::Listed) {
+            self.flush_closed_segments()?;
+        }
+        let state = *self.list.lock();
+        match state {
+            ListState::Absent | ListState::Unknown => self.store_marks(),
+            ListState::Disabled | ListState::Written(_) => Ok(()),
+        }
+    }
+
+    /// Like [`Self::update_list`], for a caller that holds no lock.
+    pub(super) fn store_marks(&self) -> Result<(), StorageError> {
+        let flushing = self.flushing.lock();
+        self.status.check_open()?;
+        Ok(self.update_list(&flushing)?)
     }
 
     /// Creates the list when the log gets its second segment. The name of the first one must be durable.
@@ -160,13 +187,14 @@ impl Log {
         if [ListState::Disabled, new].contains(state) {
             return Ok(());
         }
-        *state = ListState::Unknown;
+        let has_failed_before = std::mem::replace(state, ListState::Unknown) == ListState::Unknown;
         let written = match new {
             ListState::Absent => self.remove_if_there(&self.dir.join(SEGMENT_LIST)),
             _ => file::write(&*self.fs, &self.dir, &text).map_err(|error| self.list_failed(error)),
         };
         match written {
             Ok(()) => *state = new,
+            Err(fault) if fault.is_shortage() && has_failed_before => {}
             Err(fault) if fault.is_shortage() => tracing::warn!(
                 "Cannot update the segment list of {}: {}. The loss of a new segment may go unnoticed",
                 self.dir.display(),

@@ -130,17 +130,9 @@ impl Directories {
                     };
                     return Log::open_replica(&self.fs, &found.path, config, start, replica);
                 }
-                let open = if replica.is_tiered {
-                    Log::open_tiered
-                } else {
-                    Log::open
-                };
-                open(
-                    Arc::clone(&self.fs),
-                    found.path.clone(),
-                    Arc::clone(config),
-                    start,
-                )
+                let (fs, path) = (Arc::clone(&self.fs), found.path.clone());
+                let known = (replica.is_tiered, high_watermark);
+                Log::open_sole(fs, path, Arc::clone(config), start, known)
             };
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();

@@ -279,8 +279,8 @@ impl Partition {
                 true if patch.offsets.end > log.log_end_offset() => {
                     log.quarantined_aborts(&patch.offsets)?
                 }
-                true => Some(log.aborted_transactions(patch.offsets.start, patch.offsets.end)?),
-                false => Some(Vec::new()),
+                false if !log.is_tiered() => Some(Vec::new()),
+                _ => Some(log.aborted_transactions(patch.offsets.start, patch.offsets.end)?),
             };
             Ok(aborted.map(|it| (patch, it)))
         });
@@ -293,13 +293,12 @@ impl Partition {
         self.progress.lock().lost = lost;
     }
 
-    /// The error code for a read at `offset`, which may have passed a gap and failed in a later segment.
+    /// The error code for a read at `offset`, which may have failed at a later hole: after a gap, or in search of a marker.
     fn failed_at(&self, offset: Offset, error: &StorageError) -> ErrorCode {
-        match self.is_lost(
-            error
-                .damaged_segment()
-                .map_or(offset, |base| base.max(offset)),
-        ) {
+        let segments = self.log().damaged_segments().into_iter();
+        let failed = segments.filter(|it| Some(it.base()) == error.damaged_segment());
+        let hole = failed.flat_map(|it| it.holes).find(|it| it.end > offset);
+        match self.is_lost(hole.map_or(offset, |it| it.start.max(offset))) {
             true => ErrorCode::CORRUPT_MESSAGE,
             false => self.storage_failed(error),
         }

@@ -3,7 +3,7 @@
 use std::{ops::Range, sync::Arc, time::Duration};
 
 use ottla_types::{Mono, Offset};
-use tracing::{debug, error};
+use tracing::{error, warn};
 
 use crate::{
     health::{Problem, Severity},
@@ -34,19 +34,18 @@ impl HostedPartitions {
         }
         if let Err(code) = partition.raise_start(Some(end)) {
             // The next attempt to repair the segment tries again.
-            return debug!(
-                "The start of {} cannot move to {end} yet: {code}",
+            return warn!(
+                "The first segments of {} are lost, but its start cannot move to {end} yet: {code}",
                 partition.name()
             );
         }
         error!(
-            "Offsets {start} to {} of {} are lost: their segment files are missing, and no other copy has them. The log now \
+            "Offsets {start} to {} of {} are lost: their segment files are missing, and no other replica has them. The log now \
              starts at offset {end}.",
             end.plus(-1),
             partition.name()
         );
         partition.store_start(out);
-        partition.wake_all(out);
         let losses = &mut self.scrubber.state.lock().lost_starts;
         let earlier = losses
             .get(&partition.id())
@@ -93,7 +92,7 @@ impl HostedPartitions {
                 ),
             };
             let text = format!(
-                "Offsets {} to {} of {} are lost{others}. Their segment files were missing, and no other copy had them, so \
+                "Offsets {} to {} of {} are lost{others}. Their segment files were missing, and no other replica had them, so \
                  the log now starts after them. Restore them from a backup if you need them. This report ends after 24 \
                  hours, or when the broker restarts.",
                 loss.offsets.start,

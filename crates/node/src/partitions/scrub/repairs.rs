@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
 
-use ottla_storage::{CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId};
+use ottla_storage::{
+    AbortedTransaction, CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId,
+};
 use ottla_types::{Mono, Now, Offset, Saturate};
 use tracing::{debug, error, info, warn};
 
@@ -46,6 +48,8 @@ pub(crate) struct Fetchings {
     pub(crate) segment: DamagedSegment,
     /// In offset order.
     pub(crate) patches: Vec<Patch>,
+    /// The aborted transactions that the copies have named with the patches.
+    pub(crate) aborted: Vec<AbortedTransaction>,
     /// The copies that have contributed.
     pub(crate) sources: BTreeSet<String>,
     /// Whether a replica with committed records on both sides of an unexplained gap has that gap too.
@@ -253,7 +257,7 @@ impl HostedPartitions {
                 repair.given_up = repair.lost.iter().filter(is_given_up).cloned().collect();
                 repair.not_before = Mono(0);
                 warn!(
-                    "Giving up the lost offsets {} of {}, as requested.",
+                    "Giving up the lost offsets {} of {}, as requested. A transaction whose marker was among them may count as committed.",
                     describe(&repair.given_up),
                     partition.name()
                 );
@@ -339,7 +343,10 @@ impl HostedPartitions {
         if fetched.has_all_answers {
             let before =
                 self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
-            if !without(&missing, &before).is_empty() {
+            // The log start passes these, which is reported then.
+            let is_lost_start = segment.is_missing()
+                && matches!(&missing[..], [it] if it.start == log.log_start_offset());
+            if !without(&missing, &before).is_empty() && !(is_lost_start && partition.is_led()) {
                 error!(
                     "No replica has offsets {} of {name}, so reads there fail. See 'Damaged records' in operate/disks.md.",
                     describe(&missing)
@@ -361,7 +368,7 @@ impl HostedPartitions {
             return false;
         }
         let outcome = self.rewrite_segment(partition, base, || {
-            log.patch_segment(now, segment, &fetched.patches)
+            log.patch_segment_with(now, segment, &fetched.patches, &fetched.aborted)
         });
         match &outcome {
             Ok(_)

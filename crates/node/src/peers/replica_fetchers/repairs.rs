@@ -291,6 +291,7 @@ impl Attempt {
         let fetched = segment.map(|segment| Fetchings {
             segment,
             patches: Vec::new(),
+            aborted: Vec::new(),
             sources: BTreeSet::new(),
             is_gap_shared: false,
             are_epochs_wrong: false,
@@ -451,6 +452,7 @@ fn add_patch(
     };
     let end = patch.offsets.end;
     fetched.patches.push(patch);
+    fetched.aborted.extend(&offer.aborted);
     fetched.patches.sort_by_key(|it| it.offsets.start);
     fetched.sources.insert(source.to_owned());
     Ok(end)

@@ -20,6 +20,9 @@ use crate::log::{
     scan::{Scan, ScanError, ScannedBatch},
 };
 
+/// The bytes after which a call begins no further segment, so that a large log does not hold up compaction.
+const STEP_BYTES: u64 = 64 << 20;
+
 #[doc(hidden)]
 impl Log {
     /// Whether [`Self::heal`] has work to do. Reads no file.
@@ -28,7 +31,7 @@ impl Log {
     }
 
     /// Removes the empty batches of closed segments, except those that hold the state of a producer. Returns their number.
-    /// Must not overlap with [`Self::clean`].
+    /// A large log needs several calls. Must not overlap with [`Self::clean`].
     ///
     /// # Errors
     /// The errors of [`Self::clean`].
@@ -46,8 +49,12 @@ impl Log {
             is_empty_batch(header)
                 && matches!(header, AnyHeader::V2(it) if !last_batches.contains(it))
         };
-        let mut removed = 0;
+        let (mut removed, mut read) = (0, 0);
         for segment in segments {
+            if read >= STEP_BYTES {
+                break;
+            }
+            read += segment.size();
             let mut surplus = 0;
             self.for_each_batch(&segment, throttle, |_, found| {
                 surplus += u64::from(is_surplus(&found.header));
@@ -71,18 +78,18 @@ impl Log {
         Ok(removed)
     }
 
-    /// The closed segments that may have surplus empty batches. A segment waits until a committed batch follows it, since its
-    /// last batch holds the end of the log until then.
+    /// The closed segments that may have surplus empty batches. A segment waits until a stable batch follows it, since its
+    /// last batch takes consumers to the end of the log until then.
     fn unhealed(&self, high_watermark: Offset) -> Vec<Arc<Segment>> {
         // An uploaded segment must stay equal to its local copy.
         if self.is_tiered() {
             return Vec::new();
         }
-        let view = self.view();
+        let (view, stable) = (self.view(), self.last_stable_offset(high_watermark));
         let closed = view.segments.iter().zip(view.segments.iter().skip(1));
         closed
             .skip(view.floor(self.local_start_offset()))
-            .filter(|(it, next)| !it.marks.is_healed_from(0) && next.base() < high_watermark.0)
+            .filter(|(it, next)| !it.marks.is_healed_from(0) && next.base() < stable.0)
             .map(|(it, _)| Arc::clone(it))
             .collect()
     }

@@ -84,6 +84,7 @@ impl Log {
         }
         new.segment.unpin();
         self.update_list(&flushing)?;
+        self.unmark_missing(first)?;
         if let Some(last) = flushing.snapshots.last() {
             self.drop_stray_snapshots(&mut flushing, last)?;
         }

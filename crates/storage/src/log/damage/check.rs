@@ -112,11 +112,9 @@ impl SegmentCheck {
 
     fn finish(&mut self, log: &Log) {
         let gap = self.walk.offsets.clone();
-        let is_short =
-            self.segment.marks.has(Mark::Short) || self.is_closed && self.walk.file.is_missing();
+        let is_short = self.segment.marks.has(Mark::Short);
         let is_compacted = log.config().compact || self.segment.marks.has(Mark::Compacted);
-        let had_batches = self.segment.marks.has(Mark::Short) && !gap.is_empty();
-        if had_batches || self.positions.has_entry_in(&gap) {
+        if is_short && !gap.is_empty() || self.positions.has_entry_in(&gap) {
             self.add(Hole {
                 bytes: self.walk.bytes.clone(),
                 offsets: gap.clone(),

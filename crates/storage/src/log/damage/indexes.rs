@@ -16,7 +16,7 @@ use crate::{
     file_names::Kind,
     fs::File,
     log::{
-        Log, Segment,
+        AbortedTransaction, Log, Segment,
         append::marker_of,
         index::{Entry, OffsetEntry, SparseIndex, TimeEntry, TxnEntry},
         producers::snapshot,
@@ -194,6 +194,15 @@ impl Aborts {
                 0
             },
             is_compacted: log.config().compact || segment.marks.has(Mark::Compacted),
+        }
+    }
+
+    /// Adds the transactions among `aborted` that began before the segment at `base`, for lack of its snapshot.
+    pub(super) fn inherit(&mut self, base: Offset, aborted: &[AbortedTransaction]) {
+        for it in aborted.iter().filter(|it| it.first_offset < base) {
+            self.inherited
+                .entry(it.producer_id.0)
+                .or_insert(it.first_offset.0);
         }
     }
 

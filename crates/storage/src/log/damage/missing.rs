@@ -1,31 +1,66 @@
-//! The transactions around a missing segment, whose transaction index and producer snapshot are usually missing too.
+//! A missing segment while it waits for its repair. Its transaction index and producer snapshot are usually missing too.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_records::{AnyBatch, AnyHeader, any_batches};
 use ottla_types::Offset;
 
-use super::{Patch, missing_at};
-use crate::log::{
-    CleanError, Log, Segment, StorageError, View,
-    append::{marker_of, scan_failed},
-    scan::{Scan, ScanError},
-    segment_list::Mark,
+use super::{Patch, missing_at, tolerant::TolerantFile};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    log::{
+        CleanError, Log, Segment, StorageError, View,
+        append::{marker_of, scan_failed},
+        scan::{Scan, ScanError},
+        segment_list::Mark,
+    },
 };
 
+impl Segment {
+    /// Lets an empty segment be read although it has no file.
+    pub(in crate::log) fn do_without_file(&self) {
+        self.pin_as(vec![(Kind::Log, Arc::new(TolerantFile::missing()))]);
+    }
+}
+
 impl View {
-    /// Fails if a transaction with records in `[start, end)` is still open at the missing segment with the index `missing`. Its
+    /// Fails if a transaction with records in `[start, end)` is still open at the hole in the segment with the index `missing`. Its
     /// abort marker may be there, and its records would pass for committed ones.
     pub(in crate::log) fn check_ended_before(
         &self,
         (start, end): (Offset, Offset),
         missing: usize,
     ) -> Result<(), StorageError> {
+        let Some(short) = self.segments.get(missing) else {
+            return Ok(());
+        };
+        let hole = short.health.next_hole(start);
+        if hole.is_none() && short.health.findings().is_some() {
+            return Ok(());
+        }
+        let hole_position = hole.map_or_else(|| short.size(), |(position, _)| position);
+        let undecided = || scan_failed(short, missing_at(hole_position));
+        // The caller asks about remote records only if one of their transactions is still open.
+        if self.segments.first().is_some_and(|it| start.0 < it.base()) {
+            return Err(undecided());
+        }
         let mut open = BTreeSet::new();
-        for segment in self.segments.iter().take(missing).skip(self.floor(start)) {
+        for segment in self
+            .segments
+            .iter()
+            .take(missing + 1)
+            .skip(self.floor(start))
+        {
             let mut are_all_ended = || {
                 let file = segment.log()?;
-                let mut scan = Scan::new(&*file, segment.floor_position(start.0)?, segment.size());
+                let is_short = segment.base() == short.base();
+                let size = if is_short {
+                    hole_position
+                } else {
+                    segment.size()
+                };
+                let mut scan = Scan::new(&*file, segment.floor_position(start.0)?, size);
                 while let Some(found) = scan.next()? {
                     let AnyHeader::V2(header) = found.header else {
                         continue;
@@ -46,14 +81,23 @@ impl View {
                 break;
             }
         }
-        match self.segments.get(missing) {
-            Some(segment) if !open.is_empty() => Err(scan_failed(segment, missing_at(0))),
-            _ => Ok(()),
+        if open.is_empty() {
+            Ok(())
+        } else {
+            Err(undecided())
         }
     }
 }
 
 impl Log {
+    /// Removes the marker of a missing segment that was repaired or deleted.
+    pub(in crate::log) fn unmark_missing(&self, segment: &Segment) -> Result<(), Fault> {
+        if !segment.marks.has(Mark::Short) {
+            return Ok(());
+        }
+        self.remove_if_there(&file_names::missing_marker(&self.dir, segment.base()))
+    }
+
     /// Rebuilds the producer snapshot at a missing segment before `patches` fill it. The segment's transaction index takes the
     /// first offsets of the transactions that began earlier from it.
     pub(super) fn restore_snapshot_at(

@@ -185,6 +185,21 @@ impl Log {
         damaged: &DamagedSegment,
         patches: &[Patch],
     ) -> Result<bool, CleanError> {
+        self.patch_segment_with(now, damaged, patches, &[])
+    }
+
+    /// Like [`Self::patch_segment`]. `aborted` are the other replicas' aborted transactions in the patches. Only they tell where
+    /// a transaction began if the segment is missing, and the earlier ones are only in the remote store.
+    ///
+    /// # Errors
+    /// The errors of [`Self::patch_segment`].
+    pub fn patch_segment_with(
+        &self,
+        now: Now,
+        damaged: &DamagedSegment,
+        patches: &[Patch],
+        aborted: &[AbortedTransaction],
+    ) -> Result<bool, CleanError> {
         let old = [Arc::clone(&damaged.segment)];
         if Arc::ptr_eq(self.view().active(), &damaged.segment) {
             // The entry for the largest timestamp may be unreadable, and a roll needs it.
@@ -198,6 +213,9 @@ impl Log {
         let mut check = self.check_segment(damaged.base())?;
         if !Arc::ptr_eq(&check.segment, &damaged.segment) || check.next_base().is_none() {
             return Err(CleanError::Interrupted);
+        }
+        if damaged.is_missing() && self.is_tiered() {
+            check.aborts.inherit(damaged.base(), aborted);
         }
         let modified_ms = self.recreate_files(&damaged.segment)?;
         let mut rewrite = Rewrite {

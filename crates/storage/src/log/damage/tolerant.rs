@@ -36,8 +36,12 @@ impl TolerantFile {
         })
     }
 
-    pub(super) const fn is_missing(&self) -> bool {
-        self.file.is_none()
+    /// The view of a file that does not exist.
+    pub(super) const fn missing() -> Self {
+        Self {
+            file: None,
+            has_failed: AtomicBool::new(false),
+        }
     }
 
     /// Whether the disk has refused a read.

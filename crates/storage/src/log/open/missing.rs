@@ -22,8 +22,8 @@ use crate::{
 };
 
 impl Opening {
-    /// To be called before the segments are opened.
-    pub(super) fn replace_missing(&mut self) -> Result<(), Fault> {
+    /// To be called before the segments are opened. `committed` is the stored high watermark.
+    pub(super) fn replace_missing(&mut self, committed: Offset) -> Result<(), Fault> {
         // After a crash, a torn line is no sign of a bad disk.
         if self.listing.list.has_damaged_line && self.start.clean {
             tracing::warn!(
@@ -31,7 +31,7 @@ impl Opening {
                 self.dir.join(SEGMENT_LIST).display()
             );
         }
-        if self.listing.list.entries.is_empty() {
+        if self.listing.list.entries.is_empty() && self.listing.missing.is_empty() {
             return self.restore_vanished_start();
         }
         // A log without any segment is lost as a whole, which its caller finds out.
@@ -39,15 +39,16 @@ impl Opening {
             return Ok(());
         };
         let mut expected = self.expected_bases();
-        let new_active = self.judge_missing_end(&mut expected, last);
+        let new_active = self.judge_missing_end(&mut expected, last, committed);
         let mut holes = Vec::new();
         for (&base, &next) in expected.iter().zip(expected.iter().skip(1)) {
             holes.extend(self.hole_in(base..next)?);
         }
         self.list_holes(&holes)?;
-        for base in holes.iter().map(|it| it.start).chain(new_active) {
+        if let Some(base) = new_active {
             self.create_placeholder(base)?;
         }
+        self.fill_holes(&holes)?;
         self.recover_after(&holes);
         Ok(())
     }
@@ -66,7 +67,12 @@ impl Opening {
 
     /// Handles the `expected` segments after the `last` one that exists. A replica ends early, and fetches them again. Any
     /// other log keeps its known end, so that no offset is used twice: the result is the base of its new active segment.
-    fn judge_missing_end(&mut self, expected: &mut BTreeSet<i64>, last: i64) -> Option<i64> {
+    fn judge_missing_end(
+        &mut self,
+        expected: &mut BTreeSet<i64>,
+        last: i64,
+        committed: Offset,
+    ) -> Option<i64> {
         let newest = expected.last().copied().filter(|it| *it > last)?;
         tracing::error!(
             "The segments after {} are missing",
@@ -78,7 +84,7 @@ impl Opening {
             expected.retain(|it| *it <= last);
             return None;
         }
-        let end = newest.max(self.start.recovery_point.0);
+        let end = newest.max(self.start.recovery_point.max(committed).0);
         expected.insert(end);
         Some(end)
     }
@@ -89,7 +95,10 @@ impl Opening {
         let entry = listed.get(&offsets.start).filter(|it| !it.is_start());
         let had_batches = entry.map(|it| it.size > 0 || it.is_short);
         let is_missing = match logs.get(&offsets.start) {
-            Some(len) => *len == 0 && had_batches == Some(true),
+            Some(len) => {
+                *len == 0
+                    && had_batches.unwrap_or_else(|| self.listing.missing.contains(&offsets.start))
+            }
             None => had_batches != Some(false),
         };
         if !is_missing || offsets.end <= self.start.log_start_offset.0 {
@@ -133,6 +142,32 @@ impl Opening {
         } else {
             Ok(())
         }
+    }
+
+    /// Gives each hole its marker and its placeholder, and removes the markers of former holes.
+    fn fill_holes(&mut self, holes: &[Range<i64>]) -> Result<(), Fault> {
+        let mut former = std::mem::take(&mut self.listing.missing);
+        for base in holes.iter().map(|it| it.start) {
+            former.remove(&base);
+            let marker = file_names::missing_marker(&self.dir, base);
+            let marked = self.fs.open(&marker, Access::Create);
+            let marked = marked.map_err(|error| Fault::new("create", &marker, error));
+            match marked.and_then(|_| self.create_placeholder(base)) {
+                // A log must open on a full disk too, so that retention can free space.
+                Err(fault) if fault.is_no_space() => {
+                    tracing::warn!("No space to create {}", fault.path().display());
+                    self.listing.logs.insert(base, 0);
+                    self.fileless.insert(base);
+                }
+                created => created?,
+            }
+        }
+        for base in former {
+            let marker = file_names::missing_marker(&self.dir, base);
+            let removed = self.fs.remove_file(&marker);
+            removed.map_err(|error| Fault::new("remove", &marker, error))?;
+        }
+        Ok(())
     }
 
     fn create_placeholder(&mut self, base: i64) -> Result<(), Fault> {

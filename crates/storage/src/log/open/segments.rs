@@ -131,6 +131,14 @@ impl Opening {
     /// Opens a segment that takes no more appends and was synced. The next one begins at `next`. After
     /// a crash its indexes may lack their last entries, or have some that were not synced.
     fn open_trusted(&mut self, base: i64, next: i64) -> Result<(), StorageError> {
+        if self.fileless.contains(&base) {
+            let parts = SegmentParts {
+                sealed: true,
+                ..SegmentParts::empty(self.start.now.wall.0)
+            };
+            self.push(base, parts).do_without_file();
+            return Ok(());
+        }
         if self.start.clean
             && let Some(parts) = self.parts_of_files(base)
         {

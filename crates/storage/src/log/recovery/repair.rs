@@ -31,6 +31,8 @@ pub(crate) struct Listing {
     pub(crate) snapshots: BTreeSet<i64>,
     /// The segments that the log should have.
     pub(crate) list: StoredList,
+    /// The base offsets of the segments that an earlier start has found missing.
+    pub(crate) missing: BTreeSet<i64>,
     /// The number of quarantined files.
     pub(crate) quarantined: usize,
     /// Whether a file was renamed or removed.
@@ -55,6 +57,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         has_lost_epochs: false,
         is_incomplete: false,
         has_list: false,
+        missing: BTreeSet::new(),
         quarantined: 0,
     };
     let mut entries = repair.list()?;
@@ -101,6 +104,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
     listing.is_unsynced = repair.is_unsynced;
     listing.has_lost_epochs = repair.has_lost_epochs;
     listing.is_incomplete = repair.is_incomplete;
+    listing.missing = repair.missing;
     listing.quarantined = repair.quarantined;
     Ok(listing)
 }
@@ -113,6 +117,7 @@ struct Repair<'a> {
     is_incomplete: bool,
     has_lost_epochs: bool,
     has_list: bool,
+    missing: BTreeSet<i64>,
     quarantined: usize,
 }
 
@@ -134,6 +139,8 @@ impl Repair<'_> {
         self.quarantined = entries.iter().filter(is_aside).count();
         self.is_unsynced = entries.iter().any(|entry| entry.name == UNSYNCED);
         self.has_lost_epochs = entries.iter().any(|entry| entry.name == LOST_EPOCHS);
+        let names = entries.iter().filter_map(|entry| entry.name.to_str());
+        self.missing = names.filter_map(file_names::parse_missing_marker).collect();
         self.has_list = entries.iter().any(|entry| entry.name == SEGMENT_LIST);
         self.is_incomplete = entries
             .iter()

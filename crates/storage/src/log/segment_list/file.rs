@@ -149,7 +149,7 @@ pub(in crate::log) fn write_or_remove(
         match write_synced(fs, dir, text) {
             Err(error) if Fault::new("write to", &path, copy_error(&error)).is_no_space() => {
                 tracing::warn!(
-                    "No space for the segment list of {}. Until the next segment is closed, a missing one may go unnoticed",
+                    "No space for the segment list of {}. Until it is written again, a missing segment may go unnoticed",
                     dir.display()
                 );
             }

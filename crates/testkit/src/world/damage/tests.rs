@@ -351,6 +351,7 @@ fn the_log_start_passes_first_segments_that_no_replica_has() {
     stage.partitions[0].expected.start = starts.into_iter().min().unwrap();
     stage.start(&BROKERS);
     stage.check_recovery();
+    stage.write(2);
     let problems = BROKERS
         .map(|id| crate::client::problems(|it| stage.cluster.ask(id, 4, it)))
         .concat();

@@ -97,6 +97,9 @@ fn a_missing_active_segment_is_reported_after_a_crash() {
     let fs = without(&fs, &[&stem(last)]);
     let (_, recovered) = open_with(&fs.fork(), small(), OpenState::default());
     assert_eq!(recovered.cut.unwrap().end, Offset(last));
+    let (disk, start) = (Arc::new(fs.fork()), OpenState::default());
+    let (log, _) = Log::open_sole(disk, DIR.into(), small().into(), start, (false, END)).unwrap();
+    assert_eq!(scan(&log), std::slice::from_ref(&(last..END.0)));
     assert!(replica(&fs, false).incomplete().unwrap().is_short);
 }
 
@@ -173,4 +176,103 @@ fn a_list_of_an_unknown_version_is_refused_and_kept() {
         std::io::ErrorKind::Unsupported
     );
     assert_eq!(file(&fs, SEGMENT_LIST), line.as_bytes());
+}
+
+#[test]
+fn a_marker_before_the_lost_end_of_a_segment_still_counts() {
+    let fs = stored();
+    let name = stem(bases(&fs)[1]) + ".log";
+    let log = replica(&changed(&fs, &name, |it| it.truncate(it.len() - 1)), true);
+    assert_eq!(scan(&log).len(), 1);
+    assert_eq!(
+        log.aborted_transactions(Offset(3), Offset(4))
+            .unwrap()
+            .len(),
+        2
+    );
+}
+
+#[test]
+fn a_repair_keeps_the_abort_of_a_transaction_whose_records_are_remote() {
+    let fs = stored();
+    let (bases, intact) = (bases(&fs), replica(&fs.fork(), true));
+    let open = |fs: &MemoryFileSystem| {
+        let start = OpenState {
+            clean: true,
+            recovery_point: END,
+            ..OpenState::default()
+        };
+        Log::open_tiered(Arc::new(fs.clone()), DIR.into(), small(), start)
+            .unwrap()
+            .0
+    };
+    let fs = without(&fs, &[SEGMENT_LIST, &stem(0)]);
+    drop(open(&fs));
+    let log = open(&without(&fs, &[&stem(bases[1])]));
+    let remote_aborts = || log.aborted_transactions_between(Offset(3), Offset(4));
+    assert!(remote_aborts().is_err());
+
+    let patch = intact.read_intact(Offset(bases[1]), 1000).unwrap();
+    let aborted = intact.aborted_transactions(patch.offsets.start, patch.offsets.end);
+    log.patch_segment_with(
+        at(0),
+        &log.damaged_segments()[0],
+        &[patch],
+        &aborted.unwrap(),
+    )
+    .unwrap();
+    assert_eq!(remote_aborts().unwrap()[0].first_offset, Offset(3));
+}
+
+#[test]
+fn a_hole_outlasts_the_list() {
+    let stored = stored();
+    let fs = without(&stored, &[&stem(bases(&stored)[1])]);
+    let holes = scan(&replica(&fs, true));
+    let fs = without(&fs, &[SEGMENT_LIST]);
+    let log = replica(&fs, true);
+    assert_eq!(scan(&log), holes);
+    repair(&log, &replica(&stored, true));
+    assert!(names(&fs).iter().all(|it| !it.contains("missing")));
+}
+
+#[test]
+fn a_log_opens_and_frees_space_although_its_placeholder_cannot_be_created() {
+    let stored = stored();
+    let (second, mut fileless) = (Offset(bases(&stored)[1]), 0);
+    for step in 0..10 {
+        let fs = without(&stored, &[&stem(0)]);
+        fs.fail_at(fs.steps() + step, std::io::ErrorKind::StorageFull);
+        let opened = Log::open(
+            Arc::new(fs.clone()),
+            DIR.into(),
+            small(),
+            OpenState::default(),
+        );
+        if let Ok((log, _)) = opened
+            && !names(&fs).contains(&FIRST.to_owned())
+        {
+            fileless += 1;
+            assert_eq!(scan(&log), std::slice::from_ref(&(0..second.0)));
+            assert_eq!(log.apply_retention(at(0), END).unwrap(), []);
+            log.delete_records_before(second).unwrap();
+            assert_eq!(log.apply_retention(at(0), END).unwrap(), [Offset(0)]);
+        }
+    }
+    assert!(fileless > 0);
+}
+
+#[test]
+fn segments_that_no_flush_has_reached_are_listed_later() {
+    let fs = disk();
+    let log = open_small(&fs);
+    for _ in 0..3 {
+        append(&log, &["a"]);
+        log.roll(at(0)).unwrap();
+    }
+    log.complete_list().unwrap();
+    assert_eq!(
+        scan(&open_small(&without(&fs, &[&stem(1)]))),
+        std::slice::from_ref(&(1..2))
+    );
 }
