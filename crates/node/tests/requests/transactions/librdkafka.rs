@@ -1,6 +1,6 @@
 //! The closed connection that frees librdkafka from its wait for a former group coordinator.
 
-use ottla_node::{OFFSETS_TOPIC, Reply, Session};
+use ottla_node::{OFFSETS_TOPIC, Output, Reply, Session};
 use ottla_protocol::{
     Request, encode_request,
     hash::coordinator_partition,
@@ -35,22 +35,36 @@ impl Scene {
         scene
     }
 
-    /// Repeats a request on the session, since only the test node's own requests have their outputs carried out.
+    /// Sends a request on the session, and carries out the outputs that its response needs.
     fn send(&mut self, request: &impl Request) {
-        self.node.ask(3, request);
         let frame = encode_request(3, &RequestHeader::default(), request).expect("a request");
-        let (frame, mut replies) = (frame.to_vec().expect("bytes"), Vec::new());
+        let frame = frame.to_vec().expect("bytes");
         self.session.note_software(&frame[4..]);
+        let (node, now, caller) = (self.node.node(), self.node.now(), self.session.caller());
+        let (mut out, mut replies) = (Vec::new(), Vec::new());
         let requests = [(RequestToken(u64::MAX), &frame[4..])];
-        self.node.node().handle_each_as(
-            self.node.now(),
-            self.session.caller(),
+        let mut early = Vec::new();
+        node.handle_each_as(
+            now,
+            caller,
             requests,
-            &mut Vec::new(),
+            &mut out,
             &mut replies,
-            &mut |_, _| {},
+            &mut |it, _| early.extend(it),
         );
-        assert!(matches!(replies[..], [Reply::Ready(_)]), "{replies:?}");
+        out.append(&mut early);
+        while let Some(output) = out.pop() {
+            match output {
+                Output::Sync(it) => node.synced(now, &it, it.sync().expect("a sync"), &mut out),
+                Output::Coordinator(task) => node.run_coordinator_task(now, task, &mut out),
+                _ => {}
+            }
+        }
+        let reply = match replies.remove(0) {
+            Reply::Parked(parked) => node.resume_as(now, caller, parked, false, &mut out),
+            reply => reply,
+        };
+        assert!(matches!(reply, Reply::Ready(_)), "{reply:?}");
     }
 
     fn add_offsets(&mut self) {
@@ -125,7 +139,11 @@ fn an_ended_transaction_and_an_old_move_close_nothing() {
         ..Default::default()
     });
     assert!(!scene.is_closed_after(5));
+
+    let mut scene = Scene::new(LIBRDKAFKA);
+    scene.move_coordinator();
     scene.node.advance(Duration::from_secs(1000));
     scene.add_offsets();
+    assert!(scene.session.next_check(scene.node.now().mono).is_some());
     assert!(!scene.is_closed_after(5));
 }
