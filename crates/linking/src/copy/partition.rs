@@ -70,6 +70,7 @@ struct Skip {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Partition {
     pub(super) name: TopicPartition,
     pub(super) binding: Arc<Binding>,
