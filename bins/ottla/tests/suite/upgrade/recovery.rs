@@ -90,7 +90,7 @@ fn compacted_logs_a_deleted_topic_and_scan_results_of_f140516_open() {
         check_compacted(&server);
         let lost = json!([{"topic": "damaged", "partition": 0, "firstOffset": 1, "lastOffset": 1, "lost": true}]);
         wait::retry(|| {
-            let scan = report(&server, "health")["scrub"][0].take();
+            let scan = report(&server, "health")["scrub"][0].clone();
             let is_known = scan["damaged"] == lost && scan["scanAgeMs"].is_u64();
             is_known.then_some(()).ok_or_else(|| scan.to_string())
         });
