@@ -32,7 +32,7 @@ use crate::steps::{self, StepError, io_error};
 const USAGE: &str = "cargo xtask compat [--full | --baseline COMMIT | --record]";
 
 /// The latest release.
-const RELEASE: &str = "5b66f9c";
+const RELEASE: &str = "f140516";
 
 /// The listing of [`RELEASE`].
 const RECORDED: &str = "bins/xtask/released-api.tsv";
