@@ -130,6 +130,14 @@ fn a_new_link_copies_no_empty_batch_of_f140516() {
     let source = start(unpack(ARCHIVES[0]), "source", &[NO_CLEANER]);
     let target = start_with(TempDir::new().unwrap(), &[NO_CLEANER]);
     link(&target, "--create", &source);
+    wait::until("the link has caught up", || {
+        let status = report(&target, "cluster-mirrors --describe");
+        let topics = status["links"][0]["topics"].as_array();
+        topics.is_some_and(|all| {
+            let is_copied = |name: &str| all.iter().any(|it| it["name"] == name && it["lag"] == 0);
+            COMPACTED.iter().all(|it| is_copied(it.0))
+        })
+    });
     mirrors(&target, "--promote --topics prices,ledger,idle --execute");
     check_compacted(&target);
     for (topic, ..) in COMPACTED {
