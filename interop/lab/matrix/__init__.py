@@ -1,0 +1,1 @@
+"""The client matrix: nine client libraries against shapes of logs and events in a cluster."""
