@@ -105,6 +105,7 @@ class Event:
     refused: Sequence[str] = ()
     # Runs before the clients start.
     prepare: Callable[[Cluster], None] | None = None
+    # The event begins two seconds after the first deliveries, or else after the first sends.
     awaits_traffic: bool = True
     like: str | None = None
     accepted: dict[str, set[str]] = field(default_factory=dict)
@@ -133,17 +134,20 @@ class Traffic:
         self._drivers, self._cluster, self._event = stage.drivers, cluster, event
         addresses = cluster.sasl_addresses if "user" in event.job else [broker.address for broker in cluster.brokers if broker.is_running]
         job, topics = {"bootstrap": ",".join(addresses), **event.job}, cluster.topics
-        patience_s = PATIENCE_S if event.awaits_traffic else 0
         self._producers = stage.drivers.start(lambda client: job | {"mode": "produce", "topic": topics[client]})
         self._stopping = threading.Event()
         stage.cleanup.callback(self._stopping.set)
         self._feeder = threading.Thread(target=self._feed, daemon=True)
-        self._feeder.start()
-        wait_at_most(patience_s, lambda: all(_is_decided(producer, 0, 1) for producer in self._producers))
+        if event.awaits_traffic:
+            self._feeder.start()
+            wait_at_most(PATIENCE_S, lambda: all(_is_decided(producer, 0, 1) for producer in self._producers))
         self._consumers = stage.drivers.start(lambda client: job | {"mode": "consume", "topic": topics[client], "group": topics[client]})
         self._pairs = list(zip(self._producers, self._consumers))
-        supplied = [consumer for producer, consumer in self._pairs if producer.having("acked")]
-        wait_at_most(patience_s, lambda: all(consumer.having("offset") or consumer.has_ended() for consumer in supplied))
+        if event.awaits_traffic:
+            supplied = [consumer for producer, consumer in self._pairs if producer.having("acked")]
+            wait_at_most(PATIENCE_S, lambda: all(consumer.having("offset") or consumer.has_ended() for consumer in supplied))
+        else:
+            self._feeder.start()
         time.sleep(2)
 
     def _feed(self) -> None:

@@ -44,6 +44,15 @@ def several_segments(broker: Broker, topic: str) -> Writer:
     return writer
 
 
+def emptied_segments(broker: Broker, topic: str) -> Writer:
+    """One pass of the cleaner removes all records of two segments in a row, at the start and in the middle."""
+    writer = plain(broker, topic, **COMPACT, min_compaction_lag_ms=HOUR_MS)
+    for key in ("hot", "hot", None, "hot", "hot", "hot", None):
+        writer.batch(1, LARGE, key=key)
+    broker.configure(topic, min_compaction_lag_ms=0)
+    return writer
+
+
 def in_rounds(writer: Writer, write_segment: Callable[[], object]) -> Writer:
     """A marker goes in three passes of the cleaner: its records, then a delete horizon, then itself. Each pass needs a new segment."""
     writer.broker.configure(writer.topic, delete_retention_ms=300)
@@ -75,6 +84,18 @@ def sparse(broker: Broker, topic: str) -> Writer:
     return roll(plain(broker, topic, **COMPACT).batch(1, key="a").batch(2).batch(1, key="a").batch(2).batches(2, count=1, key="b"))
 
 
+def expired_tombstone(broker: Broker, topic: str) -> Writer:
+    """An idle log ends with an expired tombstone, and is cleaned from its start, as on a new replica."""
+    writer = plain(broker, topic, **COMPACT, segment_ms=2000, delete_retention_ms=300).batch().batch(1, None, key="gone")
+    time.sleep(4)
+    broker.stop()
+    (broker.node.data / "cleaner-offset-checkpoint").unlink(missing_ok=True)
+    broker.start().await_coordinator()
+    time.sleep(2)
+    broker.configure(topic, segment_ms=HOUR_MS)
+    return writer
+
+
 @shape()
 def compacted(stage: Stage) -> Log:
     return cleaned(several_segments(stage.broker, stage.name))
@@ -88,6 +109,11 @@ def compacted_transactions(stage: Stage) -> Log:
 @shape()
 def compacted_sparse(stage: Stage) -> Log:
     return cleaned(sparse(stage.broker, stage.name))
+
+
+@shape()
+def compacted_whole_segments(stage: Stage) -> Log:
+    return cleaned(emptied_segments(stage.broker, stage.name))
 
 
 @shape()
@@ -109,11 +135,4 @@ def compacted_producers(stage: Stage) -> Log:
 
 @shape()
 def idle_tombstone(stage: Stage) -> Log:
-    """An idle log ends with an expired tombstone, and is cleaned from its start, as on a new replica."""
-    writer = plain(stage.broker, stage.name, **COMPACT, segment_ms=2000, delete_retention_ms=300).batch().batch(1, None, key="gone")
-    time.sleep(4)
-    stage.broker.stop()
-    (stage.broker.node.data / "cleaner-offset-checkpoint").unlink(missing_ok=True)
-    stage.broker.start().await_coordinator()
-    time.sleep(2)
-    return written(writer)
+    return written(expired_tombstone(stage.broker, stage.name))

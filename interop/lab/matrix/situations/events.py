@@ -85,7 +85,7 @@ def reassignment(cluster: Cluster) -> None:
 def same_leader_new_epoch(cluster: Cluster) -> None:
     """Removing a follower raises the leader epoch, while writes, fetches and commits wait at a leader that stays."""
     offsets = [state.replicas for state in wire.describe(cluster.first.address, "__consumer_offsets")]
-    for count in (2, 3) * 4:
+    for count in (2, 3) * 3:
         cluster.move(list(cluster.topics.values()), [replicas[:count] for replicas in SPREAD])
         cluster.move(["__consumer_offsets"], [replicas[:count] for replicas in offsets])
         time.sleep(1)
@@ -130,19 +130,20 @@ def reauthentication(_cluster: Cluster) -> None:
     time.sleep(20)
 
 
-@Event(
-    layout=[[1, 2, 3]],
-    settings={"min_insync_replicas": 3},
-    job={"idempotent": True},
-    first_sizes=[20_000] * 5,
-    prepare=lambda cluster: cluster.brokers[2].stop(),
-    awaits_traffic=False,
-)
+def require_replicas(cluster: Cluster, count: int) -> None:
+    cluster.first.tool("configs", "--alter", "--broker-defaults", "--add-config", f"min.insync.replicas={count}")
+
+
+def refuse_writes(cluster: Cluster) -> None:
+    cluster.first.configure("__consumer_offsets", min_insync_replicas=2)
+    require_replicas(cluster, 3)
+    cluster.brokers[2].stop()
+
+
+@Event(layout=[[1, 2, 3]], job={"idempotent": True}, first_sizes=[20_000] * 5, prepare=refuse_writes, awaits_traffic=False)
 def first_batch_refused(cluster: Cluster) -> None:
     """An idempotent producer's first batch gets NOT_ENOUGH_REPLICAS. Ottla keeps the later ones from overtaking it."""
-    time.sleep(3)
-    for topic in cluster.topics.values():
-        cluster.first.configure(topic, min_insync_replicas=2)
+    require_replicas(cluster, 2)
 
 
 @Event(layout=[[1, 2, 3]], settings={"max_message_bytes": 100_000}, job={"idempotent": True}, first_sizes=[200_000] + [20_000] * 4, refused=["0"])

@@ -19,6 +19,8 @@ from .compaction import (
     HOUR_MS,
     LARGE,
     cleaned,
+    emptied_segments,
+    expired_tombstone,
     removed_markers,
     several_segments,
 )
@@ -46,18 +48,26 @@ def require_no_loss(broker: Broker, log_from: int) -> None:
     broker.tool("health")
 
 
+def await_healing(broker: Broker, topic: str) -> None:
+    eventually(f"the cleaner removes the empty batches of {topic}", lambda: not broker.empty_batches(topic))
+
+
 def earlier_release(stage: Stage) -> Iterator[Row]:
     """The earlier release leaves empty batches. Clients must get past them, and the cleaner must remove them from the idle logs."""
     home = stage.directory()
     old = stage.start(stage.old_binary(), home)
     # Each topic has the name of the situation that it resembles.
+    idle = finished(expired_tombstone(old, "idle-tombstone"))
     logs = [
         cleaned(finished(several_segments(old, "compacted"))),
         cleaned(finished(removed_markers(old, "compacted-transactions")), committed=True),
+        cleaned(finished(emptied_segments(old, "compacted-whole-segments"))),
+        # The earlier release has removed the tombstone while it was the last record.
+        Log(old, idle.topic, [record for record in idle.records if record.size]),
     ]
     old.stop()
     empty = [old.empty_batches(log.topic) for log in logs]
-    if not empty[0] or not any(batch.attributes & CONTROL for batch in empty[1]):
+    if not all(empty) or not any(batch.attributes & CONTROL for batch in empty[1]):
         raise Failure("the earlier release has left no empty batch, or no empty marker")
 
     def rows(phase: str, broker: Broker) -> Iterator[Row]:
@@ -70,7 +80,8 @@ def earlier_release(stage: Stage) -> Iterator[Row]:
     if [old.empty_batches(log.topic) for log in logs] != empty:
         raise Failure("the empty batches have changed although the cleaner was off")
     new = stage.start(stage.binary, home, log_cleaner_enable="true", ottla_scrub_interval_ms=2000)
-    eventually("the cleaner removes the empty batches", lambda: not any(new.empty_batches(log.topic) for log in logs))
+    for log in logs:
+        await_healing(new, log.topic)
     require_no_loss(new, log_from)
     yield from rows("healed", new)
     yield from rows("on-apache", stage.start(None, home))
