@@ -1,6 +1,8 @@
 """Child processes: each bounded in time, each ended by its own id, none left behind."""
 
+import itertools
 import os
+import secrets
 import signal
 import socket
 import subprocess
@@ -17,6 +19,9 @@ class Skipped(Exception):
 
 
 _live = set()
+# Below the ports that the system hands out, which another socket could get before a server starts or restarts.
+_PORTS = range(12000, 30000)
+_port_numbers = itertools.count(secrets.randbelow(len(_PORTS)))
 
 
 def start(argv, **options):
@@ -103,10 +108,16 @@ def wait_until(condition, timeout_s, what, every_s=0.1):
 
 
 def free_port():
-    """A loopback port that nobody listens on now."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """A loopback port that nobody listens on now, and that no recent call has returned."""
+    for _ in _PORTS:
+        port = _PORTS[next(_port_numbers) % len(_PORTS)]
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+            return port
+    raise Failure(f"no loopback port in {_PORTS} can be bound")
 
 
 @contextmanager
