@@ -1,0 +1,179 @@
+"""The differences that are allowed. The manual names each one, and any other fails the run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from . import batches, errors
+from .batches import Log
+from .client import LATEST, Message
+
+HEADING = "## Differences that the twin allows"
+# The first versions with TRANSACTION_ABORTABLE.
+KNOWS_ABORTABLE = {"Produce": 11, "TxnOffsetCommit": 4}
+
+
+class Difference(NamedTuple):
+    subject: str
+    request: Message
+    ottla: Message
+    apache: Message
+
+    def fields(self) -> set[str]:
+        """The names of the fields that differ."""
+        return {name for name in self.ottla | self.apache if self.ottla.get(name) != self.apache.get(name)}
+
+    def values(self, name: str) -> tuple[object, object]:
+        return self.ottla.get(name), self.apache.get(name)
+
+    def __str__(self) -> str:
+        fields = self.fields()
+        ottla, apache = ({name: value for name, value in it.items() if name in fields} for it in (self.ottla, self.apache))
+        same = {name: value for name, value in self.apache.items() if name not in fields}
+        return f"{self.subject} {self.request}\n    ottla:  {ottla}\n    apache: {apache}\n    both:   {same}"
+
+
+@dataclass
+class Past:
+    """The facts about a history that limit a rule to its cause."""
+
+    # The replica that is being compared, on Ottla and on Apache Kafka.
+    logs: tuple[Log, Log] = field(default_factory=lambda: ({}, {}))
+    # The leader's log start offset, while reads are compared.
+    start: int = 0
+    # The log's end offsets at which a batch was refused or was a duplicate, and at which DeleteRecords has emptied it.
+    refused_at: set[int] = field(default_factory=set)
+    emptied_at: set[int] = field(default_factory=set)
+    has_restarted: bool = False
+    has_new_replica: bool = False
+
+
+class Rule(NamedTuple):
+    name: str
+    applies: Callable[[Difference, Past], bool]
+    # Whether the two states differ afterwards.
+    ends_history: bool = False
+
+
+def _aborted_list(it: Difference, _: Past) -> bool:
+    """A consumer skips the same records with both lists of aborted transactions."""
+    return it.subject == "Fetch records" and it.fields() == {"aborted"} and (it.ottla["aborted"] is not None or not it.ottla["batches"])
+
+
+def _stable_offset_at_start(it: Difference, past: Past) -> bool:
+    """Apache Kafka's last stable offset can lie before the log start, where no consumer can read."""
+    if it.subject == "Fetch offsets":
+        name = "lastStableOffset"
+    elif it.subject == "ListOffsets" and it.request == {"timestamp": LATEST, "isolation": 1}:
+        name = "offset"
+    else:
+        return False
+    return it.fields() == {name} and 0 <= it.apache[name] < it.ottla[name] == past.start
+
+
+def _time_lookup_finds_more(it: Difference, past: Past) -> bool:
+    """Apache Kafka searches only one segment. Ottla's result must be the first record that matches."""
+    if it.subject != "ListOffsets" or it.request["timestamp"] < 0 or it.apache["offset"] != -1 or it.apache["errorCode"]:
+        return False
+    matches = (
+        (offset, record.timestamp, batch.leader_epoch)
+        for batch in batches.flatten(past.logs[1])
+        for offset, record in batch.records.items()
+        if offset >= past.start and record.timestamp >= it.request["timestamp"]
+    )
+    return (it.ottla["offset"], it.ottla["timestamp"], it.ottla["leaderEpoch"]) == next(matches, None)
+
+
+def _overtaking_batch_refused(it: Difference, _: Past) -> bool:
+    """Ottla keeps the order of the batches in flight, where Apache Kafka loses the first one."""
+    return it.request.get("purpose") == "overtaking" and it.values("error") == (errors.OUT_OF_ORDER_SEQUENCE_NUMBER, 0)
+
+
+def _batch_validated_first(it: Difference, _: Past) -> bool:
+    """Ottla validates a batch before it asks the transaction coordinator. Both refuse it, and clients then abort."""
+    if it.subject == "transaction after an invalid batch":
+        return it.apache == it.ottla | {"state": "Ongoing", "topics": it.ottla["topics"] | {it.request["topic"]}}
+    return (
+        it.subject == "Produce"
+        and it.request["transactional_id"] is not None
+        and it.ottla["error"] in errors.INVALID_BATCH
+        and it.apache["error"] in (errors.INVALID_PRODUCER_EPOCH, errors.INVALID_TXN_STATE, errors.TRANSACTION_ABORTABLE)
+    )
+
+
+def _abortable_by_version(it: Difference, _: Past) -> bool:
+    """Apache Kafka verifies concurrent requests together, and chooses the error code for all by the version of the first."""
+    if it.subject not in KNOWS_ABORTABLE:
+        return False
+    old, new = errors.INVALID_TXN_STATE, errors.TRANSACTION_ABORTABLE
+    right, wrong = (new, old) if it.request["version"] >= KNOWS_ABORTABLE[it.subject] else (old, new)
+    if it.subject == "Produce":
+        return it.fields() == {"error"} and it.values("error") == (right, wrong)
+    return all(it.values(partition) == ([{"errorCode": right}], [{"errorCode": wrong}]) for partition in it.fields())
+
+
+def _older_duplicate_known(it: Difference, past: Past) -> bool:
+    """After a start, Ottla recognizes a retry that Apache Kafka refuses. It must return the offset of the original."""
+    return (
+        past.has_restarted
+        and it.request.get("purpose") == "retry"
+        and it.values("error") == (0, errors.OUT_OF_ORDER_SEQUENCE_NUMBER)
+        and it.ottla["offset"] == it.request["offset"]
+    )
+
+
+def _refused_batch_rolls(it: Difference, past: Past) -> bool:
+    """Apache Kafka begins a segment before it checks a batch's sequence. The batches are the same."""
+    return _first_other_roll(it, past) in past.refused_at.intersection(past.logs[1])
+
+
+def _emptied_active_segment(it: Difference, past: Past) -> bool:
+    """Ottla also removes the active segment when DeleteRecords has emptied it, which frees its space."""
+    return _first_other_roll(it, past) in past.emptied_at.intersection(past.logs[0])
+
+
+def _first_other_roll(it: Difference, past: Past) -> int | None:
+    """The first offset at which only one log begins a segment, if the logs have the same batches where they overlap."""
+    if it.subject not in ("log after writes", "log after SIGTERM", "log after SIGKILL") or not all(past.logs):
+        return None
+    start = max(min(log) for log in past.logs)
+    ottla, apache = ([batch.records for batch in batches.flatten(log) if batch.base >= start] for log in past.logs)
+    return min((base for base in past.logs[0].keys() ^ past.logs[1].keys() if base >= start), default=None) if ottla == apache else None
+
+
+def _duplicate_append_time(it: Difference, _: Past) -> bool:
+    """Apache Kafka returns a duplicate's own timestamp as its append time."""
+    return it.subject == "Produce" and it.fields() == {"append_time"} and it.ottla["append_time"] == -1 and it.ottla["offset"] == it.request["offset"]
+
+
+def _marker_timestamp_type(it: Difference, _: Past) -> bool:
+    """Ottla's markers lack the flag of LogAppendTime. Applications do not get markers."""
+    return it.subject.startswith("batch") and it.fields() == {"attributes"} and it.ottla["attributes"] | 8 == it.apache["attributes"] and bool(it.ottla["attributes"] & 32)
+
+
+RULES = [
+    Rule("aborted-list", _aborted_list),
+    Rule("stable-offset-at-start", _stable_offset_at_start),
+    Rule("time-lookup-finds-more", _time_lookup_finds_more),
+    Rule("overtaking-batch-refused", _overtaking_batch_refused, ends_history=True),
+    Rule("batch-validated-first", _batch_validated_first),
+    Rule("abortable-by-version", _abortable_by_version),
+    Rule("older-duplicate-known", _older_duplicate_known),
+    Rule("refused-batch-rolls", _refused_batch_rolls, ends_history=True),
+    Rule("emptied-active-segment", _emptied_active_segment, ends_history=True),
+    Rule("duplicate-append-time", _duplicate_append_time),
+    Rule("marker-timestamp-type", _marker_timestamp_type),
+]
+
+
+def rule_for(difference: Difference, past: Past) -> Rule | None:
+    return next((rule for rule in RULES if rule.applies(difference, past)), None)
+
+
+def mismatches(manual: str) -> list[str]:
+    """The names that have either a rule or a row in the manual's table, but not both."""
+    section = manual.partition(HEADING)[2].partition("\n## ")[0]
+    return sorted({rule.name for rule in RULES}.symmetric_difference(re.findall(r"^\| `([a-z-]+)` \|", section, re.MULTILINE)))
