@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from . import batches, errors
-from .batches import Log
+from .batches import Batch, Log
 from .client import LATEST, Message
 
 HEADING = "## Differences that the twin allows"
@@ -42,7 +42,7 @@ class Past:
 
     # The replica that is being compared, on Ottla and on Apache Kafka.
     logs: tuple[Log, Log] = field(default_factory=lambda: ({}, {}))
-    # The leader's log start offset, while reads are compared.
+    # The leader's log start offset at the last comparison of the logs.
     start: int = 0
     # The log's end offsets at which a batch was refused or was a duplicate, and at which DeleteRecords has emptied it.
     refused_at: set[int] = field(default_factory=set)
@@ -144,14 +144,38 @@ def _first_other_roll(it: Difference, past: Past) -> int | None:
     return min((base for base in past.logs[0].keys() ^ past.logs[1].keys() if base >= start), default=None) if ottla == apache else None
 
 
-def _duplicate_append_time(it: Difference, _: Past) -> bool:
-    """Apache Kafka returns a duplicate's own timestamp as its append time."""
-    return it.subject == "Produce" and it.fields() == {"append_time"} and it.ottla["append_time"] == -1 and it.ottla["offset"] == it.request["offset"]
+def _empty_batches_skipped(it: Difference, past: Past) -> bool:
+    """Ottla continues after batches without records, at which some clients stop. It must skip no record."""
+    if it.subject != "Fetch of empty batches" or not it.ottla["batches"]:
+        return False
+    passed = range(it.request["offset"], it.ottla["batches"][0])
+    return not any(offset in passed for batch in batches.flatten(past.logs[1]) for offset in batch.records)
 
 
-def _marker_timestamp_type(it: Difference, _: Past) -> bool:
-    """Ottla's markers lack the flag of LogAppendTime. Applications do not get markers."""
-    return it.subject.startswith("batch") and it.fields() == {"attributes"} and it.ottla["attributes"] | 8 == it.apache["attributes"] and bool(it.ottla["attributes"] & 32)
+def _compaction_before_start(it: Difference, past: Past) -> bool:
+    """Apache Kafka's cleaner does not know the aborted transactions before the log start, which no client can read."""
+    return _compacts_differently(it, past, lambda batch, _: batch.last < past.start and bool(batch.attributes & batches.TRANSACTIONAL))
+
+
+def _deletions_wait_for_replicas(it: Difference, past: Past) -> bool:
+    """Ottla keeps expired tombstones and markers until a new replica has compacted past them."""
+
+    def is_kept(batch: Batch, offsets: set[int]) -> bool:
+        are_deletions = batch.attributes & batches.CONTROL or all(batch.records[offset].value is None for offset in offsets)
+        return bool(are_deletions and offsets and batch.attributes & batches.DELETE_HORIZON)
+
+    ottla, apache = ({offset for batch in batches.flatten(log) for offset in batch.records} for log in past.logs)
+    return past.has_new_replica and ottla > apache and _compacts_differently(it, past, is_kept)
+
+
+def _compacts_differently(it: Difference, past: Past, is_explained: Callable[[Batch, set[int]], bool]) -> bool:
+    """Whether the segments are the same, and each batch that differs is explained, given the offsets that only Ottla has in it."""
+    if not it.subject.endswith("after compaction") or past.logs[0].keys() != past.logs[1].keys():
+        return False
+    ottla, apache = ({batch.base: batch for batch in batches.flatten(log)} for log in past.logs)
+    theirs = {offset for batch in apache.values() for offset in batch.records}
+    different = [batch for base, batch in (apache | ottla).items() if ottla.get(base) != apache.get(base)]
+    return bool(different) and all(is_explained(batch, batch.records.keys() - theirs) for batch in different)
 
 
 RULES = [
@@ -164,8 +188,9 @@ RULES = [
     Rule("older-duplicate-known", _older_duplicate_known),
     Rule("refused-batch-rolls", _refused_batch_rolls, ends_history=True),
     Rule("emptied-active-segment", _emptied_active_segment, ends_history=True),
-    Rule("duplicate-append-time", _duplicate_append_time),
-    Rule("marker-timestamp-type", _marker_timestamp_type),
+    Rule("empty-batches-skipped", _empty_batches_skipped),
+    Rule("compaction-before-start", _compaction_before_start, ends_history=True),
+    Rule("deletions-wait-for-replicas", _deletions_wait_for_replicas, ends_history=True),
 ]
 
 

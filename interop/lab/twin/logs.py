@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from . import batches
 from .batches import Log
-from .client import Message, Side
+from .client import EARLIEST, Message, Side
 from .pair import Pair
 from .topic import Topic
 
@@ -15,6 +15,7 @@ def read(side: Side, node: int, topic: str) -> Log:
 
 
 def compare(pair: Pair, topic: Topic, after: str) -> None:
+    pair.past.start = pair.apache.list_offset(topic.name, EARLIEST)["offset"]
     for node in topic.replicas:
         ottla, apache = pair.past.logs = read(pair.ottla.side, node, topic.name), read(pair.apache.side, node, topic.name)
         pair.require(f"log after {after}", {"node": node}, _shape(ottla), _shape(apache))

@@ -21,7 +21,6 @@ SAMPLES = 6
 def compare(pair: Pair, topic: Topic, random: Random) -> None:
     state = pair.change("partition", {}, partial(_state, topic.name))
     pair.past.logs = pair.both(lambda client: logs.read(client.side, state["leader"], topic.name))
-    pair.past.start = state["start"]
     _compare_fetches(pair, topic, random, state["start"], state["end"])
     _compare_waits(pair, topic.name, random)
     timestamps = [*SPECIAL_TIMESTAMPS, 0, *(it + random.randrange(2) for it in random.choices(topic.timestamps, k=SAMPLES))]
@@ -60,12 +59,22 @@ def _compare_fetches(pair: Pair, topic: Topic, random: Random, start: int, end: 
             "version": random.choice([5, 11, 12, 17]),
             "isolationLevel": random.choice([0, 1, 1]),
         }
-        ottla, apache = pair.both(partial(_fetch, pair, topic.name, request))
-        for part in apache:
-            pair.compare(f"Fetch {part}", request, ottla[part], apache[part])
+        _compare_fetch(pair, topic.name, request)
 
 
-def _fetch(pair: Pair, topic: str, request: Message, client: Client) -> dict[str, Message]:
+def _compare_fetch(pair: Pair, topic: str, request: Message) -> None:
+    (our_offsets, ours), (their_offsets, theirs) = pair.both(partial(_fetch, pair, topic, request))
+    pair.compare("Fetch offsets", request, our_offsets, their_offsets)
+    if theirs["batches"] and not theirs["has_records"]:
+        if not pair.compare("Fetch of empty batches", request, ours, theirs) or not ours["has_records"]:
+            return
+        # Ottla's response must be the one that Apache Kafka gives after the empty batches.
+        _, theirs = _fetch(pair, topic, request | {"offset": ours["batches"][0]}, pair.apache)
+    pair.compare("Fetch records", request, ours, theirs)
+
+
+def _fetch(pair: Pair, topic: str, request: Message, client: Client) -> tuple[Message, Message]:
+    """The error and the offsets in a response, and its contents."""
     response = client.fetch(topic, **request)
     data, aborted = response.pop("records"), response.pop("abortedTransactions")
     found = list(batches.parse(data or b"", client.side.transactional_ids))
@@ -73,12 +82,13 @@ def _fetch(pair: Pair, topic: str, request: Message, client: Client) -> dict[str
     aborted = aborted and [(_producer(client, it["producerId"]), it["firstOffset"]) for it in aborted]
     contents = {
         "batches": [batch.base for batch in found],
+        "has_records": any(batch.records for batch in found),
         "not_as_stored": [batch for batch in found if batch != stored.get(batch.base)],
         "trailing_bytes": None if data is None else len(data) - sum(batch.size for batch in found),
         "aborted": aborted,
         "skipped": batches.skipped(found, aborted or []),
     }
-    return {"offsets": response, "records": contents}
+    return response, contents
 
 
 def _compare_waits(pair: Pair, topic: str, random: Random) -> None:

@@ -96,7 +96,7 @@ class Servers:
 
     def _start(self, node: int) -> None:
         if self.side.name == "apache":
-            self.side.nodes[node].environment = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
+            self.side.nodes[node].environment = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dinterop.log=ERROR"}
         self.side.nodes[node].start(TIMEOUT_S)
         self.side.running.add(node)
 
