@@ -10,6 +10,8 @@ from typing import NamedTuple
 from . import batches, errors
 from .batches import Batch, Log
 from .client import LATEST, Message
+from .clock import START
+from .topic import PRODUCER_EXPIRATION_MS
 
 HEADING = "## Differences that the twin allows"
 # The first versions with TRANSACTION_ABORTABLE.
@@ -47,7 +49,9 @@ class Past:
     # The log's end offsets at which a batch was refused or was a duplicate, and at which DeleteRecords has emptied it.
     refused_at: set[int] = field(default_factory=set)
     emptied_at: set[int] = field(default_factory=set)
-    has_restarted: bool = False
+    # The lowest sequence number of each transactional id's invalid batches since its last accepted one.
+    invalid_sequences: dict[str, int] = field(default_factory=dict)
+    was_killed: bool = False
     has_new_replica: bool = False
 
 
@@ -104,6 +108,14 @@ def _batch_validated_first(it: Difference, _: Past) -> bool:
     )
 
 
+def _invalid_batch_not_awaited(it: Difference, past: Past) -> bool:
+    """For the same reason, only Apache Kafka waits for the sequence number of a transaction's invalid first batch."""
+    if it.subject != "Produce" or it.values("error") != (0, errors.OUT_OF_ORDER_SEQUENCE_NUMBER):
+        return False
+    invalid = past.invalid_sequences.get(it.request["transactional_id"])
+    return invalid is not None and invalid < it.request["sequence"]
+
+
 def _abortable_by_version(it: Difference, _: Past) -> bool:
     """Apache Kafka verifies concurrent requests together, and chooses the error code for all by the version of the first."""
     if it.subject not in KNOWS_ABORTABLE:
@@ -116,12 +128,21 @@ def _abortable_by_version(it: Difference, _: Past) -> bool:
 
 
 def _older_duplicate_known(it: Difference, past: Past) -> bool:
-    """After a start, Ottla recognizes a retry that Apache Kafka refuses. It must return the offset of the original."""
+    """After a crash, Ottla recognizes a retry that Apache Kafka refuses. It must return the offset of the original."""
     return (
-        past.has_restarted
+        past.was_killed
         and it.request.get("purpose") == "retry"
         and it.values("error") == (0, errors.OUT_OF_ORDER_SEQUENCE_NUMBER)
         and it.ottla["offset"] == it.request["offset"]
+    )
+
+
+def _expired_producer_known(it: Difference, past: Past) -> bool:
+    """Apache Kafka's recovery also removes expired producers. Ottla leaves those that it has replayed to the next check."""
+    return (
+        past.was_killed
+        and it.subject == "DescribeProducers"
+        and all(name not in it.apache and it.ottla[name]["lastTimestamp"] < START - PRODUCER_EXPIRATION_MS for name in it.fields())
     )
 
 
@@ -184,8 +205,10 @@ RULES = [
     Rule("time-lookup-finds-more", _time_lookup_finds_more),
     Rule("overtaking-batch-refused", _overtaking_batch_refused, ends_history=True),
     Rule("batch-validated-first", _batch_validated_first),
+    Rule("batch-validated-first", _invalid_batch_not_awaited, ends_history=True),
     Rule("abortable-by-version", _abortable_by_version),
-    Rule("older-duplicate-known", _older_duplicate_known),
+    Rule("producer-state-kept", _older_duplicate_known),
+    Rule("producer-state-kept", _expired_producer_known, ends_history=True),
     Rule("refused-batch-rolls", _refused_batch_rolls, ends_history=True),
     Rule("emptied-active-segment", _emptied_active_segment, ends_history=True),
     Rule("empty-batches-skipped", _empty_batches_skipped),

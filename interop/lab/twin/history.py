@@ -56,6 +56,10 @@ class History:
         for action in random.choices(list(weights), list(weights.values()), k=steps):
             action()
 
+    def prefer_leader(self, node: int) -> None:
+        """Plans that a restarted node leads, since only a leader shows the state that it has recovered."""
+        self.topic.replicas.sort(key=lambda replica: replica != node)
+
     def drop_replica(self) -> None:
         """Plans a new order of the replicas. Sometimes one is left out, which may be the leader."""
         self.topic.replicas = self._random.sample(self.topic.replicas, self._random.choice([2, 3]))

@@ -93,13 +93,14 @@ class Scenario:
         node = (3 if kills else 2) if is_replicated else 1
         for history in self.live():
             history.pair.note(f"{signal} for node {node}")
-            history.pair.past.has_restarted = True
+            history.pair.past.was_killed |= kills
         self._both(lambda servers: servers.stop(node, kills, self._layout()))
         if is_replicated:
             self._each(History.compare_state)
             self._write(STEPS_DURING_EVENT)
         self._both(lambda servers: servers.start(node, self._layout()))
         if is_replicated:
+            self._each(lambda history: history.prefer_leader(node))
             self._apply_layout()
 
     def _reassign(self) -> None:

@@ -20,7 +20,7 @@ from .client import (
 )
 from .clock import DAY
 from .sentinels import Sentinels
-from .topic import SEGMENT_BYTES
+from .topic import PRODUCER_EXPIRATION_MS, SEGMENT_BYTES
 
 # A topic without records, for which all groups commit offsets.
 SHARED_TOPIC, SHARED_PARTITIONS = "shared", 3
@@ -52,7 +52,7 @@ SETTINGS = [
     f"offsets.retention.check.interval.ms={DAY}",
     f"group.max.session.timeout.ms={DAY}",
     f"transaction.max.timeout.ms={DAY}",
-    f"producer.id.expiration.ms={20 * DAY}",
+    f"producer.id.expiration.ms={PRODUCER_EXPIRATION_MS}",
     f"producer.id.expiration.check.interval.ms={DAY}",
 ]
 

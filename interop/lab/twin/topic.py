@@ -22,6 +22,7 @@ KINDS = [
     ("time", "compact,delete"),
     ("idle", "compact"),
 ]
+PRODUCER_EXPIRATION_MS = 20 * DAY
 # The records of an idle topic are older than `segment.ms` and `producer.id.expiration.ms`.
 FIRST_TIMESTAMP = {"size": START - 12 * DAY, "time": START + 3 * DAY, "idle": START - 40 * DAY}
 SEGMENT_MS = {"size": 30 * DAY, "time": 4 * HOUR, "idle": 7 * DAY}

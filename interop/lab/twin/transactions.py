@@ -90,9 +90,14 @@ class TransactionalProducer:
 
     def _send(self, purpose: str, write: Write) -> None:
         error = send(self._pair, self._topic, purpose, write)
+        invalid = self._pair.past.invalid_sequences
         if not error:
             self._sequence, self._last = write.sequence + len(write.records), write
-        elif error in errors.INVALID_BATCH and self._is_version_2 and purpose != "valid":
+            invalid.pop(self._name, None)
+        if error not in errors.INVALID_BATCH:
+            return
+        invalid[self._name] = min(write.sequence, invalid.get(self._name, write.sequence))
+        if self._is_version_2 and purpose != "valid":
             self._pair.change("transaction after an invalid batch", {"id": self._name, "topic": self._topic.name}, self._describe)
             # A valid batch adds the partition on both servers, so the history can go on.
             self._send("valid", self._batch([Record(self._topic.time, b"k0", b"v")], self._epoch, self._sequence))
