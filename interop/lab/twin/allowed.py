@@ -46,9 +46,8 @@ class Past:
     logs: tuple[Log, Log] = field(default_factory=lambda: ({}, {}))
     # The leader's log start offset at the last comparison of the logs.
     start: int = 0
-    # The log's end offsets at which a batch was refused or was a duplicate, and at which DeleteRecords has emptied it.
-    refused_at: set[int] = field(default_factory=set)
-    emptied_at: set[int] = field(default_factory=set)
+    # Whether DeleteRecords has emptied the log since then.
+    was_emptied: bool = False
     # The lowest sequence number of each transactional id's invalid batches since its last accepted one.
     invalid_sequences: dict[str, int] = field(default_factory=dict)
     was_killed: bool = False
@@ -137,32 +136,39 @@ def _older_duplicate_known(it: Difference, past: Past) -> bool:
     )
 
 
-def _expired_producer_known(it: Difference, past: Past) -> bool:
-    """Apache Kafka's recovery also removes expired producers. Ottla leaves those that it has replayed to the next check."""
-    return (
-        past.was_killed
-        and it.subject == "DescribeProducers"
-        and all(name not in it.apache and it.ottla[name]["lastTimestamp"] < START - PRODUCER_EXPIRATION_MS for name in it.fields())
-    )
+def _old_producer_known(it: Difference, past: Past) -> bool:
+    """Apache Kafka's recovery forgets expired producers, and those that are only in snapshots up to the log start."""
+    if it.subject != "DescribeProducers" or not past.was_killed or it.fields() - it.ottla.keys():
+        return False
+    writers = {batch.producer for batch in batches.flatten(past.logs[1]) if batch.base >= past.start and batch.sequence >= 0}
+
+    def is_forgotten(name: str) -> bool:
+        ours, theirs = it.ottla[name], it.apache.get(name)
+        is_old = name not in writers or ours["lastTimestamp"] < START - PRODUCER_EXPIRATION_MS
+        # A later marker restores all but the sequence number.
+        return is_old and theirs in (None, ours | {"lastSequence": -1})
+
+    return all(map(is_forgotten, it.fields()))
 
 
-def _refused_batch_rolls(it: Difference, past: Past) -> bool:
-    """Apache Kafka begins a segment before it checks a batch's sequence. The batches are the same."""
-    return _first_other_roll(it, past) in past.refused_at.intersection(past.logs[1])
+def _refused_batch_rolls(it: Difference, _: Past) -> bool:
+    """Apache Kafka begins a segment before it checks a batch's epoch and sequence number."""
+    return it.subject == "active segment after a refused batch" and it.ottla["base"] < it.apache["base"] == it.request["end"]
 
 
 def _emptied_active_segment(it: Difference, past: Past) -> bool:
     """Ottla also removes the active segment when DeleteRecords has emptied it, which frees its space."""
-    return _first_other_roll(it, past) in past.emptied_at.intersection(past.logs[0])
-
-
-def _first_other_roll(it: Difference, past: Past) -> int | None:
-    """The first offset at which only one log begins a segment, if the logs have the same batches where they overlap."""
     if it.subject not in ("log after writes", "log after SIGTERM", "log after SIGKILL") or not all(past.logs):
-        return None
+        return False
     start = max(min(log) for log in past.logs)
-    ottla, apache = ([batch.records for batch in batches.flatten(log) if batch.base >= start] for log in past.logs)
-    return min((base for base in past.logs[0].keys() ^ past.logs[1].keys() if base >= start), default=None) if ottla == apache else None
+    ottla, apache = ([batch for batch in batches.flatten(log) if batch.base >= start] for log in past.logs)
+    return ottla == apache and start <= past.start and past.was_emptied
+
+
+def _follower_segment_base(it: Difference, past: Past) -> bool:
+    """A new replica's segment begins before a gap that compaction has left, and after it on Apache Kafka. It has the same batches."""
+    ottla, apache = past.logs
+    return it.subject == "log after reassignment" and list(ottla.values()) == list(apache.values()) and min(ottla) == min(apache)
 
 
 def _empty_batches_skipped(it: Difference, past: Past) -> bool:
@@ -208,8 +214,9 @@ RULES = [
     Rule("batch-validated-first", _invalid_batch_not_awaited, ends_history=True),
     Rule("abortable-by-version", _abortable_by_version),
     Rule("producer-state-kept", _older_duplicate_known),
-    Rule("producer-state-kept", _expired_producer_known, ends_history=True),
-    Rule("refused-batch-rolls", _refused_batch_rolls, ends_history=True),
+    Rule("producer-state-kept", _old_producer_known, ends_history=True),
+    Rule("refused-batch-rolls", _refused_batch_rolls),
+    Rule("follower-segment-base", _follower_segment_base, ends_history=True),
     Rule("emptied-active-segment", _emptied_active_segment, ends_history=True),
     Rule("empty-batches-skipped", _empty_batches_skipped),
     Rule("compaction-before-start", _compaction_before_start, ends_history=True),

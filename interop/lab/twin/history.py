@@ -87,14 +87,14 @@ class History:
     def _delete_records(self) -> None:
         name = self.topic.name
         end = self.pair.apache.list_offset(name, LATEST)["offset"]
-        offset = self._random.choice([self._random.randint(0, end)] * 8 + [LATEST, end + 50])
+        offset = self._random.choice([self._random.randrange(max(end, 1))] * 14 + [LATEST, end + 50])
 
         def ask(client: Client) -> Message:
             topics = [{"name": name, "partitions": [{"offset": offset}]}]
             return client.ask(name, "DeleteRecords", 2, topics=topics, timeoutMs=TIMEOUT_MS)["topics"][0]["partitions"][0]
 
         if self.pair.change("DeleteRecords", {"offset": offset}, ask)["lowWatermark"] == end:
-            self.pair.past.emptied_at.add(end)
+            self.pair.past.was_emptied = True
 
     def _recreate(self) -> None:
         """Deletes the topic and creates it again. One batch in flight meets the deleted topic, and the next may overtake its retry."""
@@ -105,7 +105,7 @@ class History:
         self._group.compare()
         producer.send("deleted topic", first)
         self.create()
-        if self._random.random() < 0.3:
+        if self._random.random() < 0.15:
             producer.send("overtaking", second)
         producer.send("next", first)
         self._group.compare()

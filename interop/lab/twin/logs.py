@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from . import batches
 from .batches import Log
 from .client import EARLIEST, Message, Side
@@ -10,8 +12,12 @@ from .topic import Topic
 
 
 def read(side: Side, node: int, topic: str) -> Log:
-    files = sorted((side.nodes[node].data / f"{topic}-0").glob("*.log"))
-    return {int(file.stem): list(batches.parse(file.read_bytes(), side.transactional_ids)) for file in files}
+    return {int(file.stem): list(batches.parse(file.read_bytes(), side.transactional_ids)) for file in _files(side, node, topic)}
+
+
+def active_segment(side: Side, topic: str) -> int:
+    """The base offset of the leader's last segment."""
+    return max((int(file.stem) for file in _files(side, side.leaders[topic], topic)), default=0)
 
 
 def compare(pair: Pair, topic: Topic, after: str) -> None:
@@ -24,6 +30,11 @@ def compare(pair: Pair, topic: Topic, after: str) -> None:
                 pair.require(f"batch after {after}", {"node": node, "batch": theirs}, vars(ours), vars(theirs))
             if ours.size != theirs.size and not topic.may_compress:
                 pair.cut_short("the time of a compaction changed the size of a batch")
+    pair.past.was_emptied = False
+
+
+def _files(side: Side, node: int, topic: str) -> list[Path]:
+    return sorted((side.nodes[node].data / f"{topic}-0").glob("*.log"))
 
 
 def _shape(log: Log) -> Message:

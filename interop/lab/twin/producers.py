@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from random import Random
 
-from . import batches, clock
+from . import batches, clock, errors, logs
 from .batches import Record
 from .client import LATEST, Client, Message
 from .pair import Pair
@@ -43,11 +43,19 @@ def send(pair: Pair, topic: Topic, purpose: str, write: Write) -> int:
         }
 
     result = pair.change("Produce", {"purpose": purpose, **vars(write)}, produce)
-    if result["error"] or result["offset"] == write.offset:
-        pair.past.refused_at.add(pair.apache.list_offset(topic.name, LATEST)["offset"])
-    else:
+    if not result["error"] and result["offset"] != write.offset:
         write.offset = result["offset"]
+    elif write.ids and result["error"] not in errors.INVALID_BATCH:
+        _align_segments(pair, topic, write)
     return result["error"]
+
+
+def _align_segments(pair: Pair, topic: Topic, refused: Write) -> None:
+    """If a refused batch has begun a segment on Apache Kafka, its records begin one on Ottla too, so the history can go on."""
+    ottla, apache = pair.both(lambda client: logs.active_segment(client.side, topic.name))
+    if ottla < apache and apache == pair.apache.list_offset(topic.name, LATEST)["offset"]:
+        pair.require("active segment after a refused batch", {"end": apache}, {"base": ottla}, {"base": apache})
+        send(pair, topic, "plain", Write(refused.records, refused.version))
 
 
 def send_plain(pair: Pair, topic: Topic, random: Random) -> None:
