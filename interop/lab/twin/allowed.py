@@ -179,6 +179,28 @@ def _empty_batches_skipped(it: Difference, past: Past) -> bool:
     return not any(offset in passed for batch in batches.flatten(past.logs[1]) for offset in batch.records)
 
 
+def _copied_empty_batches_hidden(it: Difference, past: Past) -> bool:
+    """A new replica does not serve the empty batches that it has copied, until it has checked their segment."""
+    if it.subject != "Fetch records" or not past.has_new_replica or it.fields() - {"batches", "trailing_bytes", "aborted"}:
+        return False
+    empty = {batch.base for batch in batches.flatten(past.logs[1]) if not batch.records}
+    return "batches" in it.fields() and it.ottla["batches"] == [base for base in it.apache["batches"] if base not in empty]
+
+
+def _copied_empty_batches_removed(it: Difference, past: Past) -> bool:
+    """It then removes them, unless they hold the state of a producer. Apache Kafka's next compaction does the same."""
+    if not it.subject.startswith("log after") or it.subject.endswith("compaction") or not past.has_new_replica:
+        return False
+    ottla, apache = map(batches.flatten, past.logs)
+    states = {batch.producer: batch for batch in apache if batch.epoch >= 0 and batch.max_timestamp > START - PRODUCER_EXPIRATION_MS}
+    return apache != ottla == [batch for batch in apache if batch.records or batch in ottla or batch in states.values()]
+
+
+def _refused_commit_creates_group(it: Difference, _: Past) -> bool:
+    """Apache Kafka creates a group in memory before it checks the offsets of its first commit."""
+    return it.subject == "group after oversized metadata" and it.values("state") == ("Dead", "Empty")
+
+
 def _compaction_before_start(it: Difference, past: Past) -> bool:
     """Apache Kafka's cleaner does not know the aborted transactions before the log start, which no client can read."""
     return _compacts_differently(it, past, lambda batch, _: batch.last < past.start and bool(batch.attributes & batches.TRANSACTIONAL))
@@ -218,7 +240,10 @@ RULES = [
     Rule("refused-batch-rolls", _refused_batch_rolls),
     Rule("follower-segment-base", _follower_segment_base, ends_history=True),
     Rule("emptied-active-segment", _emptied_active_segment, ends_history=True),
-    Rule("empty-batches-skipped", _empty_batches_skipped),
+    Rule("refused-commit-creates-group", _refused_commit_creates_group, ends_history=True),
+    Rule("empty-batches", _empty_batches_skipped),
+    Rule("empty-batches", _copied_empty_batches_hidden),
+    Rule("empty-batches", _copied_empty_batches_removed, ends_history=True),
     Rule("compaction-before-start", _compaction_before_start, ends_history=True),
     Rule("deletions-wait-for-replicas", _deletions_wait_for_replicas, ends_history=True),
 ]

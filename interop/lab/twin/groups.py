@@ -9,6 +9,7 @@ from random import Random
 
 from .client import OFFSETS, Client, Message, error_codes
 from .clock import DAY
+from .errors import OFFSET_METADATA_TOO_LARGE
 from .pair import Pair
 from .servers import SHARED_PARTITIONS, SHARED_TOPIC
 
@@ -52,18 +53,16 @@ class Group:
             return self._by_partition(client, client.ask(OFFSETS, api, version, **request))
 
         shown = {topic: {it["partitionIndex"]: it["committedOffset"] for it in partitions} for topic, partitions in offsets.items()}
-        self._pair.change(api, {"version": version, "generation": generation, "member": member, **producer(self._pair.apache), **shown}, ask)
+        summary = {"version": version, "generation": generation, "member": member, **producer(self._pair.apache), **shown}
+        codes = set(error_codes(self._pair.change(api, summary, ask)))
+        if OFFSET_METADATA_TOO_LARGE in codes and 0 not in codes:
+            self._pair.change("group after oversized metadata", {}, self._describe)
 
     def compare(self) -> None:
         """Compares all offsets, and the group's state."""
-
-        def describe(client: Client) -> Message:
-            (group,) = client.ask(OFFSETS, "DescribeGroups", 6, groups=[self.name])["groups"]
-            return {"error": group["errorCode"], "state": group["groupState"], "type": group["protocolType"], "size": len(group["members"])}
-
         self._fetch(self._random.randint(2, 10), None, self._random.random() < 0.5)
         self._fetch(self._random.randint(7, 10), self._partitions, True)
-        self._pair.change("DescribeGroups", {}, describe)
+        self._pair.change("DescribeGroups", {}, self._describe)
 
     @contextmanager
     def awaiting_topic_deletion(self) -> Iterator[None]:
@@ -76,6 +75,10 @@ class Group:
         self._pair.change("OffsetCommit", {"group": witness}, lambda it: it.ask(OFFSETS, "OffsetCommit", 8, groupId=witness, topics=topics))
         yield
         self._pair.both(lambda client: client.wait_until(f"the offsets of {self._topic} are deleted", is_deleted, client))
+
+    def _describe(self, client: Client) -> Message:
+        (group,) = client.ask(OFFSETS, "DescribeGroups", 6, groups=[self.name])["groups"]
+        return {"error": group["errorCode"], "state": group["groupState"], "type": group["protocolType"], "size": len(group["members"])}
 
     def _fetch(self, version: int, wanted: dict[str, list[int]] | None, is_stable: bool) -> None:
         def ask(client: Client) -> Message:

@@ -92,6 +92,9 @@ class Servers:
     def settle(self, layout: Layout) -> None:
         """Waits until all replicas have removed the segments before their leader's log start offset."""
         admin.await_replicas(self.client, layout)
+        if len(self.side.nodes) > 1:
+            # Ottla's cleaner rewrites the segments into which a replica has copied empty batches.
+            self.sentinels.await_compaction()
         self.sentinels.await_retention()
 
     def _start(self, node: int) -> None:
