@@ -140,13 +140,20 @@ def _old_producer_known(it: Difference, past: Past) -> bool:
     """Apache Kafka's recovery forgets expired producers, and those that are only in snapshots up to the log start."""
     if it.subject != "DescribeProducers" or not past.was_killed or it.fields() - it.ottla.keys():
         return False
-    writers = {batch.producer for batch in batches.flatten(past.logs[1]) if batch.base >= past.start and batch.sequence >= 0}
 
     def is_forgotten(name: str) -> bool:
         ours, theirs = it.ottla[name], it.apache.get(name)
-        is_old = name not in writers or ours["lastTimestamp"] < START - PRODUCER_EXPIRATION_MS
-        # A later marker restores all but the sequence number.
-        return is_old and theirs in (None, ours | {"lastSequence": -1})
+        kept = [batch for batch in batches.flatten(past.logs[1]) if batch.producer == name and batch.base >= past.start]
+        has_expired = any(batch.max_timestamp < START - PRODUCER_EXPIRATION_MS for batch in kept)
+        if theirs is None:
+            return not kept or ours["lastTimestamp"] < START - PRODUCER_EXPIRATION_MS
+        # The batches after the log start restore a part of the state.
+        may_be_lost = {
+            "lastSequence": theirs["lastSequence"] == -1 and (has_expired or all(batch.attributes & batches.CONTROL for batch in kept)),
+            "coordinatorEpoch": theirs["coordinatorEpoch"] == -1 and not any(batch.attributes & batches.CONTROL for batch in kept),
+            "currentTxnStartOffset": 0 <= ours["currentTxnStartOffset"] < min(past.start, theirs["currentTxnStartOffset"]),
+        }
+        return all(ours[part] == theirs[part] or may_be_lost.get(part) for part in ours)
 
     return all(map(is_forgotten, it.fields()))
 

@@ -81,8 +81,8 @@ class History:
         reads.compare_producers(self.pair, self.topic.name)
 
     def compare_reads(self) -> None:
-        reads.compare(self.pair, self.topic, self._random)
         self.compare_state()
+        reads.compare(self.pair, self.topic, self._random)
 
     def _delete_records(self) -> None:
         name = self.topic.name
