@@ -99,8 +99,8 @@ def _compare_waits(pair: Pair, topic: str, random: Random) -> None:
         client.fetch(topic, minBytes=1 << 20, maxWaitMs=MAX_WAIT_S * 1000, **request)
         return {"waits": time.monotonic() - began > MAX_WAIT_S * 0.99}
 
-    segments = ([batch.last for batch in segment if batch.records and batch.last >= pair.past.start] for segment in pair.past.logs[1].values())
-    *closed, active = segments
+    log, start = pair.past.logs[1], pair.past.start
+    *closed, active = ([batch.last for batch in segment if batch.records and batch.last >= start] for segment in log.values())
     requests = [{"offset": offset} for segment in closed for offset in segment if active]
     requests += [{"offset": offset, "maxBytes": 50} for offset in active]
     if requests:
