@@ -98,8 +98,9 @@ class Broker:
         end = self.offset(topic)
         eventually(f"{topic} is uploaded", lambda: self.offset(topic, "latest-tiered") + 1 >= end)
 
-    def health(self) -> dict[str, Any]:
-        return json.loads(self.tool("health", "--output", "json", codes=range(6)))
+    def scan_report(self) -> dict[str, Any]:
+        """What `ottla health` says about the background scan of a single node."""
+        return eventually("the node reports on its scan", lambda: json.loads(self.tool("health", "--output", "json", codes=range(6))).get("scrub"))[0]
 
     def segments(self, topic: str) -> list[Path]:
         return sorted((self.node.data / f"{topic}-0").glob("*.log"))
@@ -115,7 +116,7 @@ class Broker:
         """The offsets of the records in the files. Needs uncompressed batches."""
         offsets = set()
         for batch in self.batches(topic):
-            records = wire.Reader(batch.data[RECORDS_AT :])
+            records = wire.Reader(batch.data[RECORDS_AT:])
             while records.left():
                 record = wire.Reader(records.take(records.varint()))
                 _attributes, _timestamp, delta = record.take(1), record.varint(), record.varint()

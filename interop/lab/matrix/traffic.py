@@ -74,7 +74,9 @@ class Cluster:
         eventually("all replicas are in sync", lambda: all(state.leader > 0 and len(state.isr) == len(state.replicas) for state in states()))
 
     def controller(self) -> Broker:
-        found = eventually("there is a controller", lambda: re.findall(r"LeaderId:\s*(\d)", self.first.tool("metadata-quorum", "describe", "--status")))
+        found = eventually(
+            "there is a controller", lambda: re.findall(r"LeaderId:\s*(\d)", self.first.tool("metadata-quorum", "describe", "--status"))
+        )
         return self.brokers[int(found[0]) - 1]
 
     def move(self, topics: Sequence[str], layout: list[list[int]]) -> None:

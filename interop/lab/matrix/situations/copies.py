@@ -103,7 +103,9 @@ class Link:
         # The copy keeps the shape that the link gives it.
         self._source, self._topic, self._target = stage.broker, stage.name, stage.single(log_cleaner_enable="false")
         config = self._target.node.home / "link.properties"
-        config.write_text("\n".join([f"bootstrap.servers={self._source.address}", "sync.interval.ms=500", f"topics.include={self._topic}", *settings]))
+        config.write_text(
+            "\n".join([f"bootstrap.servers={self._source.address}", "sync.interval.ms=500", f"topics.include={self._topic}", *settings])
+        )
         self.tool("--create", "--mirror-config", config)
 
     def tool(self, *arguments: object) -> None:

@@ -39,7 +39,8 @@ def require_no_loss(broker: Broker, log_from: int) -> None:
 
     def has_scanned() -> bool:
         waited_ms = (time.monotonic() - started) * 1000
-        return any(report["scanAgeMs"] is not None and report["scanAgeMs"] < waited_ms for report in broker.health()["scrub"])
+        age_ms = broker.scan_report()["scanAgeMs"]
+        return age_ms is not None and age_ms < waited_ms
 
     eventually("all segments are scanned", has_scanned)
     lines = broker.node.log.read_bytes()[log_from:].decode(errors="replace").splitlines()
@@ -104,7 +105,9 @@ def back_from_apache(end: Callable[[Broker], None], stage: Stage) -> Iterator[Ro
     for _ in range(4):
         merged.batch(key="hot").batch()
         shortened.batch(1, LARGE).batch(key="hot")
-    retained, deleted, expired = (plain(first, topic, segment_bytes=1 << 20).batches(4, count=1, size=LARGE) for topic in ("retained", "deleted", "expired"))
+    retained, deleted, expired = (
+        plain(first, topic, segment_bytes=1 << 20).batches(4, count=1, size=LARGE) for topic in ("retained", "deleted", "expired")
+    )
     for writer in (merged, shortened, retained, deleted):
         finished(writer)
     first.stop()

@@ -50,7 +50,7 @@ def damage(writer: Writer) -> Path:
 
 
 def damaged_ranges(broker: Broker) -> list[dict[str, Any]]:
-    return [found for report in broker.health()["scrub"] for found in report["damaged"]]
+    return broker.scan_report()["damaged"]
 
 
 @shape(like="small-segments")
