@@ -52,7 +52,8 @@ class Topic:
         }
         if self.rolls_by == "size":
             self.settings["internal.segment.bytes"] = random.choice(SEGMENT_BYTES)
-            self.settings["segment.index.bytes"] = random.choice([96, 4096, 4096, 4096])
+            # Apache Kafka's followers stop for good when an index gets full in the middle of a response.
+            self.settings["segment.index.bytes"] = random.choice([96 if nodes == 1 else 4096, 4096, 4096, 4096])
 
     def records(self, may_lack_timestamp: bool = False) -> list[Record]:
         """The records of the next batch. Some have no key, which a compacted topic refuses."""
