@@ -231,6 +231,7 @@ impl Log {
                 (_, checksum) => checksum.map_or(ListState::Absent, ListState::Written),
             },
             has_lost_unknown_end: false,
+            has_inner_gap: false,
             fileless: BTreeSet::new(),
             quarantined: Vec::new(),
             has_quarantined: false,
@@ -317,6 +318,8 @@ pub(super) struct Opening {
     pub(super) has_lost_unknown_end: bool,
     /// The missing segments whose placeholders could not be created.
     fileless: BTreeSet<i64>,
+    /// Whether recovery has met a gap within a segment.
+    has_inner_gap: bool,
     list_state: ListState,
     pub(super) names_dirty: bool,
     is_new_dir: bool,

@@ -159,7 +159,7 @@ impl Scenario for CompactionScenario {
             "clean up to {first_dirty}, not {allowed:?}"
         );
         drop((directory, log));
-        check_against_scan(disk, &found);
+        check_against_scan(disk, &found, ".snapshot");
 
         let again = disk.fork();
         let (directory, log) = started(&again);
@@ -180,6 +180,7 @@ impl Scenario for CompactionScenario {
         }
         log.flush().expect("a flush");
         drop((directory, log));
+        check_against_scan(&again, &expected, ".index.cleaned");
         let left = Disk {
             memory: again.memory.crash(Crash::LoseUnsynced),
             ..*disk
@@ -232,12 +233,13 @@ fn check_contents(found: &[Record], promise: &CompactPromise) {
     );
 }
 
-/// Checks that the log has the same records after a start from its segments alone.
-fn check_against_scan(disk: &Disk, found: &[Record]) {
+/// Checks that the log has the same records after a start from its segments, and the files ending in `proof`, which
+/// show that its gaps come from compaction.
+fn check_against_scan(disk: &Disk, found: &[Record], proof: &str) {
     let bare = disk.fork();
     for entry in bare.memory.read_dir(Path::new(PARTITION)).expect("a list") {
         let name = entry.name.to_string_lossy();
-        if !name.ends_with(".log") && name != "partition.metadata" {
+        if !name.ends_with(".log") && !name.ends_with(proof) && name != "partition.metadata" {
             let path = Path::new(PARTITION).join(&entry.name);
             bare.memory.remove_file(&path).expect("removed");
         }

@@ -185,6 +185,7 @@ impl Partition {
             log.apply_local_retention(now, high_watermark, LocalRetention::new(ms, bytes, end))?;
         }
         log.delete_pending(now)?;
+        log.complete_list()?;
         log.segment_summaries()
     }
 

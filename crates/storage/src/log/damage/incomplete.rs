@@ -91,6 +91,11 @@ impl UncheckedFields {
         self.runs.extend(after.map(|epoch| (epoch, 0, 0)));
     }
 
+    /// Whether offsets are missing before a batch, as only compaction leaves them.
+    pub(crate) const fn has_gap(&self) -> bool {
+        self.gaps > 0
+    }
+
     /// Notes that the offsets after the last batch do not follow it.
     pub(crate) const fn note_overlap(&mut self) {
         self.overlaps_next = true;

@@ -331,6 +331,7 @@ impl Opening {
         }
         self.recovered.segments_indexed += 1;
         self.end = outcome.end;
+        self.has_inner_gap |= outcome.fields.has_gap();
         self.correct_epochs(&outcome);
         let (len, size) = (self.len_of(base), outcome.parts.size);
         self.push(base, outcome.parts);
@@ -377,9 +378,12 @@ impl Opening {
         self.end >= self.start.recovery_point && base > self.end.max(self.start.log_start_offset).0
     }
 
-    /// Whether the log is the only copy of a compacted partition, and has no list that would tell its gaps from lost writes.
+    /// Whether the log is the only copy, was compacted, and has lost the list that would tell its gaps from lost writes.
     fn accepts_any_gap(&self) -> bool {
-        self.config.compact && self.replica.is_none() && self.listing.list.checksum.is_none()
+        self.config.compact
+            && self.has_inner_gap
+            && self.replica.is_none()
+            && self.listing.list.checksum.is_none()
     }
 
     fn is_last_marked(&self, mark: Mark) -> bool {

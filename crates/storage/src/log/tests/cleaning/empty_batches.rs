@@ -148,3 +148,27 @@ fn a_range_of_a_file_is_not_sent_with_a_surplus_empty_batch() {
         assert_eq!(fetched(&log, 1, 1 << 20), [(3, 1)]);
     }
 }
+
+#[test]
+fn a_compacted_log_opens_from_its_segments_alone() {
+    let fs = disk();
+    let log = open_compacted(&fs);
+    for key in ["a", "hot", "b", "hot", "hot", "c", "hot"] {
+        put(&log, &[(key, Some("1"))]);
+    }
+    roll(&log);
+    clean(&log, 0, 0);
+    let bare = fs.fork();
+    for name in names(&fs)
+        .into_iter()
+        .chain([crate::file_names::SEGMENT_LIST.to_owned()])
+    {
+        if !name.ends_with(".log") {
+            bare.remove_file(&PathBuf::from(DIR).join(name)).unwrap();
+        }
+    }
+    assert_eq!(
+        (seen(&open_compacted(&bare)), log.segment_count()),
+        (seen(&log), 3)
+    );
+}
