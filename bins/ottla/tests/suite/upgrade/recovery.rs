@@ -126,7 +126,7 @@ fn a_link_of_f140516_continues_and_is_reversed() {
 }
 
 #[test]
-fn a_new_link_copies_no_empty_batch_of_f140516() {
+fn a_new_link_copies_only_the_empty_batch_that_ends_a_log_of_f140516() {
     let source = start(unpack(ARCHIVES[0]), "source", &[NO_CLEANER]);
     let target = start_with(TempDir::new().unwrap(), &[NO_CLEANER]);
     link(&target, "--create", &source);
@@ -141,7 +141,8 @@ fn a_new_link_copies_no_empty_batch_of_f140516() {
     mirrors(&target, "--promote --topics prices,ledger,idle --execute");
     check_compacted(&target);
     for (topic, ..) in COMPACTED {
-        assert_eq!(empty_batches(&target, topic), [0; 0], "{topic}");
+        let expected = Vec::from_iter((topic == "idle").then_some(3));
+        assert_eq!(empty_batches(&target, topic), expected, "{topic}");
     }
 }
 
