@@ -49,7 +49,7 @@ impl Log {
         let (log, mut recovered) = Self::open(fs, dir, config, state)?;
         let end = log.log_end_offset();
         if end < state.recovery_point {
-            recovered.cut.get_or_insert(Cut::at(end));
+            recovered.cut.get_or_insert_with(|| Cut::at(end));
         }
         Ok((log.own(own)?, recovered))
     }

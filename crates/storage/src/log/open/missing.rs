@@ -218,7 +218,7 @@ impl Opening {
             }
         }
         if self.has_lost_unknown_end {
-            self.recovered.cut.get_or_insert(Cut::at(self.end));
+            self.recovered.cut.get_or_insert_with(|| Cut::at(self.end));
         }
         Ok(())
     }

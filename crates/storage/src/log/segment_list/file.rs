@@ -13,7 +13,7 @@ use std::{
 };
 
 use ottla_records::crc32c;
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::Escaped};
 
 use super::ListState;
 use crate::{
@@ -105,7 +105,7 @@ impl StoredList {
             let entry = match words.as_slice() {
                 [KEYWORD, VERSION, rest @ ..] => ListEntry::parse(rest),
                 [KEYWORD, version, ..] => {
-                    let version = version.escape_debug().to_string();
+                    let version = Escaped(version).to_string();
                     let cause = format!("the segment list has the unknown version {version:.20}");
                     return Err(io::Error::new(ErrorKind::Unsupported, cause));
                 }
