@@ -13,9 +13,9 @@ mod error_counts;
 mod health;
 mod injected;
 mod lasting_errors;
+mod linking;
 mod log_tasks;
 mod maintenance_tasks;
-mod mirrors;
 mod missing_topics;
 mod replies;
 mod state_machines;
@@ -36,7 +36,7 @@ use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 
-pub use self::mirrors::MirrorReporter;
+pub use self::linking::MirrorReporter;
 use self::{
     auto_creations::AutoCreations, coordinator_moves::CoordinatorMoves, error_counts::ErrorCounts,
     lasting_errors::LastingErrors, missing_topics::RefusedCreations, replies::Replies,
