@@ -91,3 +91,5 @@ pub use topic::{
     CleanupPolicy, CompressionPolicy, SchemaRule, SchemaValidation, SubjectStrategy,
     ThrottledReplicas, TimestampType, TopicConfig, TopicTiering,
 };
+#[doc(hidden)]
+pub use topic::{Closed, TopicAccess, Writer};

@@ -1,5 +1,6 @@
 //! The configuration of a topic.
 
+mod access;
 mod schemas;
 mod tiering;
 
@@ -8,9 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_types::{
     BrokerId, PartitionIndex,
     cluster_mirror::{self, CopyOf, MirrorState},
+    system_topics::RESTORE_IN_PROGRESS,
 };
 
 pub use self::{
+    access::{Closed, TopicAccess, Writer},
     schemas::{SchemaRule, SchemaValidation, SubjectStrategy},
     tiering::TopicTiering,
 };
@@ -104,11 +107,7 @@ pub struct TopicConfig {
     pub(crate) remote_copy_lag_ms: i64,
     /// `remote.copy.lag.bytes`; -1 for the local retention
     pub(crate) remote_copy_lag_bytes: i64,
-    /// `ottla.restore.in.progress`
-    restore_in_progress: bool,
-    undelete_in_progress: bool,
-    /// `ottla.mirror.state`
-    mirror_state: MirrorState,
+    access: TopicAccess,
     /// Whether the log start follows that of a link's source.
     follows_source: bool,
 }
@@ -120,51 +119,6 @@ impl TopicConfig {
     /// When a value does not fit its key.
     pub fn resolve(node: &BrokerConfig, overrides: &ConfigMap) -> Result<Self, ConfigError> {
         Ok(Self::of(&Resolved::of(node, overrides)?))
-    }
-
-    /// Marks the topic as undeleted but not open yet, and suspends its retention and compaction.
-    #[doc(hidden)]
-    pub const fn close_for_undelete(&mut self) {
-        self.undelete_in_progress = true;
-        (self.retention_ms, self.retention_bytes) = (-1, -1);
-        (self.min_compaction_lag_ms, self.max_compaction_lag_ms) = (i64::MAX, i64::MAX);
-    }
-
-    /// Whether the topic is undeleted but not open yet.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn is_being_undeleted(&self) -> bool {
-        self.undelete_in_progress
-    }
-
-    /// `ottla.mirror.state`: the writers that the topic accepts.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn mirror_state(&self) -> MirrorState {
-        self.mirror_state
-    }
-
-    /// Suspends the retention of a copy whose source decides what is deleted. Its local retention stays.
-    #[doc(hidden)]
-    pub const fn leave_retention_to_source(&mut self) {
-        if !self.follows_source {
-            return;
-        }
-        if self.local_retention_ms == -2 {
-            self.local_retention_ms = if self.retention_ms < 0 {
-                -1
-            } else {
-                self.retention_ms
-            };
-        }
-        if self.local_retention_bytes == -2 {
-            self.local_retention_bytes = if self.retention_bytes < 0 {
-                -1
-            } else {
-                self.retention_bytes
-            };
-        }
-        (self.retention_ms, self.retention_bytes) = (-1, -1);
     }
 
     pub(crate) fn of(values: &Resolved) -> Self {
@@ -214,9 +168,11 @@ impl TopicConfig {
             schema_validation: SchemaValidation::of(values),
             remote_copy_lag_ms: values.get("remote.copy.lag.ms"),
             remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
-            restore_in_progress: values.get("ottla.restore.in.progress"),
-            undelete_in_progress: false,
-            mirror_state,
+            access: TopicAccess {
+                is_restoring: values.get(RESTORE_IN_PROGRESS),
+                is_undeleting: false,
+                link: mirror_state,
+            },
             follows_source: mirror_state.is_copy() && copy_of().is_none_or(|it| it.follows_start),
         }
     }

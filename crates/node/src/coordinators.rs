@@ -32,6 +32,7 @@ use std::{
 };
 
 pub(crate) use load::{Loaded, Unreadable};
+use ottla_config::Writer;
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
     effort,
@@ -616,10 +617,10 @@ impl<M: Machine> PartitionCoordinator<M> {
                     (write, appended)
                 }
                 MachineOutput::AppendMarker(write, marker) => {
-                    let epoch = Some(self.leader_epoch);
+                    let origin = (Writer::Broker, Some(self.leader_epoch));
                     let appended = marker.build(now).and_then(|batch| {
                         self.partition
-                            .append_built(now, epoch, &batch, RequestToken(0), out)
+                            .append_built(now, origin, &batch, RequestToken(0), out)
                     });
                     (write, appended)
                 }

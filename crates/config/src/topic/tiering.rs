@@ -32,17 +32,15 @@ impl TopicConfig {
             copy_lag_bytes: copy_lag(self.remote_copy_lag_bytes, local_retention_bytes),
         })
     }
-
-    /// `ottla.restore.in.progress`: whether the topic is being restored from a bucket.
-    #[must_use]
-    pub const fn is_being_restored(&self) -> bool {
-        self.restore_in_progress
-    }
 }
 
 /// A local retention, in which -2 stands for the `total` one. Any negative total is unlimited.
-fn local_limit(local: i64, total: i64) -> i64 {
-    if local == -2 { total.max(-1) } else { local }
+pub(super) const fn local_limit(local: i64, total: i64) -> i64 {
+    match local {
+        -2 if total < 0 => -1,
+        -2 => total,
+        _ => local,
+    }
 }
 
 /// The smaller of two limits, of which a negative one is unlimited.

@@ -6,6 +6,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
+use ottla_config::Writer;
 use ottla_protocol::messages::{
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
     write_txn_markers_request::WritableTxnMarker,
@@ -106,11 +107,7 @@ pub(crate) fn refuse(call: &Call<'_>, request: &WriteTxnMarkersRequest<'_>) -> R
 
 /// The marker's lines in the audit log.
 fn changes(marker: &WritableTxnMarker<'_>) -> impl Iterator<Item = String> {
-    let verb = if marker.transaction_result {
-        "commit"
-    } else {
-        "abort"
-    };
+    let verb = verb(marker.transaction_result);
     marker.topics.iter().map(move |topic| {
         format!(
             "{verb} the transaction of producer {} in topic {}, partitions {}",
@@ -119,6 +116,10 @@ fn changes(marker: &WritableTxnMarker<'_>) -> impl Iterator<Item = String> {
             joined(&topic.partition_indexes)
         )
     })
+}
+
+const fn verb(is_committed: bool) -> &'static str {
+    if is_committed { "commit" } else { "abort" }
 }
 
 fn marker_of(marker: &WritableTxnMarker<'_>) -> ProducerMarker {
@@ -159,42 +160,31 @@ impl MarkerState {
         marker: ProducerMarker,
     ) {
         let found = call.node.partitions().leader(topic, index);
-        let is_closed = found.as_ref().is_ok_and(|it| {
-            it.config().is_being_undeleted() && call.node.directories().is_closed(it.topic_id())
+        let writer = if self.is_of_undelete {
+            Writer::UndeleteMarker(marker.producer.id)
+        } else {
+            Writer::Marker(marker.producer.id)
+        };
+        let written = found.map_err(|it| it.error_code).and_then(|partition| {
+            let is_undeleting = || call.node.directories().is_closed(partition.topic_id());
+            let commit = partition.append_marker(
+                call.now,
+                (writer, marker),
+                is_undeleting,
+                call.token,
+                call.out,
+            )?;
+            Ok((partition, commit))
         });
-        if found.is_ok() && is_closed != self.is_of_undelete {
-            // A coordinator's marker may be of a later transaction than the one that was open at the deletion. The
-            // marker of an undelete that another one has overtaken would end a transaction that began since.
-            let code = if is_closed {
-                ErrorCode::NONE
-            } else {
-                ErrorCode::INVALID_TXN_STATE
-            };
-            self.outcomes.insert(place, code);
-            return;
-        }
-        if is_closed {
-            let verb = if marker.marker.committed {
-                "commits"
-            } else {
-                "aborts"
-            };
+        if self.is_of_undelete && written.is_ok() {
+            let (verb, (producer, name)) = (verb(marker.marker.committed), &place);
             tracing::info!(
-                "The undelete of {} {verb} the open transaction of producer {}.",
-                place.1,
-                place.0
+                "The undelete of {name} {verb}s the open transaction of producer {producer}."
             );
         }
-        let written = found
-            .map_err(|error| error.error_code)
-            .and_then(|partition| {
-                let batch = marker.build(call.now)?;
-                let commit =
-                    partition.append_built(call.now, None, &batch, call.token, call.out)?;
-                Ok((partition, commit))
-            });
         match written {
-            Ok((partition, commit)) => self.waits.push((place, partition, commit)),
+            Ok((partition, Some(commit))) => self.waits.push((place, partition, commit)),
+            Ok((_, None)) => _ = self.outcomes.insert(place, ErrorCode::NONE),
             Err(code) => _ = self.outcomes.insert(place, code),
         }
     }

@@ -42,6 +42,7 @@ mod tiered;
 mod unacknowledged;
 mod uncommitted_bytes;
 mod writeback;
+mod writers;
 
 use std::{
     fmt,
@@ -59,7 +60,7 @@ pub(crate) use directory_space::DirectorySpace;
 pub(crate) use following::{CopyError, Fetched, Truncation};
 pub use linking::MirrorPosition;
 pub use metrics::{LeaderMetrics, ReplicaMetrics};
-use ottla_config::TopicConfig;
+use ottla_config::{TopicConfig, Writer};
 use ottla_replication::Settings;
 use ottla_storage::{AppendError, Fault, Log, LogConfig, StorageError, journal::JOURNAL};
 use ottla_types::{
@@ -614,18 +615,22 @@ impl Partition {
     /// Deletes the records before `before`, or all before the high watermark. Returns the new start of the
     /// log.
     pub(crate) fn delete_records(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
-        let config = self.config.load_full();
-        match (config.cleanup.delete || !config.cleanup.compact) && !config.mirror_state().is_copy()
-        {
-            true => self.raise_start(before),
+        let cleanup = self.config.load().cleanup;
+        match cleanup.delete || !cleanup.compact {
+            true => self.raise_start(Writer::DeleteRecords, before),
             false => Err(ErrorCode::POLICY_VIOLATION),
         }
     }
 
-    pub(super) fn raise_start(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
+    pub(super) fn raise_start(
+        &self,
+        writer: Writer,
+        before: Option<Offset>,
+    ) -> Result<Offset, ErrorCode> {
         let watermark = self.high_watermark();
         // A move to another log directory must not copy the old start of the log.
         let _appending = self.append_lock.lock();
+        self.admit(writer).map_err(|refusal| refusal.code)?;
         self.check_in_service()?;
         let before = before.unwrap_or(watermark);
         if before.0 < 0 || before > watermark {

@@ -6,6 +6,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ottla_config::Writer;
 use ottla_protocol::messages::{
     ProduceRequest,
     produce_request::{PartitionProduceData, TopicProduceData},
@@ -127,7 +128,9 @@ impl<'a> ProduceRequests<'a> {
     pub(super) fn append_restores(&mut self, out: &mut Vec<Output>) {
         for pending in self.restores.drain(..) {
             let partition = &pending.partition;
-            let outcome = partition.append_restored(self.now, pending.batches, pending.token, out);
+            let origin = (Writer::Restore, None);
+            let outcome =
+                partition.append_at_offsets(self.now, origin, pending.batches, pending.token, out);
             if let Some(request) = self.requests.get_mut(pending.request) {
                 request.state.appended(pending.position, partition, outcome);
             }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use ottla_config::{CompressionPolicy, TopicConfig};
+use ottla_config::{CompressionPolicy, TopicConfig, Writer};
 use ottla_records::{
     BatchBuilder, Compression, Decompressor, RecordDraft, RecordView, TimestampType,
     control::EndTxnMarker,
@@ -24,6 +24,9 @@ use super::{
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
 };
 use crate::partitions::{output::Output, pauses::Pause};
+
+/// The writer of an append, and the leader epoch that the append requires, if any.
+pub(crate) type Origin = (Writer, Option<LeaderEpoch>);
 
 /// The `acks` setting of a producer: when its request is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,8 +98,6 @@ pub(crate) struct BuiltBatch {
     /// Number of records.
     count: i64,
     verification: Verification,
-    /// The producer whose transaction the batch ends, if it is a marker.
-    pub(super) ends: Option<ProducerId>,
 }
 
 /// The marker that ends the transaction of a producer in one partition.
@@ -115,7 +116,6 @@ impl ProducerMarker {
         Ok(BuiltBatch {
             bytes: bytes.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?,
             count: 1,
-            ends: Some(id),
             verification: if self.version.bumps_epoch() {
                 Verification::LowerEpoch
             } else {
@@ -164,22 +164,9 @@ impl Partition {
         schemas: Schemas<'_>,
         decompressor: &mut Decompressor,
     ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
+        self.admit(Writer::Producer)?;
         let (rules, limit, validation) = {
             let config = self.config.load();
-            if config.is_being_restored() {
-                return Err(self.refusal_during_restore());
-            }
-            self.check_open_to_producers(config.mirror_state())?;
-            if config.is_being_undeleted() {
-                // Producers retry this error, so they continue when the topic opens.
-                return Err(ProduceRefusal {
-                    message: Some(
-                        "The topic accepts records when `ottla topics --undelete` has finished."
-                            .to_owned(),
-                    ),
-                    ..ProduceRefusal::bare(ErrorCode::NOT_ENOUGH_REPLICAS)
-                });
-            }
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),
@@ -280,30 +267,23 @@ impl Partition {
             return Err(ErrorCode::RECORD_LIST_TOO_LARGE);
         }
         let batch = BuiltBatch {
-            ends: None,
             bytes,
             count: records.len().saturate(),
             verification,
         };
-        self.append_built(now, Some(leader_epoch), &batch, RequestToken(0), out)
+        let origin = (Writer::Broker, Some(leader_epoch));
+        self.append_built(now, origin, &batch, RequestToken(0), out)
     }
 
-    /// Appends a batch that this broker has built. Refuses it if the leader epoch is not `expected`, if that is
-    /// given. `token` is that of the request to wake when the batch is committed; 0 for none.
+    /// Appends a batch that this broker has built. `token` is that of the request to wake when the batch is committed; 0 for none.
     pub(crate) fn append_built(
         self: &Arc<Self>,
         now: Now,
-        expected: Option<LeaderEpoch>,
+        origin: Origin,
         batch: &BuiltBatch,
         token: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<CommitWait, ErrorCode> {
-        if expected.is_none() && !self.admits_marker(batch)? {
-            return Ok(CommitWait {
-                offset: self.high_watermark(),
-                leader_epoch: self.leader_epoch(),
-            });
-        }
         let facts = AppendFacts {
             acks: Acks::All,
             token,
@@ -314,15 +294,7 @@ impl Partition {
         let mut epoch = LeaderEpoch::NONE;
         let write = |terms: AppendTerms| {
             epoch = terms.leader_epoch;
-            // The state may have changed since the check above. The coordinator repeats its marker.
-            let is_admitted = expected.is_some() || self.admits_marker(batch) == Ok(true);
-            let admitted = is_admitted
-                .then_some(())
-                .ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);
-            let check = self
-                .check_in_service()
-                .and(terms.for_acks_all)
-                .and(admitted);
+            let check = self.check_in_service().and(terms.for_acks_all);
             let written = check.map_err(ProduceRefusal::bare).and_then(|()| {
                 self.log()
                     .append_control_verified(now, &batch.bytes, epoch, batch.verification)
@@ -331,7 +303,7 @@ impl Partition {
             vec![written]
         };
         let produced = self
-            .append_in(now, expected, std::iter::once(facts), write, out)
+            .append_in(now, origin, std::iter::once(facts), write, out)
             .pop()
             .unwrap_or_else(|| Err(ProduceRefusal::bare(ErrorCode::UNKNOWN_SERVER_ERROR)))
             .map_err(|refusal| refusal.code)?;
@@ -350,15 +322,15 @@ impl Partition {
     ) -> Vec<Result<Produced, ProduceRefusal>> {
         let facts = appends.clone().map(AppendFacts::of);
         let write = |terms| self.write_each(now, terms, appends);
-        self.append_in(now, None, facts, write, out)
+        self.append_in(now, (Writer::Producer, None), facts, write, out)
     }
 
-    /// Appends batches with `write`, and reports them to the leader state machine. Refuses all if the leader
-    /// epoch is not `expected`, if that is given.
+    /// Appends batches with `write`, and reports them to the leader state machine. Refuses all if the topic does not
+    /// admit `writer` (W1), or if the leader epoch is not the `expected` one.
     pub(super) fn append_in(
         self: &Arc<Self>,
         now: Now,
-        expected: Option<LeaderEpoch>,
+        (writer, expected): Origin,
         appends: impl Iterator<Item = AppendFacts> + Clone,
         write: impl FnOnce(AppendTerms) -> Vec<Result<Appended, ProduceRefusal>>,
         out: &mut Vec<Output>,
@@ -382,7 +354,10 @@ impl Partition {
         };
         let was_good = self.log().fault().is_none();
         self.watch_commit(now.mono);
-        let written = write(terms);
+        let written = match self.admit(writer) {
+            Ok(()) => write(terms),
+            Err(refusal) => appends.clone().map(|_| Err(refusal.clone())).collect(),
+        };
         self.count_appends(appends.clone(), &written);
         let (outcomes, wants_sync) = self.record_each(terms, appends, written, out);
         drop(appending);
@@ -407,13 +382,8 @@ impl Partition {
         terms: AppendTerms,
         appends: impl Iterator<Item = &'a Append<'a>> + Clone,
     ) -> Vec<Result<Appended, ProduceRefusal>> {
-        let is_open = self.check_open_to_producers(self.config.load().mirror_state());
-        if let Err(refusal) = self
-            .check_in_service()
-            .map_err(ProduceRefusal::bare)
-            .and(is_open)
-        {
-            return appends.map(|_| Err(refusal.clone())).collect();
+        if let Err(code) = self.check_in_service() {
+            return appends.map(|_| Err(ProduceRefusal::bare(code))).collect();
         }
         let check = |append: &Append<'_>| match append.acks {
             Acks::All => terms.for_acks_all,

@@ -3,23 +3,23 @@
 //! Responsible for the checks of such batches. Not responsible for the right to send them.
 //!
 //! R1  while a topic has `ottla.restore.in.progress=true`, only these appends and the markers of open transactions add to its
-//!     logs; otherwise these appends are refused
+//!     logs; otherwise these appends are refused (W1)
 //! R2  an append takes effect as a whole, and only at the log end that its sender expects, so a lost or repeated request
 //!     cannot leave a gap unnoticed
 //! R3  restored producer ids are at least [`FIRST_RESTORED_PRODUCER`], which no controller reaches
 
 use std::sync::Arc;
 
-use ottla_config::TopicConfig;
 use ottla_records::{BatchView, stamp};
 use ottla_storage::Appended;
 use ottla_types::{
-    ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate,
-    system_topics::FIRST_RESTORED_PRODUCER,
+    ErrorCode, Now, Offset, RequestToken, Saturate, system_topics::FIRST_RESTORED_PRODUCER,
 };
 
 use super::{
-    Acks, Partition, ProduceRefusal, Produced, produce::AppendFacts, progress::AppendTerms,
+    Acks, Partition, ProduceRefusal, Produced,
+    produce::{AppendFacts, Origin},
+    progress::AppendTerms,
 };
 use crate::partitions::output::Output;
 
@@ -100,40 +100,13 @@ pub(super) fn refusal(code: ErrorCode, message: String) -> ProduceRefusal {
 }
 
 impl Partition {
-    /// Refuses an ordinary producer while the topic is being restored (R1).
-    pub(super) fn refusal_during_restore(&self) -> ProduceRefusal {
-        let message = format!(
-            "The topic {} is being restored. It accepts records when `ottla restore` has finished.",
-            self.topic()
-        );
-        refusal(ErrorCode::POLICY_VIOLATION, message)
-    }
-
-    /// Appends restored batches with `acks=all`. `token` is that of the request to wake when they are committed.
-    pub(crate) fn append_restored(
+    /// Appends batches at their own offsets, with `acks=all`. `token` is that of the request to wake when they are committed.
+    pub(crate) fn append_at_offsets(
         self: &Arc<Self>,
         now: Now,
-        batches: RestoredBatches,
-        token: RequestToken,
-        out: &mut Vec<Output>,
-    ) -> Result<Produced, ProduceRefusal> {
-        let is_allowed = |config: &TopicConfig| {
-            let message = || format!("The topic {} is not being restored.", self.topic());
-            match config.is_being_restored() {
-                true => self.check_open_to_producers(config.mirror_state()),
-                false => Err(refusal(ErrorCode::POLICY_VIOLATION, message())),
-            }
-        };
-        self.append_at_offsets(now, batches, (None, token), is_allowed, out)
-    }
-
-    /// Appends batches at their own offsets, if `is_allowed` agrees under the append lock, and only in `epoch` if that is given.
-    pub(super) fn append_at_offsets(
-        self: &Arc<Self>,
-        now: Now,
+        origin: Origin,
         mut batches: RestoredBatches,
-        (epoch, token): (Option<LeaderEpoch>, RequestToken),
-        is_allowed: impl FnOnce(&TopicConfig) -> Result<(), ProduceRefusal>,
+        token: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<Produced, ProduceRefusal> {
         let facts = AppendFacts {
@@ -143,11 +116,8 @@ impl Partition {
             sent_bytes: batches.bytes.len().saturate(),
             is_converted: false,
         };
-        let write = |terms| {
-            let allowed = is_allowed(&self.config.load());
-            vec![allowed.and_then(|()| self.write_restored(now, terms, &mut batches))]
-        };
-        self.append_in(now, epoch, std::iter::once(facts), write, out)
+        let write = |terms| vec![self.write_restored(now, terms, &mut batches)];
+        self.append_in(now, origin, std::iter::once(facts), write, out)
             .pop()
             .unwrap_or_else(|| Err(ProduceRefusal::bare(ErrorCode::UNKNOWN_SERVER_ERROR)))
     }

@@ -2,6 +2,7 @@
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
+use ottla_config::Writer;
 use ottla_types::{Mono, Offset};
 use tracing::{error, warn};
 
@@ -32,7 +33,7 @@ impl HostedPartitions {
         if end == start || !partition.is_led() {
             return;
         }
-        if let Err(code) = partition.raise_start(Some(end)) {
+        if let Err(code) = partition.raise_start(Writer::Broker, Some(end)) {
             // The next attempt to repair the segment tries again.
             return warn!(
                 "The first segments of {} are lost, but its start cannot move to {end} yet: {code}",
