@@ -17,6 +17,7 @@
 mod request_checks;
 mod restore;
 mod state;
+mod system_topics;
 mod transaction;
 mod waiting;
 
@@ -31,10 +32,7 @@ use ottla_protocol::{
     },
 };
 use ottla_records::{BatchHeader, Decompressor};
-use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{
-    ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, cluster_mirror::STATE_TOPIC, effort,
-};
+use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort};
 pub(crate) use state::ProduceState;
 
 use self::{
@@ -43,17 +41,13 @@ use self::{
     waiting::{Answers, Held},
 };
 use crate::{
-    admission::{Access, Admitted, Caller, Operation, Resource, TopicKey},
+    admission::{Access, Admitted, Caller, TopicKey},
     node::Node,
     partitions::{
         Acks, Append, Destination, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas,
     },
     request::{Call, Early, Reply, RequestContext},
-    topics::is_internal_topic,
 };
-
-/// Client id with which Apache Kafka's tools may write to internal topics.
-const ADMIN_CLIENT_ID: &str = "__admin_client";
 
 /// Produce requests of one connection that are handled together.
 pub(crate) struct ProduceRequests<'a> {
@@ -352,13 +346,7 @@ impl<'a> ProduceRequests<'a> {
         let partition =
             found.map_err(|error| refused(ProduceRefusal::bare(error.error_code), error.leader))?;
         let acks = acks.ok_or_else(|| bare(ErrorCode::INVALID_REQUIRED_ACKS))?;
-        if is_internal_topic(partition.topic()) && origin.client_id != ADMIN_CLIENT_ID {
-            return Err(bare(ErrorCode::INVALID_TOPIC_EXCEPTION));
-        }
-        // Its records make brokers connect to other hosts with their secrets.
-        if partition.topic() == STATE_TOPIC && !access.allows(Operation::Alter, Resource::Cluster) {
-            return Err(bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
-        }
+        system_topics::check_client(partition.topic(), origin.client_id, access).map_err(bare)?;
         effort::check().map_err(interrupted)?;
         let check = || {
             partition.check(
@@ -373,19 +361,15 @@ impl<'a> ProduceRequests<'a> {
             Ok(()) => refused_by(&partition, refusal),
             Err(reason) => interrupted(reason),
         })?;
-        if partition.topic() == METADATA_TOPIC {
-            request_checks::check_catalogue_records(bytes_of(data), &mut self.decompressor)
-                .map_err(|refusal| refused_by(&partition, refusal))?;
-        }
-        // A registry uses only partition 0 of a compacted topic, so other batches need no lookup.
-        if data.index == 0 && partition.config().cleanup.compact {
-            request_checks::check_registry_writer(
-                &self.node.image(),
-                partition.topic(),
-                batch.header().producer_id(),
-            )
-            .map_err(|refusal| refused_by(&partition, refusal))?;
-        }
+        let (producer, decompressor) = (batch.header().producer_id(), &mut self.decompressor);
+        system_topics::check_batch(
+            self.node,
+            &partition,
+            producer,
+            bytes_of(data),
+            decompressor,
+        )
+        .map_err(|refusal| refused_by(&partition, refusal))?;
         let is_repeated = match schemas {
             SchemaOutcome::Passed => false,
             SchemaOutcome::Repeated => true,

@@ -2,14 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_metadata::{Image, system_topics};
 use ottla_protocol::messages::{ProduceRequest, produce_request::TopicProduceData};
-use ottla_records::{AnyBatch, Decompressor};
-use ottla_tiering::{METADATA_TOPIC, check_record};
-use ottla_types::{
-    ErrorCode, ProducerId,
-    system_topics::{Identity, REGISTRY, REGISTRY_COPY, is_registry_producer},
-};
+use ottla_types::ErrorCode;
 
 use super::bytes_of;
 use crate::{
@@ -79,50 +73,4 @@ fn names_each_once(topics: &[TopicProduceData<'_>]) -> bool {
         .collect();
     named.sort_unstable();
     named.is_sorted_by(|before, after| before < after)
-}
-
-/// Refuses a batch for `__remote_log_metadata` that has any other data, since no broker can read past such a record.
-#[cold]
-pub(super) fn check_catalogue_records(
-    batch: &[u8],
-    decompressor: &mut Decompressor,
-) -> Result<(), ProduceRefusal> {
-    let mut check = || -> Result<(), Box<dyn std::error::Error>> {
-        for record in AnyBatch::parse(batch)?.0.records(decompressor)? {
-            check_record(record?.value.unwrap_or_default())?;
-        }
-        Ok(())
-    };
-    check().map_err(|error| ProduceRefusal {
-        message: Some(format!(
-            "{METADATA_TOPIC} takes only the records of tiered storage: {error}."
-        )),
-        ..ProduceRefusal::bare(ErrorCode::INVALID_RECORD)
-    })
-}
-
-/// Admits only the registry to its topic, and keeps it out of a mirror's copy. Both would use the same version numbers,
-/// and each learns of a takeover at another time than the leader.
-pub(super) fn check_registry_writer(
-    image: &Image,
-    topic: &str,
-    producer: ProducerId,
-) -> Result<(), ProduceRefusal> {
-    let Some(row) = system_topics::find(image, topic) else {
-        return Ok(());
-    };
-    let message = match (row.identity, is_registry_producer(producer.0)) {
-        (Identity::Mark(REGISTRY), false) => {
-            row.refusal(topic, "only that registry may write to it")
-        }
-        (Identity::Mark(REGISTRY_COPY), true) => format!(
-            "The topic {topic} holds {}. After a takeover, try again.",
-            row.holds
-        ),
-        _ => return Ok(()),
-    };
-    Err(ProduceRefusal {
-        message: Some(message),
-        ..ProduceRefusal::bare(ErrorCode::POLICY_VIOLATION)
-    })
 }
