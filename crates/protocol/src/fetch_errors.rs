@@ -19,5 +19,5 @@ pub fn request_tags() -> UnknownTags<'static> {
 /// Whether a request with these tagged fields asks for the errors.
 #[must_use]
 pub fn are_requested(tags: &UnknownTags<'_>) -> bool {
-    tags.iter().any(|(tag, _)| tag == TAG)
+    tags.get(TAG).is_some()
 }

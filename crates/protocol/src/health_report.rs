@@ -6,8 +6,6 @@
 use ottla_types::{BrokerId, Saturate, WallMs};
 use ottla_wire::{DecodeError, Reader, Writer};
 
-use crate::scrub_report::put_block;
-
 const VERSION: u8 = 1;
 /// The longest text in a report. Longer ones are cut.
 const MAX_TEXT_BYTES: usize = 2000;
@@ -86,9 +84,9 @@ impl HealthReport {
             let mut entry = Writer::new();
             entry.i8(problem.severity as i8);
             entry.bool(problem.is_symptom);
-            put_block(&mut entry, cut(&problem.brief).as_bytes());
-            put_block(&mut entry, cut(&problem.text).as_bytes());
-            put_block(&mut w, &entry.into_vec());
+            entry.block(cut(&problem.brief).as_bytes());
+            entry.block(cut(&problem.text).as_bytes());
+            w.block(&entry.into_vec());
         }
         w.into_vec()
     }
@@ -106,7 +104,7 @@ impl HealthReport {
         let (broker, clock) = (BrokerId(r.varint()?), WallMs(r.varlong()?));
         let mut problems = Vec::new();
         for _ in (0..r.uvarint()?).take(Self::MAX_PROBLEMS) {
-            let entry = &mut Reader::new(block(r)?);
+            let entry = &mut Reader::new(r.block()?);
             problems.push(Problem {
                 severity: match entry.i8()? {
                     0 => Severity::Notice,
@@ -130,13 +128,8 @@ fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(MAX_TEXT_BYTES)]
 }
 
-fn block<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], DecodeError> {
-    let length = u64::from(r.uvarint()?);
-    r.take(length.saturate())
-}
-
 fn text(r: &mut Reader<'_>) -> Result<String, DecodeError> {
-    Ok(cut(&String::from_utf8_lossy(block(r)?)).to_owned())
+    Ok(cut(&String::from_utf8_lossy(r.block()?)).to_owned())
 }
 
 #[cfg(test)]

@@ -211,7 +211,7 @@ impl DamagedRange {
 
     fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
-        put_block(&mut w, cut(&self.topic).as_bytes());
+        w.block(cut(&self.topic).as_bytes());
         w.varint(self.partition.0);
         w.varlong(self.first.0);
         w.varlong(self.last.0);
@@ -243,7 +243,7 @@ impl SetAsideRecords {
 
     fn encode(&self) -> Vec<u8> {
         let mut w = Writer::new();
-        put_block(&mut w, cut(&self.topic).as_bytes());
+        w.block(cut(&self.topic).as_bytes());
         w.varint(self.partition.0);
         w.uvarint(self.files);
         w.into_vec()
@@ -282,12 +282,7 @@ impl ScrubCounts {
 fn put_entries(w: &mut Writer, entries: impl ExactSizeIterator<Item = Vec<u8>>) {
     let entries = entries.take(ScrubReport::MAX_ENTRIES);
     w.uvarint(entries.len().saturate());
-    entries.for_each(|it| put_block(w, &it));
-}
-
-pub(crate) fn put_block(w: &mut Writer, bytes: &[u8]) {
-    w.uvarint(bytes.len().saturate());
-    w.put_slice(bytes);
+    entries.for_each(|it| w.block(&it));
 }
 
 fn put_number(w: &mut Writer, number: u64) {
@@ -303,7 +298,7 @@ fn entries<T>(
     read: fn(&mut Reader<'_>) -> Result<T, ScrubReportError>,
 ) -> Result<Vec<T>, ScrubReportError> {
     (0..length(r, ScrubReport::MAX_ENTRIES)?)
-        .map(|_| read(&mut Reader::new(block(r, usize::MAX)?)))
+        .map(|_| read(&mut Reader::new(r.block()?)))
         .collect()
 }
 
@@ -314,14 +309,9 @@ fn length(r: &mut Reader<'_>, limit: usize) -> Result<usize, ScrubReportError> {
         .ok_or(ScrubReportError::TooLarge)
 }
 
-fn block<'a>(r: &mut Reader<'a>, limit: usize) -> Result<&'a [u8], ScrubReportError> {
-    let length = length(r, limit)?;
-    Ok(r.take(length)?)
-}
-
 fn topic(r: &mut Reader<'_>) -> Result<Arc<str>, ScrubReportError> {
-    let bytes = block(r, MAX_TOPIC_BYTES)?;
-    Ok(cut(&String::from_utf8_lossy(bytes)).into())
+    let length = length(r, MAX_TOPIC_BYTES)?;
+    Ok(cut(&String::from_utf8_lossy(r.take(length)?)).into())
 }
 
 fn number(r: &mut Reader<'_>) -> Result<u64, ScrubReportError> {

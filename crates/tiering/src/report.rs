@@ -145,7 +145,7 @@ impl TieringReport {
         w.uvarint(self.problem_partitions);
         let partitions = self.partitions.iter().take(Self::MAX_PARTITIONS);
         w.uvarint(partitions.len().saturate());
-        partitions.for_each(|it| put_block(&mut w, &it.encode()));
+        partitions.for_each(|it| w.block(&it.encode()));
         w.into_vec()
     }
 
@@ -179,7 +179,7 @@ impl TieringReport {
             overdue_partitions: r.uvarint()?,
             problem_partitions: r.uvarint()?,
             partitions: (0..length(r, Self::MAX_PARTITIONS)?)
-                .map(|_| PartitionReport::decode(block(r, usize::MAX)?))
+                .map(|_| PartitionReport::decode(r.block()?))
                 .collect::<Result<_, _>>()?,
         })
     }
@@ -242,13 +242,8 @@ fn put_optional<T>(w: &mut Writer, value: Option<T>, put: impl FnOnce(&mut Write
     }
 }
 
-fn put_block(w: &mut Writer, bytes: &[u8]) {
-    w.uvarint(bytes.len().saturate());
-    w.put_slice(bytes);
-}
-
 fn put_text(w: &mut Writer, text: &str) {
-    put_block(w, cut(text).as_bytes());
+    w.block(cut(text).as_bytes());
 }
 
 fn put_number(w: &mut Writer, number: u64) {
@@ -277,14 +272,9 @@ fn length(r: &mut Reader<'_>, limit: usize) -> Result<usize, ReportError> {
         .ok_or(ReportError::TooLarge)
 }
 
-fn block<'a>(r: &mut Reader<'a>, limit: usize) -> Result<&'a [u8], ReportError> {
-    let length = length(r, limit)?;
-    Ok(r.take(length)?)
-}
-
 fn text(r: &mut Reader<'_>) -> Result<String, ReportError> {
-    let bytes = block(r, MAX_TEXT_BYTES)?;
-    Ok(cut(&String::from_utf8_lossy(bytes)).to_owned())
+    let length = length(r, MAX_TEXT_BYTES)?;
+    Ok(cut(&String::from_utf8_lossy(r.take(length)?)).to_owned())
 }
 
 fn number(r: &mut Reader<'_>) -> Result<u64, ReportError> {

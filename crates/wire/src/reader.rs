@@ -180,6 +180,16 @@ impl<'a> Reader<'a> {
         self.take_for("bytes", count)
     }
 
+    /// Reads bytes that follow their length as an unsigned varint, as Ottla's own messages have them.
+    ///
+    /// # Errors
+    /// If the length is malformed, or fewer bytes remain.
+    #[doc(hidden)]
+    pub fn block(&mut self) -> Result<&'a [u8], DecodeError> {
+        let length = self.uvarint()?;
+        self.take(length.try_into().unwrap_or(usize::MAX))
+    }
+
     #[inline]
     fn take_for(&mut self, what: &'static str, count: usize) -> Result<&'a [u8], DecodeError> {
         match self.rest.split_at_checked(count) {

@@ -52,6 +52,12 @@ impl<'a> UnknownTags<'a> {
         })
     }
 
+    /// The bytes of the first field with this tag.
+    #[must_use]
+    pub fn get(&self, tag: u32) -> Option<&[u8]> {
+        self.iter().find(|it| it.0 == tag).map(|it| it.1)
+    }
+
     /// Adds a field. Its tag must be higher than those before it: strict readers refuse other
     /// orders.
     pub fn push(&mut self, tag: u32, bytes: &[u8]) {

@@ -76,6 +76,13 @@ impl Writer {
         self.buffer.extend_from_slice(bytes);
     }
 
+    /// Appends `bytes` after their length as an unsigned varint, as Ottla's own messages have them.
+    #[doc(hidden)]
+    pub fn block(&mut self, bytes: &[u8]) {
+        self.uvarint(bytes.len().saturate());
+        self.put_slice(bytes);
+    }
+
     /// Appends a chunk, without a length in front, and without copying its bytes.
     pub fn put_shared(&mut self, chunk: impl Into<Chunk>) {
         let chunk = chunk.into();

@@ -45,9 +45,8 @@ pub(crate) fn ask(request: &mut DescribeLogDirsRequest<'_>) {
 pub(crate) fn reported(reply: &Reply) -> Result<Option<ScrubReport>, ClientError> {
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
-    let mut fields = response.unknown_tags.iter();
-    let field = fields.find(|(tag, _)| *tag == ScrubReport::TAG);
-    let report = field.map(|(_, bytes)| ScrubReport::decode(bytes));
+    let field = response.unknown_tags.get(ScrubReport::TAG);
+    let report = field.map(ScrubReport::decode);
     report.transpose().map_err(|error| {
         ClientError::api_with(ErrorCode::UNSUPPORTED_VERSION, Some(&error.to_string()))
     })

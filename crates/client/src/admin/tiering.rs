@@ -89,9 +89,8 @@ pub(crate) fn request(
 pub(crate) fn reported(reply: &Reply) -> Result<Option<TieringReport>, ClientError> {
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
-    let mut fields = response.unknown_tags.iter();
-    let field = fields.find(|(tag, _)| *tag == TieringReport::TAG);
-    let report = field.map(|(_, bytes)| TieringReport::decode(bytes));
+    let field = response.unknown_tags.get(TieringReport::TAG);
+    let report = field.map(TieringReport::decode);
     report.transpose().map_err(|error| {
         ClientError::api_with(ErrorCode::UNSUPPORTED_VERSION, Some(&error.to_string()))
     })

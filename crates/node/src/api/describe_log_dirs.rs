@@ -18,12 +18,19 @@ use std::{
 };
 
 use ottla_config::absolute_dir;
-use ottla_protocol::messages::{
-    DescribeLogDirsRequest, DescribeLogDirsResponse,
-    describe_log_dirs_response::{
-        DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+use ottla_protocol::{
+    UnknownTags,
+    deleted_topics::{self, Message},
+    health_report::HealthReport,
+    messages::{
+        DescribeLogDirsRequest, DescribeLogDirsResponse,
+        describe_log_dirs_response::{
+            DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+        },
     },
+    scrub_report::ScrubReport,
 };
+use ottla_tiering::TieringReport;
 use ottla_types::{ErrorCode, Saturate, cluster_mirror::REPORT_TAG};
 
 use crate::{
@@ -127,22 +134,39 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         })
         .chain(lost)
         .collect();
-    // Tags must ascend, so the order of these calls matters.
-    let mut unknown_tags = tiering::answer(call, tags, asked.as_ref());
-    scrub::answer(call, tags, &mut unknown_tags);
-    health::answer(call, tags, &mut unknown_tags);
-    deleted::answer(call, tags, &mut unknown_tags);
     let response = DescribeLogDirsResponse {
         results,
-        unknown_tags,
+        unknown_tags: reports(call, tags, asked.as_ref()),
         ..DescribeLogDirsResponse::default()
     };
     call.respond(response)
 }
 
+/// The reports that the tagged fields of a request ask for, in the ascending order of their tags.
+fn reports(
+    call: &Call<'_>,
+    questions: &UnknownTags<'_>,
+    asked: Option<&BTreeSet<(&str, i32)>>,
+) -> UnknownTags<'static> {
+    let mut reports = UnknownTags::default();
+    for (tag, question) in BTreeMap::from_iter(questions.iter()) {
+        let report = match tag {
+            TieringReport::TAG if TieringReport::answers(question) => {
+                tiering::report(call, asked.filter(|it| !it.is_empty())).encode()
+            }
+            ScrubReport::TAG if ScrubReport::answers(question) => scrub::report(call).encode(),
+            HealthReport::TAG if HealthReport::answers(question) => health::report(call).encode(),
+            deleted_topics::TAG => deleted::answer(call, question).encode(),
+            _ => continue,
+        };
+        reports.push(tag, &report);
+    }
+    reports
+}
+
 /// The report on the links to other clusters, if the request asks for it.
 fn links(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Option<Reply> {
-    request.unknown_tags.iter().find(|it| it.0 == REPORT_TAG)?;
+    request.unknown_tags.get(REPORT_TAG)?;
     let may_describe = |resource: Resource<'_>| {
         call.access()
             .probing()

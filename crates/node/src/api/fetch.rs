@@ -126,12 +126,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: FetchRequest<'_>) -> Reply {
         return raft::fetch(call, request);
     }
     let by_id = call.version() >= 13;
-    if by_id
-        && request
-            .unknown_tags
-            .iter()
-            .any(|(tag, _)| tag == REPAIR_TAG)
-    {
+    if by_id && request.unknown_tags.get(REPAIR_TAG).is_some() {
         return repair::handle(call, &request);
     }
     let asked = requested_partitions(&request, by_id);

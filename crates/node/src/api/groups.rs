@@ -109,10 +109,9 @@ pub(crate) fn delete(call: &mut Call<'_>, request: v4_4::DeleteGroupsRequest<'_>
 }
 
 pub(crate) fn list(call: &mut Call<'_>, request: ListGroupsRequest<'_>) -> Reply {
-    if let Some((_, question)) = request
+    if let Some(question) = request
         .unknown_tags
-        .iter()
-        .find(|it| it.0 == ottla_protocol::deleted_topics::TAG)
+        .get(ottla_protocol::deleted_topics::TAG)
     {
         return super::saved_offsets::handle(call, question);
     }

@@ -286,11 +286,7 @@ pub(crate) fn assign_directories(
     call: &mut Call<'_>,
     request: Admitted<AssignReplicasToDirsRequest<'_>>,
 ) -> Reply {
-    if let Some((_, bytes)) = request
-        .unknown_tags
-        .iter()
-        .find(|(tag, _)| *tag == ReportLogs::TAG)
-    {
+    if let Some(bytes) = request.unknown_tags.get(ReportLogs::TAG) {
         let respond = |call: &Call<'_>, error_code| {
             call.respond(AssignReplicasToDirsResponse {
                 error_code,

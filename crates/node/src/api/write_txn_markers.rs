@@ -49,8 +49,8 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<WriteTxnMarkersReque
     let mut state = MarkerState {
         is_of_undelete: request
             .unknown_tags
-            .iter()
-            .any(|(tag, _)| tag == ottla_protocol::deleted_topics::TAG),
+            .get(ottla_protocol::deleted_topics::TAG)
+            .is_some(),
         ..MarkerState::default()
     };
     let mut of_groups = Vec::new();

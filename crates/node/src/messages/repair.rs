@@ -29,7 +29,7 @@ impl RepairAnswer {
     }
 
     pub(crate) fn from_tags(tags: &UnknownTags<'_>) -> Option<Self> {
-        let (_, bytes) = tags.iter().find(|(tag, _)| *tag == REPAIR_TAG)?;
+        let bytes = tags.get(REPAIR_TAG)?;
         let [start, end, cleaned] = bytes
             .as_chunks()
             .0

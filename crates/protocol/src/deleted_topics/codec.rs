@@ -8,10 +8,7 @@ use ottla_wire::{DecodeError, Reader, UnknownTags, Writer};
 use super::{
     Action, Change, KeptCopy, KeptTopic, Outcome, PartitionPlan, Question, Report, TAG, Undelete,
 };
-use crate::{
-    saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup},
-    scrub_report::put_block,
-};
+use crate::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
 
 const VERSION: u8 = 1;
 /// The most entries of a list.
@@ -46,7 +43,7 @@ pub trait Message: Sized {
     /// Reads the field among `tags`, if it is there.
     #[must_use]
     fn find(tags: &UnknownTags<'_>) -> Option<Result<Self, MessageError>> {
-        let (_, bytes) = tags.iter().find(|(tag, _)| *tag == TAG)?;
+        let bytes = tags.get(TAG)?;
         Some(Self::decode(bytes))
     }
 
@@ -132,11 +129,11 @@ macro_rules! structs {
             fn put(&self, w: &mut Writer) {
                 let mut fields = Writer::new();
                 $(self.$field.put(&mut fields);)*
-                put_block(w, &fields.into_vec());
+                w.block(&fields.into_vec());
             }
 
             fn get(r: &mut Reader<'_>) -> Result<Self, MessageError> {
-                let fields = &mut Reader::new(block(r)?);
+                let fields = &mut Reader::new(r.block()?);
                 Ok(Self { $($field: Field::get(fields)?),* })
             }
         }
@@ -163,18 +160,13 @@ structs! {
     SavedGroup { id, is_share, has_members, partitions }
 }
 
-fn block<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], DecodeError> {
-    let length = u64::from(r.uvarint()?);
-    r.take(length.saturate())
-}
-
 impl Field for String {
     fn put(&self, w: &mut Writer) {
-        put_block(w, self.as_bytes());
+        w.block(self.as_bytes());
     }
 
     fn get(r: &mut Reader<'_>) -> Result<Self, MessageError> {
-        let text = str::from_utf8(block(r)?).ok();
+        let text = str::from_utf8(r.block()?).ok();
         text.map(str::to_owned).ok_or(MessageError::Invalid)
     }
 }

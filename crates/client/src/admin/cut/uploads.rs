@@ -140,7 +140,7 @@ async fn ask(
     let reply = leader.call(&request).await?;
     let response = reply.decode(DescribeLogDirsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
-    let Some((_, field)) = response.unknown_tags.iter().find(|it| it.0 == UPLOADS_TAG) else {
+    let Some(field) = response.unknown_tags.get(UPLOADS_TAG) else {
         return Ok(partitions
             .into_iter()
             .map(|it| (it, Ok(Answer::Unsupported)))

@@ -8,10 +8,9 @@ use ottla_metadata::{
     Image,
     deleted::{self, Note, State},
 };
-use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report, TAG};
+use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report};
 use ottla_tiering::{RemoteLog, SegmentState};
 use ottla_types::{ErrorCode, Offset, PartitionIndex, Saturate, WallMs};
-use ottla_wire::UnknownTags;
 
 use crate::{
     admission::{Operation, Resource},
@@ -20,21 +19,18 @@ use crate::{
 
 const PIN_TIME: Duration = Duration::from_secs(300);
 
-/// Adds the report to the tagged fields of the response, if those of the request ask for it.
-pub(super) fn answer(call: &Call<'_>, request: &UnknownTags<'_>, response: &mut UnknownTags<'_>) {
+pub(super) fn answer(call: &Call<'_>, question: &[u8]) -> Report {
     let refuse = |error| Report {
         error,
         ..Report::default()
     };
-    let report = match Question::find(request) {
-        None => return,
-        Some(Err(_)) => refuse(ErrorCode::INVALID_REQUEST),
-        Some(Ok(it)) if it.pin && !call.access().allows(Operation::Alter, Resource::Cluster) => {
+    match Question::decode(question) {
+        Err(_) => refuse(ErrorCode::INVALID_REQUEST),
+        Ok(it) if it.pin && !call.access().allows(Operation::Alter, Resource::Cluster) => {
             refuse(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
         }
-        Some(Ok(question)) => report(call, &question),
-    };
-    response.push(TAG, &report.encode());
+        Ok(question) => report(call, &question),
+    }
 }
 
 fn report(call: &Call<'_>, question: &Question) -> Report {

@@ -5,7 +5,6 @@
 use std::cmp::Reverse;
 
 use ottla_protocol::health_report::{self, HealthReport};
-use ottla_wire::UnknownTags;
 
 use crate::{
     admission::{Operation, Resource},
@@ -16,12 +15,7 @@ use crate::{
 /// The most problems with the same headline, so that one subsystem cannot crowd out the others.
 const MAX_ALIKE: usize = 3;
 
-/// Adds the report to the tagged fields of the response, if those of the request ask for it.
-pub(super) fn answer(call: &Call<'_>, request: &UnknownTags<'_>, response: &mut UnknownTags<'_>) {
-    let is_question = |(tag, bytes)| tag == HealthReport::TAG && HealthReport::answers(bytes);
-    if !request.iter().any(is_question) {
-        return;
-    }
+pub(super) fn report(call: &Call<'_>) -> HealthReport {
     let mut all = call.node.current_problems(call.now.mono);
     all.sort_by(|a, b| {
         let [a, b] = [&a.content, &b.content].map(|it| (Reverse(it.severity), &it.brief, &it.text));
@@ -36,12 +30,11 @@ pub(super) fn answer(call: &Call<'_>, request: &UnknownTags<'_>, response: &mut 
             last.text += &format!(" The broker has {more} more such problem(s).");
         }
     }
-    let report = HealthReport {
+    HealthReport {
         broker: call.node.node_id(),
         clock: call.now.wall,
         problems,
-    };
-    response.push(HealthReport::TAG, &report.encode());
+    }
 }
 
 fn visible(call: &Call<'_>, problem: &Problem) -> health_report::Problem {

@@ -9,7 +9,6 @@ use std::{
 
 use ottla_tiering::{BackupReport, PartitionReport, TieringReport};
 use ottla_types::Saturate;
-use ottla_wire::UnknownTags;
 
 use crate::{
     admission::{Operation, Resource},
@@ -20,22 +19,8 @@ use crate::{
 /// The most partitions with a problem, and the most other overdue ones, in the report for a request that names none.
 const TROUBLED_PARTITIONS: usize = 50;
 
-/// The tagged fields of the response to a request with the fields `tags`, which names the partitions `asked`.
-pub(super) fn answer(
-    call: &Call<'_>,
-    tags: &UnknownTags<'_>,
-    asked: Option<&BTreeSet<(&str, i32)>>,
-) -> UnknownTags<'static> {
-    let mut answer = UnknownTags::default();
-    let is_question = |(tag, bytes)| tag == TieringReport::TAG && TieringReport::answers(bytes);
-    if tags.iter().any(is_question) {
-        let report = report(call, asked.filter(|it| !it.is_empty()));
-        answer.push(TieringReport::TAG, &report.encode());
-    }
-    answer
-}
-
-fn report(call: &Call<'_>, asked: Option<&BTreeSet<(&str, i32)>>) -> TieringReport {
+/// The report for a request that names the partitions `asked`.
+pub(super) fn report(call: &Call<'_>, asked: Option<&BTreeSet<(&str, i32)>>) -> TieringReport {
     let mut report = TieringReport::default();
     let Some(status) = call.node.tiering_status(call.now) else {
         return report;

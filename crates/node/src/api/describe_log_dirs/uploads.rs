@@ -16,7 +16,7 @@ const MAX_SEGMENTS: usize = 250;
 
 /// The response, if the request has the field. It describes no directories.
 pub(super) fn answer(call: &mut Call<'_>, tags: &UnknownTags<'_>) -> Option<Reply> {
-    let (_, questions) = tags.iter().find(|(tag, _)| *tag == UPLOADS_TAG)?;
+    let questions = tags.get(UPLOADS_TAG)?;
     let mut response = DescribeLogDirsResponse::default();
     match pages(call, questions) {
         Ok(pages) => response.unknown_tags.push(UPLOADS_TAG, &pages),

@@ -15,7 +15,7 @@ use crate::{
 
 /// The response, if the request has the field. It lists no transactions, so it waits for no coordinator.
 pub(super) fn answer(call: &mut Call<'_>, tags: &UnknownTags<'_>) -> Option<Reply> {
-    let (_, question) = tags.iter().find(|(tag, _)| *tag == COMMITS_TAG)?;
+    let question = tags.get(COMMITS_TAG)?;
     let mut response = ListTransactionsResponse::default();
     match report(call, question) {
         Ok(report) => response.unknown_tags.push(COMMITS_TAG, &report),
