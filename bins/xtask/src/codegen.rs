@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::{
-    matrix,
+    extensions, matrix,
     schema::{Field, Message, SchemaError, Struct, Type, Versions},
 };
 
@@ -58,7 +58,7 @@ pub(crate) mod releases;
 const HEAD: &str =
     "// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.\n";
 
-/// Generates and writes all files and the table of APIs. Returns the number of files.
+/// Generates and writes all files, the table of APIs and the page of extensions. Returns the number of files.
 ///
 /// # Errors
 /// When a schema cannot be read or a file not written.
@@ -74,7 +74,9 @@ pub fn write(root: &Path) -> Result<usize, CodegenError> {
     let path = matrix::path(root);
     let table = matrix::generate(root)?;
     fs::write(&path, table).map_err(|source| CodegenError::Io { path, source })?;
-    Ok(files.len() + 1)
+    let path = root.join(extensions::PAGE);
+    fs::write(&path, extensions::page()).map_err(|source| CodegenError::Io { path, source })?;
+    Ok(files.len() + 2)
 }
 
 /// Generates all files. Returns their contents by their paths in the generated module.

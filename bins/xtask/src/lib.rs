@@ -5,6 +5,7 @@ pub mod codegen;
 pub mod compat;
 pub mod crash;
 pub mod dist;
+mod extensions;
 pub mod fuzz;
 pub mod interop;
 pub mod matrix;

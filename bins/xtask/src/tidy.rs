@@ -17,7 +17,10 @@ use std::{
 };
 
 use self::layers::Layers;
-use crate::codegen::{self, CodegenError};
+use crate::{
+    codegen::{self, CodegenError},
+    extensions,
+};
 
 /// The table of allowed dependencies.
 const EDGES: &str = "docs/develop/edges.txt";
@@ -93,6 +96,15 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
             findings.push(Finding { place: name, what });
         }
     }
+    if read(&root.join(extensions::PAGE))? != extensions::page() {
+        let what = "is outdated; run `cargo xtask codegen`".to_owned();
+        findings.push(Finding {
+            place: extensions::PAGE.to_owned(),
+            what,
+        });
+    }
+    let settings = extensions::SETTINGS.iter().map(|it| read(&root.join(it)));
+    let settings = settings.collect::<Result<String, _>>()?;
     let mut files = Vec::new();
     for top in [
         "crates",
@@ -118,6 +130,10 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
         findings.extend(check_text(&place, &text));
         findings.extend(assertions::check(&manifest, &place, &text));
         findings.extend(layers.check(&place, &text));
+        for what in extensions::strays(&settings, &place, &text) {
+            let place = place.clone();
+            findings.push(Finding { place, what });
+        }
     }
     findings.sort();
     if findings.is_empty() {

@@ -21,6 +21,7 @@ use ottla_storage::{
     directory::{DirectoryError, Layout},
     fs::{FileSystem, OsFileSystem},
 };
+use ottla_types::extensions::files;
 
 use self::{overlay::Overlay, ports::Ports};
 use crate::{
@@ -146,7 +147,7 @@ impl DryRun {
         let directory = Layout::of(&options.config)
             .metadata()
             .join(METADATA_DIRECTORY);
-        if let Err(error) = overlay.freeze(&directory.join("ottla.log-end")) {
+        if let Err(error) = overlay.freeze(&directory.join(files::LOG_END)) {
             // The steps below report it, unless the file may be missing.
             tracing::debug!("The end mark of the metadata log cannot be read: {error}");
         }

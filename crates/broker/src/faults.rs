@@ -9,6 +9,7 @@ use ottla_node::Node;
 use ottla_protocol::{ApiKey, Frame, parse_request};
 use ottla_types::{
     ErrorCode, Mono,
+    extensions::client_ids,
     text::{Quoted, joined},
 };
 use parking_lot::Mutex;
@@ -18,7 +19,11 @@ use self::responses::Answer;
 use crate::error::StartError;
 
 /// The parts of a node that use the clients' listener for their visitors. Only a fault that names them applies to them.
-const BUILT_IN_CLIENTS: [&str; 3] = ["ottla-schema-registry", "ottla-console", "ottla-exporter"];
+const BUILT_IN_CLIENTS: [&str; 3] = [
+    client_ids::REGISTRY,
+    client_ids::CONSOLE,
+    client_ids::EXPORTER,
+];
 
 /// The most faults that can be pending.
 const MAX_FAULTS: usize = 10_000;

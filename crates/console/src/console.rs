@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use axum::{Router, extract::DefaultBodyLimit, middleware};
 use ottla_client::{Admin, Connector, admin::health::Expiring, sasl::Mechanism};
 use ottla_operations::schemas::Transport;
+use ottla_types::extensions::client_ids;
 
 use crate::{
     NodeIdentity, assets,
@@ -42,7 +43,7 @@ impl Console {
         config.request_timeout = config.request_timeout.min(REQUEST_TIMEOUT);
         config.api_timeout = config.api_timeout.min(API_TIMEOUT);
         if config.client_id.is_empty() {
-            config.client_id = "ottla-console".into();
+            config.client_id = client_ids::CONSOLE.into();
         }
         Self {
             settings: Settings {

@@ -22,6 +22,7 @@ use ottla_client::{
     admin::health::{Expiring, Health, Monitor},
 };
 use ottla_metrics::{CONTENT_TYPE, Scrape, Selection, catalog::cluster};
+use ottla_types::extensions::client_ids;
 use tokio::{
     sync::Mutex,
     time::{Instant, sleep_until},
@@ -81,7 +82,7 @@ impl Exporter {
     }
 
     pub(crate) fn create(mut connector: Connector, certificates: Option<Certificates>) -> Self {
-        connector.config.client_id = "ottla-exporter".to_owned();
+        connector.config.client_id = client_ids::EXPORTER.to_owned();
         let monitor = Monitor::new(&Admin::new(connector.clone()));
         connector.config.request_timeout = BROKER_TIMEOUT;
         // Leaves time to ask another broker after a timeout.

@@ -9,6 +9,7 @@ use ottla_config::{
     references,
 };
 use ottla_types::{
+    extensions::client_ids::LINK_SOURCE,
     system_topics::{DEFAULT_REGISTRY_TOPIC, SystemTopic},
     text::Quoted,
 };
@@ -185,7 +186,8 @@ impl Settings {
         // Host names are looked up at each connection: an unknown host is an outage like any other.
         let mut config = ClientConfig::new("127.0.0.1:9092").map_err(|it| it.to_string())?;
         config.bootstrap.clone_from(&self.bootstrap);
-        config.client_id = (self.client_id.clone()).unwrap_or_else(|| format!("ottla-link-{link}"));
+        config.client_id =
+            (self.client_id.clone()).unwrap_or_else(|| format!("{LINK_SOURCE}{link}"));
         config.request_timeout = self.request_timeout;
         config.api_timeout = self.request_timeout.min(Duration::from_secs(10));
         config.notices = Notices::new(|notice| tracing::debug!("{}", notice.text));

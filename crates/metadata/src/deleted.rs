@@ -18,15 +18,16 @@ pub(crate) mod fields;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_types::{LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs};
+use ottla_types::{
+    LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs,
+    extensions::{
+        cluster_settings::{DELETED_NOTE as NOTE, LAST_UNDELETE},
+        ids::FIRST_NOTE_BROKER,
+    },
+};
 
 pub use self::fields::{Source, settings, source};
 use crate::{ConfigKind, ConfigMap, Image, PartitionEpoch, VersionedRecord, image::config_record};
-
-/// The prefix of a note's key, which the topic id follows.
-const NOTE: &str = "ottla.deleted.note.";
-/// The key with the offset of the latest undelete.
-const LAST_UNDELETE: &str = "ottla.deleted.last.undelete";
 
 /// The stage of a deleted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -247,7 +248,7 @@ fn id_in(key: &str) -> Option<TopicId> {
 /// The broker id that holds a topic's note. Apache Kafka's controller parses every broker resource's name as a number.
 fn shard_name(id: TopicId) -> String {
     let [.., last] = id.0;
-    (-1000 - i32::from(last)).to_string()
+    (FIRST_NOTE_BROKER - i32::from(last)).to_string()
 }
 
 fn shard(image: &Image, id: TopicId) -> Option<&Arc<ConfigMap>> {

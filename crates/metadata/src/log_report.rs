@@ -4,7 +4,9 @@
 //! ignore. The field has a version byte, followed by entries of a fixed size.
 
 use ottla_protocol::Reader;
-use ottla_types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use ottla_types::{
+    BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, extensions::tags,
+};
 
 const VERSION: u8 = 1;
 
@@ -57,7 +59,7 @@ pub struct ReportLogs {
 
 impl ReportLogs {
     /// The number of the tagged field.
-    pub const TAG: u32 = 0x4f4c;
+    pub const TAG: u32 = tags::LOG_REPORT;
 
     /// The content of the tagged field.
     #[must_use]

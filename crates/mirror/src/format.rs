@@ -12,12 +12,12 @@
 //! their [`RemoteId`], which MirrorMaker 2 neither writes nor reads.
 
 use ottla_records::Header;
-use ottla_types::Uuid;
+use ottla_types::{Uuid, extensions::names};
 use thiserror::Error;
 
 const VERSION: i16 = 0;
 
-const REMOTE_ID_HEADER: &[u8] = b"ottla.remote.topic.id";
+const REMOTE_ID_HEADER: &[u8] = names::REMOTE_TOPIC_HEADER.as_bytes();
 
 /// The id of the remote topic that a downstream offset refers to. Zero means unknown: the record is from
 /// MirrorMaker 2, or the target is older than Kafka 2.8.

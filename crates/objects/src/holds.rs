@@ -14,12 +14,12 @@
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, StoreError};
-use ottla_types::TopicId;
+use ottla_types::{TopicId, extensions::objects};
 
 use crate::{Bucket, ObjectKind, ObjectName};
 
 /// The prefix of all backups.
-pub const BACKUPS: &str = "ottla/backup/";
+pub const BACKUPS: &str = objects::BACKUPS;
 /// The most notes that are held in memory when a lease has run out.
 const PAGE: usize = 1000;
 

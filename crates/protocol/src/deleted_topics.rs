@@ -14,12 +14,14 @@
 
 mod codec;
 
-use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs};
+use ottla_types::{
+    BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs, extensions::tags,
+};
 
 pub use codec::{Message, MessageError};
 
 /// The tag in requests and responses.
-pub const TAG: u32 = 0x4f60;
+pub const TAG: u32 = tags::DELETED_TOPICS;
 /// The most topics in one [`Report`].
 pub const PAGE_TOPICS: usize = 2000;
 

@@ -4,20 +4,20 @@
 //! give up at such an error. Ottla's own readers retry, and need the error to report why they wait. Other brokers ignore
 //! the field.
 
-use crate::UnknownTags;
+use ottla_types::extensions::tags;
 
-const TAG: u32 = 0x4f45;
+use crate::UnknownTags;
 
 /// The tagged fields of a request that asks for the errors.
 #[must_use]
 pub fn request_tags() -> UnknownTags<'static> {
     let mut tags = UnknownTags::default();
-    tags.push(TAG, &[]);
+    tags.push(tags::FETCH_ERRORS, &[]);
     tags
 }
 
 /// Whether a request with these tagged fields asks for the errors.
 #[must_use]
 pub fn are_requested(tags: &UnknownTags<'_>) -> bool {
-    tags.get(TAG).is_some()
+    tags.get(tags::FETCH_ERRORS).is_some()
 }

@@ -3,7 +3,7 @@
 //! The report travels in a tagged field of DescribeLogDirs, by the rules of [`scrub_report`](crate::scrub_report). A
 //! problem is text, so a tool also shows those of subsystems that are newer than the tool.
 
-use ottla_types::{BrokerId, Saturate, WallMs};
+use ottla_types::{BrokerId, Saturate, WallMs, extensions::tags};
 use ottla_wire::{DecodeError, Reader, Writer};
 
 const VERSION: u8 = 1;
@@ -58,8 +58,8 @@ pub enum HealthReportError {
 }
 
 impl HealthReport {
-    /// The tag in the request and in the response. It follows that of the report on damaged records.
-    pub const TAG: u32 = 0x4f56;
+    /// The tag in the request and in the response.
+    pub const TAG: u32 = tags::HEALTH_REPORT;
     /// The value of the tag in a request.
     pub const QUESTION: &[u8] = &[VERSION];
     /// The most problems that are sent or read.

@@ -9,7 +9,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_types::{Offset, PartitionIndex, Saturate};
+use ottla_types::{Offset, PartitionIndex, Saturate, extensions::tags};
 use ottla_wire::{DecodeError, Reader, Writer};
 
 const VERSION: u8 = 1;
@@ -100,8 +100,8 @@ pub enum ScrubReportError {
 }
 
 impl ScrubReport {
-    /// The tag in the request and in the response. It follows that of the report on tiered storage.
-    pub const TAG: u32 = 0x4f55;
+    /// The tag in the request and in the response.
+    pub const TAG: u32 = tags::SCRUB_REPORT;
     /// The value of the tag in a request.
     pub const QUESTION: &[u8] = &[VERSION];
     /// The most entries in each list of an encoded report.

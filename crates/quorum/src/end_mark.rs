@@ -15,13 +15,13 @@ use std::{
 use ottla_raft::{EpochEnd, LostRecords};
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, File, FileSystem};
-use ottla_types::{LeaderEpoch, Offset};
+use ottla_types::{LeaderEpoch, Offset, extensions::files};
 use tracing::warn;
 
 use crate::{METADATA_DIRECTORY, log::damage::read_if_possible};
 
 /// Name of the file, in the directory of the metadata log.
-pub(crate) const FILE: &str = "ottla.log-end";
+pub(crate) const FILE: &str = files::LOG_END;
 const VERSION: &str = "version 1\n";
 /// Each slot has a disk block of its own.
 const SLOT_BYTES: u16 = 4096;

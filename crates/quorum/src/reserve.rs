@@ -14,13 +14,11 @@ use std::{
 };
 
 use ottla_storage::fs::{Access, FileSystem};
-use ottla_types::{Mono, Now};
+use ottla_types::{Mono, Now, extensions::files};
 use tracing::{debug, warn};
 
 use super::log::MetadataLogError;
 
-/// Name of the file, in `metadata.log.dir`. Apache Kafka ignores files there.
-const FILE: &str = ".ottla-reserve";
 /// The small files fit blocks of 4 KiB each, and replacing one needs a second block: ample for all of them.
 const BYTES: u64 = 64 << 10;
 /// Shortest time between a failure to create the file and the next attempt.
@@ -38,7 +36,7 @@ pub(crate) struct ReservedSpace {
 impl ReservedSpace {
     /// Finds the reserve file that an earlier process has left in `directory`.
     pub(crate) fn find(fs: &Arc<dyn FileSystem>, directory: &Path) -> Self {
-        let path = directory.join(FILE);
+        let path = directory.join(files::RESERVE);
         Self {
             is_held: fs.metadata(&path).is_ok_and(|found| found.len == BYTES),
             fs: Arc::clone(fs),
@@ -137,7 +135,7 @@ mod tests {
         reserve.restore(at(2));
         reserve.restore(at(11));
         assert!(!reserve.is_held, "somebody else has it");
-        assert!(fs.metadata(&Path::new("/").join(FILE)).is_err());
+        assert!(fs.metadata(&Path::new("/").join(files::RESERVE)).is_err());
         disk.limit_space(None);
         reserve.restore(at(11));
         assert!(!reserve.is_held, "not so soon");

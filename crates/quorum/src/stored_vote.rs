@@ -14,6 +14,7 @@ use ottla_protocol::quorum_state::QuorumStateError;
 use ottla_raft::ElectionState;
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, FileSystem};
+use ottla_types::extensions::files;
 use tracing::warn;
 
 use crate::{
@@ -22,7 +23,6 @@ use crate::{
     quorum_state::{self, FILE, FileVersion},
 };
 
-const COPY: &str = "quorum-state.tmp";
 /// The text between the copy's state and its checksum.
 const CHECKSUM: &str = "\ncrc32c ";
 
@@ -51,7 +51,7 @@ impl StoredVote {
             }
         };
         // A file without the checksum is an unfinished write of another server.
-        let copy = read(COPY)?.unwrap_or_default();
+        let copy = read(files::VOTE_COPY)?.unwrap_or_default();
         let text = copy.split_once(CHECKSUM).map(|(text, _)| text);
         let text = text.filter(|text| with_checksum(text) == copy);
         let copy = text.map(quorum_state::parse).transpose()?;
@@ -76,8 +76,13 @@ pub(crate) fn store(
     form: &FileVersion,
 ) -> Result<(), MetadataLogError> {
     let text = quorum_state::to_text(state, form);
-    for (name, text) in [(COPY, with_checksum(&text)), (FILE, text)] {
-        let staged = directory.join(format!("ottla.{name}.tmp"));
+    let copy = (
+        files::VOTE_COPY,
+        files::STAGED_VOTE_COPY,
+        with_checksum(&text),
+    );
+    for (name, staged, text) in [copy, (FILE, files::STAGED_VOTE, text)] {
+        let staged = directory.join(staged);
         let file = fs.open(&staged, Access::Create)?;
         file.set_len(0)?;
         file.write_at(&[IoSlice::new(text.as_bytes())], 0)?;

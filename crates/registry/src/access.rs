@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ottla_client::{Admin, ClientError, Connector, Notices, sasl::Mechanism};
+use ottla_types::extensions::client_ids;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::{
@@ -65,7 +66,7 @@ impl Access {
     #[must_use]
     pub fn kafka(mut template: Connector, mechanisms: impl IntoIterator<Item = Mechanism>) -> Self {
         template.config.notices = Notices::default();
-        "ottla-schema-registry".clone_into(&mut template.config.client_id);
+        client_ids::REGISTRY.clone_into(&mut template.config.client_id);
         let mechanisms = mechanisms.into_iter().collect();
         Self(Some(Arc::new(Logins {
             template,

@@ -5,33 +5,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_types::Offset;
+pub(crate) use ottla_types::extensions::files::{
+    INCOMPLETE, LOST_EPOCHS, RESTARTING, SEGMENT_LIST, UNSYNCED,
+};
+use ottla_types::{
+    Offset,
+    extensions::files::{MISSING, RESTART_EPOCHS, RESTART_SNAPSHOT},
+};
 
 use crate::fs::FileSystem;
 
-/// The marker file that a log leaves in its directory after a failed sync.
-pub(crate) const UNSYNCED: &str = "ottla.unsynced";
-
-/// The marker file of a tiered log whose leader epochs do not reach back to its start.
-pub(crate) const LOST_EPOCHS: &str = "ottla.lost-epochs";
-
 /// The leader epochs and the producer snapshot with which a tiered log is about to restart.
-pub(crate) const STAGED: [&str; 2] = ["ottla.restart-epochs.tmp", "ottla.restart-snapshot.tmp"];
-
-/// The marker file of a log that is being emptied for a restart. Its other files may be old or new.
-pub(crate) const RESTARTING: &str = "ottla.restarting";
-
-/// The marker of a log that may lack records at its end.
-pub(crate) const INCOMPLETE: &str = "ottla.incomplete";
-
-/// The list of the segments that a log should have.
-///
-/// The name is that of an unfinished compaction at an offset that no segment has. Apache Kafka and the releases without a
-/// list delete such a file when they open the log, before they change any segment.
-pub(crate) const SEGMENT_LIST: &str = "09223372036854775807.index.cleaned";
-
-/// The end of the name of the marker beside an empty segment that stands for a missing one. It outlasts the segment list.
-const MISSING: &str = ".log.missing";
+pub(crate) const STAGED: [&str; 2] = [RESTART_EPOCHS, RESTART_SNAPSHOT];
 
 /// The path of the marker for the missing segment at `base`.
 pub(crate) fn missing_marker(dir: &Path, base: i64) -> PathBuf {

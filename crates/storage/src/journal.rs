@@ -38,7 +38,7 @@ use std::{
     },
 };
 
-use ottla_types::{Offset, Saturate, Uuid};
+use ottla_types::{Offset, Saturate, Uuid, extensions::files};
 use parking_lot::Mutex;
 
 use crate::{
@@ -70,7 +70,7 @@ pub use write_behind::WRITE_BEHIND_BYTES;
 use write_behind::WriteBehind;
 
 /// The name of the file.
-pub const JOURNAL: &str = "ottla.journal";
+pub const JOURNAL: &str = files::JOURNAL;
 
 /// The settings of a journal.
 #[derive(Clone, Copy, Debug)]

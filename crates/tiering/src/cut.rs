@@ -4,7 +4,9 @@
 
 use std::{ops::Range, sync::Arc};
 
-use ottla_types::{ErrorCode, Offset, PartitionIndex, Saturate, TopicId, TopicPartition};
+use ottla_types::{
+    ErrorCode, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, extensions::tags,
+};
 use ottla_wire::{Reader, Writer};
 
 use crate::{
@@ -13,9 +15,9 @@ use crate::{
 };
 
 /// The tag of a [`CommitQuestion`] and a [`CommitReport`] in ListTransactions.
-pub const COMMITS_TAG: u32 = 0x4f43;
+pub const COMMITS_TAG: u32 = tags::COMMITS;
 /// The tag of the lists of [`UploadQuestion`] and [`UploadPage`] in DescribeLogDirs.
-pub const UPLOADS_TAG: u32 = 0x4f53;
+pub const UPLOADS_TAG: u32 = tags::UPLOADS;
 /// The longest time for which a broker holds back a commit.
 pub const MAX_LEASE_MS: u32 = 2000;
 /// The most [`UploadQuestion`]s in a request.

@@ -15,16 +15,14 @@ use ottla_protocol::{
         remote_log_segment_metadata_update_record as update,
     },
 };
-use ottla_types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs};
+use ottla_types::{
+    BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, WallMs, extensions::tags,
+};
 use ottla_wire::{DecodeError, EncodeError, Reader, UnknownTags, Writer};
 
 use crate::{Change, RemoteSegment, SegmentState};
 
 const FRAME_VERSION: u32 = 1;
-/// The tags of [`RemoteSegment::last_checksum`] and [`RemoteSegment::retention`] in the record that starts an upload. Apache
-/// Kafka and earlier releases ignore them.
-const CHECKSUM_TAG: u32 = 0x4f57;
-const RETENTION_TAG: u32 = 0x4f58;
 
 /// Why a record of `__remote_log_metadata` cannot be read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -120,11 +118,11 @@ pub fn started_record(segment: &RemoteSegment) -> Result<Vec<u8>, RecordError> {
 fn own_tags(segment: &RemoteSegment) -> UnknownTags<'static> {
     let mut tags = UnknownTags::default();
     if let Some(checksum) = segment.last_checksum {
-        tags.push(CHECKSUM_TAG, &checksum.to_be_bytes());
+        tags.push(tags::LAST_CHECKSUM, &checksum.to_be_bytes());
     }
     if let Some((ms, bytes)) = segment.retention {
         tags.push(
-            RETENTION_TAG,
+            tags::RETENTION,
             [ms, bytes].map(i64::to_be_bytes).as_flattened(),
         );
     }
@@ -252,8 +250,8 @@ fn read_start(reader: &mut Reader<'_>) -> Result<Event, RecordError> {
     for (tag, bytes) in record.unknown_tags.iter() {
         let mut field = Reader::new(bytes);
         match tag {
-            CHECKSUM_TAG => segment.last_checksum = Some(field.u32()?),
-            RETENTION_TAG => segment.retention = Some((field.i64()?, field.i64()?)),
+            tags::LAST_CHECKSUM => segment.last_checksum = Some(field.u32()?),
+            tags::RETENTION => segment.retention = Some((field.i64()?, field.i64()?)),
             _ => {}
         }
     }

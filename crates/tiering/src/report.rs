@@ -9,7 +9,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_types::{Offset, PartitionIndex, Saturate};
+use ottla_types::{Offset, PartitionIndex, Saturate, extensions::tags};
 use ottla_wire::{DecodeError, Reader, Writer};
 
 const VERSION: u8 = 1;
@@ -103,8 +103,8 @@ pub enum ReportError {
 }
 
 impl TieringReport {
-    /// The tag in the request and in the response: "OT" in ASCII, far above the tags that Apache Kafka assigns.
-    pub const TAG: u32 = 0x4f54;
+    /// The tag in the request and in the response.
+    pub const TAG: u32 = tags::TIERING_REPORT;
     /// The beginning of the `store_failure` of a broker that refuses its location. Older tools show it as an outage.
     #[doc(hidden)]
     pub const WRONG_BUCKET: &str = "The location is not this cluster's bucket.";

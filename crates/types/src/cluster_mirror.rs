@@ -2,18 +2,15 @@
 
 use std::fmt;
 
-/// The state of all links.
-pub const STATE_TOPIC: &str = "__ottla_mirrors";
-/// The setting with a topic's [`MirrorState`].
-pub const STATE: &str = "ottla.mirror.state";
-/// The setting with a copy's [`CopyOf`].
-pub const LINK: &str = "ottla.mirror.link";
+pub use crate::extensions::{
+    client_ids::LINK_TARGET as CLIENT_ID,
+    names::LINKS_TOPIC as STATE_TOPIC,
+    tags::LINK_REPORT as REPORT_TAG,
+    topic_settings::{LINK, LINK_STATE as STATE},
+};
+
 /// The prefix of [`LINK`] on a topic that was opened without its source. The time follows.
 pub const FAILOVER: &str = "failover@";
-/// The client id of a link's requests to its own cluster.
-pub const CLIENT_ID: &str = "__ottla_mirror";
-/// The tagged field of DescribeLogDirs with a broker's report on its links. The question is empty.
-pub const REPORT_TAG: u32 = 0x4f61;
 
 /// The writers that a topic accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

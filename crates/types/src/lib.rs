@@ -24,6 +24,9 @@ pub mod cluster_mirror;
 #[doc(hidden)]
 pub mod effort;
 mod error_code;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
+pub mod extensions;
 mod ids;
 pub mod java;
 // Shared by the crates of this workspace, and not part of the public API.

@@ -4,6 +4,12 @@
 //! [`OWNER`]. So a controller needs no broker's configuration to recognize it, and the `_schemas` of another registry is an
 //! ordinary topic.
 
+pub use crate::extensions::{
+    cluster_settings::{PRODUCER_ID_FLOOR, RESTORE_DONE, SCHEMA_ID_FLOOR},
+    ids::{FIRST_REGISTRY_PRODUCER, FIRST_RESTORED_PRODUCER},
+    names::{PROBE_TOPIC, RESTORE_PROBE_TOPIC},
+    topic_settings::{HIGHEST_SCHEMA_ID, OWNER, RESTORE_IN_PROGRESS, RESTORE_SOURCE},
+};
 use crate::{cluster_mirror, text::shell_word};
 
 /// The state of groups.
@@ -14,15 +20,9 @@ pub const TRANSACTION_TOPIC: &str = "__transaction_state";
 pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// The catalogue of tiered storage.
 pub const CATALOGUE_TOPIC: &str = "__remote_log_metadata";
-/// The disposable topic of `ottla health --probe`.
-pub const PROBE_TOPIC: &str = "__ottla_probe";
-/// The name with which `ottla restore` asks about new topics.
-pub const RESTORE_PROBE_TOPIC: &str = "ottla-restore-probe";
 /// The default name of a schema registry's topic.
 pub const DEFAULT_REGISTRY_TOPIC: &str = "_schemas";
 
-/// The setting that names the feature which owns a topic.
-pub const OWNER: &str = "ottla.topic.owner";
 /// The [`OWNER`] of the schema registry's topic.
 pub const REGISTRY: &str = "schema-registry";
 /// The [`OWNER`] of a mirror's copy of a registry's topic.
@@ -31,21 +31,6 @@ pub const REGISTRY_COPY: &str = "schema-registry-copy";
 pub const MIRROR: &str = "mirror";
 /// The [`OWNER`] with which an operator lifts the protection of a topic.
 pub const RELEASED: &str = "none";
-/// The setting with the highest id that the registry on a topic has given out.
-pub const HIGHEST_SCHEMA_ID: &str = "ottla.schema.registry.highest.id";
-/// The setting that closes a topic to all writers but `ottla restore`.
-pub const RESTORE_IN_PROGRESS: &str = "ottla.restore.in.progress";
-/// The setting with the origin of a restored topic.
-pub const RESTORE_SOURCE: &str = "ottla.restore.source";
-/// The cluster-wide setting with the lowest producer id that brokers give out.
-#[doc(hidden)]
-pub const PRODUCER_ID_FLOOR: &str = "ottla.restore.producer.id.floor";
-/// The cluster-wide setting above which registries give out schema ids. They read it as a setting of their topic.
-#[doc(hidden)]
-pub const SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor";
-/// The prefix of the cluster-wide settings that record the finished steps of restores.
-#[doc(hidden)]
-pub const RESTORE_DONE: &str = "ottla.restore.done.";
 
 /// A topic that coordinators create on first use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -388,17 +373,11 @@ impl OwnSetting {
     }
 }
 
-/// The producer id of the registry's batch at offset 0. Brokers allocate ids upwards from 0, and never reach it.
-pub const FIRST_REGISTRY_PRODUCER: i64 = 0x4f54_0000_0000_0000;
-
 /// Whether a batch with this producer id was written by Ottla's schema registry. A restore raises the ids further.
 #[must_use]
 pub const fn is_registry_producer(id: i64) -> bool {
     id >= FIRST_REGISTRY_PRODUCER
 }
-
-/// The lowest producer id of a restored batch. No controller assigns such ids, so none collides with a new producer.
-pub const FIRST_RESTORED_PRODUCER: i64 = 1 << 62;
 
 /// The amount by which a restore raises a producer id that is already at least [`FIRST_RESTORED_PRODUCER`].
 pub const RESTORE_GENERATION: i64 = 1 << 48;

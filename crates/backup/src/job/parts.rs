@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{ClientError, ConfigEntry, ConfigResource, ErrorCode, admin::acls::AclFilter};
+use ottla_types::extensions::cluster_settings::SCHEMA_ID_FLOOR;
 
 use super::{ListedTopic, Round, marks::Marks};
 use crate::{
     Context,
     state::{ChunkSet, GroupSettings, MarkKind, Settings, State},
 };
-
-const SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor";
 
 impl Round<'_> {
     /// Reads the ACLs, the quotas, the settings of groups, and the lowest unused schema id that a restore has set.

@@ -23,6 +23,7 @@ use ottla_objects::{Bucket, StoreSettings};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{
     PartitionIndex, Saturate,
+    extensions::client_ids,
     system_topics::SystemTopic,
     text::{Escaped, joined},
 };
@@ -343,7 +344,7 @@ impl<'a> Writer<'a> {
 fn connect(shared: &Shared) -> Result<Admin, String> {
     let mut connector = clients::of_node(shared)?;
     let config = &mut connector.config;
-    "ottla-backup".clone_into(&mut config.client_id);
+    client_ids::BACKUP.clone_into(&mut config.client_id);
     // A partition without a leader must not hold up the other parts for long.
     config.api_timeout = config.api_timeout.min(Duration::from_secs(5));
     Ok(Admin::new(connector))

@@ -20,7 +20,7 @@ use ottla_client::{
 };
 use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::ConfigKind;
-use ottla_types::{BrokerId, Saturate, text::Escaped};
+use ottla_types::{BrokerId, Saturate, extensions::client_ids, text::Escaped};
 use tokio::time::sleep;
 use tracing::{error, info, warn};
 
@@ -111,7 +111,7 @@ async fn steps(shared: &Arc<Shared>, balancer: &mut Balancer) -> Result<(), Stri
 
 fn connect(shared: &Shared) -> Result<(Admin, Monitor), String> {
     let mut connector = clients::of_node(shared)?;
-    "ottla-balance".clone_into(&mut connector.config.client_id);
+    client_ids::BALANCER.clone_into(&mut connector.config.client_id);
     let admin = Admin::new(connector);
     let monitor = Monitor::new(&admin);
     Ok((admin, monitor))

@@ -26,7 +26,7 @@ use ottla_protocol::{
     },
     parse_response,
 };
-use ottla_types::{BrokerId, ErrorCode, Mono, Saturate, text::Quoted};
+use ottla_types::{BrokerId, ErrorCode, Mono, Saturate, extensions::names, text::Quoted};
 
 use super::Topic;
 use crate::{broker::Broker, clock::Clock, error::StartError};
@@ -35,7 +35,7 @@ use crate::{broker::Broker, clock::Clock, error::StartError};
 const MIN_PAUSE: Duration = Duration::from_micros(200);
 const MAX_PAUSE: Duration = Duration::from_millis(20);
 /// The prefix of the group ids in requests. No such group is created.
-const GROUP: &str = "ottla-probe-";
+const GROUP: &str = names::PROBE_GROUP;
 /// The largest response.
 const MAX_RESPONSE_BYTES: u32 = 64 << 20;
 

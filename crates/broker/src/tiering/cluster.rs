@@ -88,7 +88,8 @@ impl Cluster for NodeView {
 #[cfg(feature = "backup")]
 fn backup_prefix(node: &Node, incarnation: Option<TopicId>) -> Option<String> {
     let id = ottla_backup::BackupId::new(node.cluster_id(), incarnation?);
-    Some(format!("ottla/backup/{id}/states/"))
+    let backups = ottla_types::extensions::objects::BACKUPS;
+    Some(format!("{backups}{id}/states/"))
 }
 
 #[cfg(not(feature = "backup"))]

@@ -10,7 +10,7 @@
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use ottla_records::{BatchHeader, batches};
-use ottla_types::{Saturate, TopicId};
+use ottla_types::{Saturate, TopicId, extensions::client_ids};
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -29,8 +29,6 @@ use crate::{
     },
 };
 
-/// The client id by which a leader knows the requests of a restore.
-const CLIENT_ID: &str = "__ottla_restore";
 /// The smallest `segment.bytes`, which a request should not exceed.
 const REQUEST_BYTES: usize = 1 << 20;
 const REPLICATION_TIMEOUT_MS: i32 = 20_000;
@@ -45,7 +43,7 @@ const UPLOAD_PAUSE: Duration = Duration::from_secs(1);
 #[must_use]
 pub fn client(admin: &Admin) -> Admin {
     let mut connector = admin.cluster().connector().clone();
-    CLIENT_ID.clone_into(&mut connector.config.client_id);
+    client_ids::RESTORE.clone_into(&mut connector.config.client_id);
     Admin::new(connector)
 }
 

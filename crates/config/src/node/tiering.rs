@@ -5,6 +5,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use ottla_types::extensions::cluster_settings;
+
 use super::{broker::BrokerConfig, values::Values};
 use crate::{
     error::{ConfigError, Reason},
@@ -163,7 +165,7 @@ impl TieringConfig {
             };
         Self {
             is_enabled: values.get(ENABLE),
-            bucket_id: values.get("ottla.tiering.bucket.id"),
+            bucket_id: values.get(cluster_settings::BUCKET_ID),
             task_interval: millis("remote.log.manager.task.interval.ms"),
             retry_backoff: millis("remote.log.manager.task.retry.backoff.ms"),
             retry_backoff_max: millis("remote.log.manager.task.retry.backoff.max.ms"),

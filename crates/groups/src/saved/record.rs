@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::messages::OffsetCommitValue;
-use ottla_types::Offset;
+use ottla_types::{Offset, extensions::ids};
 use ottla_wire::{DecodeError, EncodeError, Reader};
 
 use super::{SavedKey, SavedOffset};
@@ -12,8 +12,6 @@ use crate::{
     record::{KeyValue, RecordFault, framed, read_value},
 };
 
-/// The record type, far above those of Apache Kafka.
-const TYPE: i16 = 0x4f44;
 const VERSION: i16 = 0;
 /// The version of the `OffsetCommitValue` at the end of the value.
 const OFFSET_VERSION: i16 = 4;
@@ -29,12 +27,12 @@ pub(super) struct StoredOffset {
 /// Whether `key` is that of a saved offset.
 #[must_use]
 pub fn is_saved_offset(key: &[u8]) -> bool {
-    key.starts_with(&TYPE.to_be_bytes())
+    key.starts_with(&ids::SAVED_OFFSETS_RECORD.to_be_bytes())
 }
 
 /// The record of `saved`, or a tombstone.
 pub(super) fn encode(key: &SavedKey, saved: Option<&SavedOffset>) -> Result<KeyValue, EncodeError> {
-    let key = framed(TYPE, |w| {
+    let key = framed(ids::SAVED_OFFSETS_RECORD, |w| {
         w.string(&key.group)?;
         w.uuid(key.topic);
         w.i32(key.partition);

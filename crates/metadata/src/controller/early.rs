@@ -6,18 +6,18 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{BrokerEpoch, BrokerId, Mono, PartitionIndex, TopicId, Uuid};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, PartitionIndex, TopicId, Uuid, extensions::ids};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
 use crate::{Consent, Partition, Topic};
 
 /// The directory id with which a broker asks to take a replica out of its ISR and its leadership, if the partition can
 /// do without it (E2). The controller records the `LOST` id, as for a full disk, or refuses with `NOT_ENOUGH_REPLICAS`.
-pub const WITHDRAWN_DIRECTORY: Uuid = Uuid(*b"ottla-withdrawn0");
+pub const WITHDRAWN_DIRECTORY: Uuid = ids::WITHDRAWN_DIRECTORY;
 
 /// As [`WITHDRAWN_DIRECTORY`], for a leader that its followers cannot reach. Its return to the ISR does not show that
 /// they can again, so it gets its leadership back only with the periodic election of preferred leaders.
-pub const UNREACHABLE_DIRECTORY: Uuid = Uuid(*b"ottla-unreached0");
+pub const UNREACHABLE_DIRECTORY: Uuid = ids::UNREACHABLE_DIRECTORY;
 
 /// A broker that sends frequent heartbeats counts as responsive for this long after each.
 pub(super) const RESPONSIVE_FOR: Duration = Duration::from_secs(1);

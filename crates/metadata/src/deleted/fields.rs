@@ -1,6 +1,6 @@
 //! The parts of a note that grow with the topic. Each is a text, stored in numbered pieces.
 
-use ottla_types::{BrokerId, PartitionIndex, TopicId};
+use ottla_types::{BrokerId, PartitionIndex, TopicId, extensions::cluster_settings::DELETED_FIELD};
 
 use super::{record, shard, with_prefix};
 use crate::{ConfigMap, Image, Partition, Topic, VersionedRecord};
@@ -121,7 +121,7 @@ fn list<'a>(brokers: impl Iterator<Item = &'a BrokerId>) -> String {
 }
 
 fn key(id: TopicId, field: &str) -> String {
-    format!("ottla.deleted.field.{id}.{field}")
+    format!("{DELETED_FIELD}{id}.{field}")
 }
 
 fn pieces<'a>(

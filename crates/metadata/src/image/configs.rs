@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use ottla_protocol::metadata::{ConfigRecord, MetadataRecord};
-use ottla_types::{BrokerId, shared_map::SharedMap};
+use ottla_types::{BrokerId, extensions::subscriptions::DRAINED, shared_map::SharedMap};
 
 use crate::VersionedRecord;
 
@@ -68,7 +68,7 @@ impl ConfigResource {
     pub(crate) fn drain_mark(id: BrokerId) -> Self {
         Self {
             kind: ConfigKind::CLIENT_METRICS,
-            name: format!("ottla-drained-{id}"),
+            name: format!("{DRAINED}{id}"),
         }
     }
 

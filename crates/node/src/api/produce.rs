@@ -32,7 +32,9 @@ use ottla_protocol::{
     },
 };
 use ottla_records::{BatchHeader, Decompressor};
-use ottla_types::{ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort};
+use ottla_types::{
+    ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort, extensions::client_ids,
+};
 pub(crate) use state::ProduceState;
 
 use self::{
@@ -129,7 +131,7 @@ impl<'a> ProduceRequests<'a> {
 
     /// Validates the batches of a request, and adds it.
     pub(crate) fn add(&mut self, origin: RequestOrigin<'_>, request: ProduceRequest<'a>) -> Added {
-        if origin.client_id == restore::CLIENT_ID {
+        if origin.client_id == client_ids::RESTORE {
             return self.add_restore(origin, request);
         }
         self.add_answered(origin, request, &Answers::default())

@@ -6,9 +6,9 @@
 use std::ops::Range;
 
 use ottla_protocol::UnknownTags;
-use ottla_types::Offset;
+use ottla_types::{Offset, extensions::tags};
 
-pub(crate) const REPAIR_TAG: u32 = 0x4f52;
+pub(crate) const REPAIR_TAG: u32 = tags::REPAIR;
 
 /// The field in each partition of the response.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 use std::io::{self, IoSlice};
 
 use ottla_storage::fs::Access;
-use ottla_types::Mono;
+use ottla_types::{Mono, extensions::files};
 use tracing::debug;
 
 use super::{HostedPartitions, directories::Directory, output::Output};
@@ -15,8 +15,6 @@ use super::{HostedPartitions, directories::Directory, output::Output};
 /// would join and leave their ISRs all the time.
 const ENOUGH: i64 = 128 << 20;
 
-/// Name and size of the temporary file that tests a directory for space.
-const PROBE_FILE: &str = ".ottla-probe";
 const PROBE_BYTES: usize = 64 << 10;
 
 impl HostedPartitions {
@@ -70,7 +68,10 @@ impl HostedPartitions {
 
     /// Writes and removes a file. The number of free bytes does not show exhausted quotas or inodes.
     fn probe(&self, directory: &Directory) -> io::Result<()> {
-        let (fs, path) = (self.directories.fs(), directory.path().join(PROBE_FILE));
+        let (fs, path) = (
+            self.directories.fs(),
+            directory.path().join(files::SPACE_PROBE),
+        );
         let file = fs.open(&path, Access::Create)?;
         let written = file.write_at(&[IoSlice::new(&vec![0; PROBE_BYTES])], 0);
         fs.remove_file(&path).and(written)

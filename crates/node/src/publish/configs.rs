@@ -6,6 +6,7 @@ use ottla_config::{
     ConfigMap, Scope, SkippedKey, invalid_keys, no_dynamic_effect, resolve_group_lenient,
 };
 use ottla_metadata::{ConfigKind, ConfigResource, Image};
+use ottla_types::extensions::subscriptions;
 
 use crate::{
     context::stored_config,
@@ -17,9 +18,7 @@ use crate::{
 };
 
 /// The subscriptions that record a balance or drain, and the state of the automatic mode. They collect no metrics.
-const BALANCE_SUBSCRIPTIONS: [&str; 2] = ["ottla-balance", "ottla-balance-auto"];
-/// The prefix of the subscriptions that mark drained brokers.
-const DRAIN_MARK: &str = "ottla-drained-";
+const BALANCE_SUBSCRIPTIONS: [&str; 2] = [subscriptions::BALANCE, subscriptions::AUTOMATIC_BALANCE];
 
 impl Node {
     /// Whether `resource` is the dynamic configuration of this broker or of all brokers.
@@ -127,7 +126,8 @@ impl Node {
                 ConfigKind::TOPIC => (Scope::Topic, format!("topic {name}")),
                 ConfigKind::GROUP => (Scope::Group, format!("group {name}")),
                 ConfigKind::CLIENT_METRICS
-                    if BALANCE_SUBSCRIPTIONS.contains(&name) || name.starts_with(DRAIN_MARK) =>
+                    if BALANCE_SUBSCRIPTIONS.contains(&name)
+                        || name.starts_with(subscriptions::DRAINED) =>
                 {
                     continue;
                 }

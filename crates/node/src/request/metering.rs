@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ottla_protocol::ApiKey;
 use ottla_security::quota::Client;
-use ottla_types::{Mono, Saturate};
+use ottla_types::{Mono, Saturate, extensions::client_ids};
 
 use super::call::{Call, RequestContext};
 use crate::{
@@ -67,7 +67,7 @@ impl Node {
         let name = client_id
             .strip_prefix("broker-")
             .and_then(|it| it.split_once('-'));
-        (client_id == "ottla-schema-registry"
+        (client_id == client_ids::REGISTRY
             || matches!(name, Some((_, "messenger" | "remote-log-manager"))))
             && *caller.facts.listener == *self.static_config().listeners.inter_broker
             && self

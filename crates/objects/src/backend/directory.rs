@@ -16,7 +16,7 @@ use std::{
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
-use ottla_types::{Saturate, Uuid, WallMs, text::Escaped};
+use ottla_types::{Saturate, Uuid, WallMs, extensions::objects, text::Escaped};
 
 use super::{Backend, ListQuery, Page, Pieces, Reply, parent, timed_out, too_large, too_short};
 use crate::{
@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// The end of the name of a file that is being written. Listings omit such files.
-pub(super) const TEMPORARY_SUFFIX: &str = ".ottla-part";
+pub(super) const TEMPORARY_SUFFIX: &str = objects::PARTIAL;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const LIST_TIMEOUT: Duration = Duration::from_secs(600);
 /// The bytes after which an upload is synced and dropped from the page cache.

@@ -13,19 +13,25 @@ mod guard;
 use std::{fmt, sync::Arc, time::Duration};
 
 use ottla_tiering::{RemoteSegment, StoreCause, StoreError, TieringReport};
-use ottla_types::{TopicId, Uuid, text::Escaped};
+use ottla_types::{
+    TopicId, Uuid,
+    extensions::{
+        cluster_settings,
+        objects::{self, MARKERS},
+    },
+    text::Escaped,
+};
 use parking_lot::Mutex;
 
 pub(crate) use self::guard::Guard;
 use crate::{Bucket, ObjectName};
 
 /// The cluster-wide broker setting with the id.
-pub const SETTING: &str = "ottla.tiering.bucket.id";
+pub const SETTING: &str = cluster_settings::BUCKET_ID;
 /// The value with which an operator has the brokers accept their present location.
 const NEW: &str = "new";
 /// The value of a cluster that has written nothing yet.
 const UNUSED: &str = "unused";
-const MARKERS: &str = "ottla/identity/";
 /// The time between two looks at the metadata while something is awaited.
 const POLL: Duration = Duration::from_millis(20);
 
@@ -152,10 +158,10 @@ impl Bucket {
             let id = id.and_then(|it| it.strip_prefix('-')?.strip_suffix('/'));
             id.is_some_and(|it| it.parse::<Uuid>().is_ok())
         };
-        let own = self.list_level("ottla/").await?.folders;
+        let own = self.list_level(objects::OWN).await?.folders;
         if own
             .iter()
-            .any(|it| [MARKERS, "ottla/backup/"].contains(&it.as_str()))
+            .any(|it| [MARKERS, objects::BACKUPS].contains(&it.as_str()))
             || self.list_level("").await?.folders.iter().any(is_topic)
         {
             return Ok(());

@@ -9,6 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_types::extensions::names;
+
 use super::{
     Config, Definition, Entry, Format, RegistryClient, RegistryError, Snapshot,
     client::optional,
@@ -19,7 +21,7 @@ use super::{
 
 const IMPORT: &str = "IMPORT";
 /// The subject that holds an id for a moment, so that the registry continues above it.
-const PLACEHOLDER: &str = "ottla-reserved-id";
+const PLACEHOLDER: &str = names::RESERVED_ID_SUBJECT;
 
 type Name<'a> = (&'a str, i32);
 type Versions<'a> = BTreeMap<Name<'a>, &'a Entry>;

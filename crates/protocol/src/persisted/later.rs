@@ -1,5 +1,6 @@
 //! Metadata records of the types that Kafka has added after 4.3.
 
+use ottla_types::extensions::tags;
 use ottla_wire::{EncodeError, Writer};
 
 use super::{
@@ -8,9 +9,6 @@ use super::{
     put_prefix,
 };
 use crate::messages::v4_4::UnregisterControllerRecord;
-
-/// The tagged field in which a `NoOpRecord` carries another record. Kafka numbers its own from 0.
-const WRAPPED_TAG: u32 = 0x6f74_746c;
 
 /// A record of the metadata log for which [`MetadataRecord`] has no variant. That enum is exhaustive, so it cannot get
 /// one.
@@ -70,15 +68,14 @@ impl<'a> LaterMetadataRecord<'a> {
         let MetadataRecord::NoOpRecord(wrapper) = wrapper else {
             return None;
         };
-        let mut tags = wrapper.unknown_tags.iter();
-        let (_, bytes) = tags.find(|(tag, _)| *tag == WRAPPED_TAG)?;
+        let bytes = wrapper.unknown_tags.get(tags::WRAPPED_RECORD)?;
         Self::decode(bytes).ok()
     }
 }
 
 fn wrapper(bytes: &[u8]) -> MetadataRecord<'_> {
     let mut record = NoOpRecord::default();
-    record.unknown_tags.push(WRAPPED_TAG, bytes);
+    record.unknown_tags.push(tags::WRAPPED_RECORD, bytes);
     MetadataRecord::NoOpRecord(record)
 }
 

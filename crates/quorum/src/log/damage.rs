@@ -14,13 +14,13 @@ use ottla_storage::{
     fs::FileSystem,
     snapshot::{self, Snapshot, SnapshotId},
 };
-use ottla_types::{LeaderEpoch, Now, Offset};
+use ottla_types::{LeaderEpoch, Now, Offset, extensions::files};
 use tracing::warn;
 
 use super::{MetadataLog, MetadataLogError, REPLAY_BYTES};
 use crate::end_mark::LogEnd;
 
-const SUFFIX: &str = ".damaged";
+const SUFFIX: &str = files::DAMAGED;
 /// The most sets of damaged files in a directory. It ends the repairs on a disk that keeps failing.
 const MAX_SETS: u32 = 100;
 

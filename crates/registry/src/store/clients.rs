@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_client::{Admin, Cluster, Connector, ConsumerConfig, Notices, relay::BatchFetcher};
+use ottla_types::extensions::client_ids;
 use parking_lot::Mutex;
 use tokio::{task::spawn_blocking, time::Instant};
 
@@ -47,7 +48,7 @@ impl Clients {
             .map_err(Failure::store)?
             .map_err(Failure::store)?;
         let config = &mut connector.config;
-        "ottla-schema-registry".clone_into(&mut config.client_id);
+        client_ids::REGISTRY.clone_into(&mut config.client_id);
         (config.request_timeout, config.api_timeout) = (REQUEST_TIMEOUT, REQUEST_TIMEOUT);
         // The errors of the calls are reported instead.
         config.notices = Notices::default();

@@ -11,19 +11,19 @@ use std::{
 };
 
 use ottla_records::crc32c;
-use ottla_types::{PartitionIndex, TopicId, Uuid};
+use ottla_types::{PartitionIndex, TopicId, Uuid, extensions::files};
 
 use super::{DirectoryError, read};
 use crate::fs::{Access, FileSystem};
 
 /// The file name of a [`ReplicaList`].
-pub const REPLICAS: &str = "ottla.replicas";
+pub const REPLICAS: &str = files::REPLICAS;
 
 /// The file name of a [`DirectoryHistory`].
-pub const DIRECTORIES: &str = "ottla.directories";
+pub const DIRECTORIES: &str = files::DIRECTORIES;
 
 /// The marker file that the operator deletes to confirm that missing data is lost for good.
-pub const UNCONFIRMED: &str = "ottla.unconfirmed";
+pub const UNCONFIRMED: &str = files::UNCONFIRMED;
 
 pub(super) const HEADER: &str = "version 1\n";
 

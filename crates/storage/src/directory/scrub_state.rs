@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use ottla_types::{Offset, WallMs};
+use ottla_types::{Offset, WallMs, extensions::files};
 
 use super::{
     DirectoryError,
@@ -12,8 +12,6 @@ use super::{
     read,
 };
 use crate::fs::FileSystem;
-
-const FILE_NAME: &str = "ottla.scrub";
 
 /// The content of the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,7 +30,7 @@ impl ScrubState {
     /// # Errors
     /// When the disk fails, or the version is unknown.
     pub fn read(fs: &dyn FileSystem, directory: &Path) -> Result<Self, DirectoryError> {
-        let path = directory.join(FILE_NAME);
+        let path = directory.join(files::SCRUB);
         Self::parse(&path, &read(fs, &path)?.unwrap_or_default())
     }
 
@@ -74,6 +72,6 @@ impl ScrubState {
     /// # Errors
     /// When the disk fails.
     pub fn write(&self, fs: &dyn FileSystem, directory: &Path) -> Result<(), DirectoryError> {
-        replace(fs, &directory.join(FILE_NAME), &self.encode())
+        replace(fs, &directory.join(files::SCRUB), &self.encode())
     }
 }

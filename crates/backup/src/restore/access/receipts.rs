@@ -10,13 +10,14 @@ use ottla_client::{
     Admin,
     admin::acls::{Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType},
 };
+use ottla_types::extensions::names;
 
 use crate::{
     Context, Error,
     restore::{origin::hash, target::PROBE},
 };
 
-const PRINCIPAL: &str = "User:restored-";
+const PRINCIPAL: &str = names::RECEIPT_PRINCIPAL;
 /// The number of ACLs in one request. Their hashes must fit into one string of the protocol.
 const REQUEST_ACLS: usize = 500;
 

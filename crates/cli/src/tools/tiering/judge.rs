@@ -16,6 +16,7 @@ use ottla_objects::{
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
 use ottla_types::{
     Uuid,
+    extensions::objects,
     text::{Escaped, Quoted},
 };
 use serde_json::json;
@@ -27,9 +28,6 @@ use super::{
     topics::Topics,
 };
 use crate::shared::segments::{Checks, is_fault};
-
-/// The prefix of Ottla's own objects, such as those of the backup.
-const OWN_PREFIX: &str = "ottla/";
 
 const BACKUP_LIMIT: &str =
     "The backup below ottla/ is not checked. `ottla backup verify` reads it back.";
@@ -411,7 +409,7 @@ fn judge_retired(seen: &Evidence, report: &mut Report) {
 /// Whether the catalogue had no segment with this object at any time during the listing.
 fn is_unknown(view: &View, key: &str) -> bool {
     let Some(name) = ObjectName::parse(key) else {
-        return !key.starts_with(OWN_PREFIX);
+        return !key.starts_with(objects::OWN);
     };
     let log = view.catalogue.partition(name.topic_id, name.partition);
     let segment = log.and_then(|it| it.segment(name.id));
@@ -467,7 +465,7 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
             }
         });
     }
-    if listing.iter().any(|(key, _)| key.starts_with(OWN_PREFIX)) {
+    if listing.iter().any(|(key, _)| key.starts_with(objects::OWN)) {
         report.note_limit(BACKUP_LIMIT);
     }
     report.add(UNKNOWN, &single, |(key, size)| Item {

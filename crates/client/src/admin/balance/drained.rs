@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, extensions::subscriptions};
 
 use super::{BalanceError, Event, Goal, Run};
 use crate::{Admin, ClientError, ConfigResource, NewTopic};
 
-const PREFIX: &str = "ottla-drained-";
+const PREFIX: &str = subscriptions::DRAINED;
 
 /// The name of the subscription that marks `broker`.
 pub(super) fn mark_of(broker: i32) -> String {

@@ -25,7 +25,7 @@ use ottla_protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse,
     describe_configs_request::DescribeConfigsResource,
 };
-use ottla_types::TopicPartition;
+use ottla_types::{TopicPartition, extensions::subscriptions};
 use tokio::time::{sleep, timeout};
 
 use super::{BalanceError, Goal, Move};
@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// Name of the subscription.
-pub(super) const NAME: &str = "ottla-balance";
+pub(super) const NAME: &str = subscriptions::BALANCE;
 
 /// A condition that no client meets, because an instance id is a UUID.
 const NO_CLIENT: &str = "client_instance_id=none";

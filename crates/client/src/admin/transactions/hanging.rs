@@ -9,7 +9,7 @@ use std::{
 
 use futures_util::future::join_all;
 use ottla_protocol::messages::{DescribeTransactionsRequest, DescribeTransactionsResponse};
-use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};
+use ottla_types::{ErrorCode, TopicPartition, extensions::names, system_topics::TRANSACTION_TOPIC};
 use thiserror::Error;
 
 use super::{ProducerState, TransactionFilter};
@@ -17,8 +17,6 @@ use crate::{Admin, ClientError, clock};
 
 /// The number of partitions per page of topic descriptions.
 const PAGE: i32 = 2000;
-/// A transactional id that only a user who may describe all ids is likely to be allowed.
-const PROBE_ID: &str = "__ottla_health_probe";
 /// The step that fails if a list of transactions may be incomplete.
 const CONFIRMATION: &str = "Failed to confirm that idle transactions hang";
 
@@ -153,7 +151,7 @@ impl Admin {
     /// Any broker is asked, since it authorizes the id first. `FindCoordinator` could create the coordinators' topic.
     async fn check_ids_visible(&self) -> Result<(), ClientError> {
         let request = &DescribeTransactionsRequest {
-            transactional_ids: vec![PROBE_ID.into()],
+            transactional_ids: vec![names::PROBE_TRANSACTION.into()],
             ..DescribeTransactionsRequest::default()
         };
         let reply = self.retry("describeTransactions", move |connection| async move {

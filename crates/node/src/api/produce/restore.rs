@@ -1,6 +1,6 @@
 //! The Produce requests of `ottla restore`.
 //!
-//! Such a request has the client id [`CLIENT_ID`], `acks=all`, and any number of batches for each partition. In place of a
+//! Such a request has the client id `__ottla_restore`, `acks=all`, and any number of batches for each partition. In place of a
 //! transactional id it has the log end that the sender expects, in decimal. It needs ALTER on the cluster, and WRITE on the
 //! topic.
 
@@ -24,8 +24,6 @@ use crate::{
     partitions::{Acks, Output, Partition, ProduceRefusal, RestoredBatches},
     topics::is_internal_topic,
 };
-
-pub(super) const CLIENT_ID: &str = "__ottla_restore";
 
 /// Valid batches to append, and the position of their result in the responses.
 pub(super) struct PendingRestore {

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_metadata::{Image, Partition as PartitionRecord};
 use ottla_storage::directory::inventory::ReplicaId;
-use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
+use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid, extensions::ids};
 use tracing::error;
 
 use super::{Directories, Directory, PartitionOffsets};
@@ -21,7 +21,7 @@ use crate::support::with_causes;
 
 /// The directory id that is reported for a lost replica (M1). No directory has it. Unlike the reserved `LOST` id, which
 /// a full disk reports too, it tells later starts that the log was lost.
-pub(crate) const LOST_LOG: Uuid = Uuid(*b"ottla-lost-log-0");
+pub(crate) const LOST_LOG: Uuid = ids::LOST_LOG;
 
 /// The reason why the log of a lost replica is not created yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,12 +6,12 @@ use ottla_protocol::messages::{
     IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},
 };
-use ottla_types::{ErrorCode, text::Escaped};
+use ottla_types::{ErrorCode, extensions::cluster_settings, text::Escaped};
 use tracing::{debug, warn};
 
 use super::{Purpose, Sent, Turn};
 
-const SETTING: &str = "ottla.tiering.bucket.id";
+const SETTING: &str = cluster_settings::BUCKET_ID;
 
 pub(super) fn record(turn: &mut Turn<'_>, id: String) {
     let request = OutgoingRequest::new(IncrementalAlterConfigsRequest {

@@ -3,10 +3,10 @@
 use std::str::{FromStr, Lines};
 
 use ottla_records::crc32c;
-use ottla_types::{LeaderEpoch, Offset, TopicId, Uuid, WallMs};
+use ottla_types::{LeaderEpoch, Offset, TopicId, Uuid, WallMs, extensions::files};
 
 /// The name of the file. Apache Kafka would remove one that ends in `.deleted`.
-pub const KEPT: &str = "ottla.kept";
+pub const KEPT: &str = files::KEPT;
 
 /// The state of a replica when its topic was deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -19,7 +19,7 @@ use std::{
 };
 
 use ottla_records::AnyBatch;
-use ottla_types::Saturate;
+use ottla_types::{Saturate, extensions::files};
 
 use crate::{
     fault::Fault,
@@ -278,7 +278,7 @@ fn count(bytes: &[u8]) -> u64 {
     bytes.len().saturate()
 }
 
-pub(in crate::log) const SUFFIX: &str = ".quarantined";
+pub(in crate::log) const SUFFIX: &str = files::QUARANTINED;
 /// The size of the smallest batch.
 const BATCH_BYTES_MIN: u64 = 61;
 /// The position of the magic byte in a batch, and its value.

@@ -19,7 +19,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::Saturate;
+use ottla_types::{Saturate, extensions::subscriptions};
 
 use super::{Mode, View};
 use crate::admin::{
@@ -31,7 +31,7 @@ use crate::admin::{
 };
 
 /// Name of the subscription.
-pub(super) const NAME: &str = "ottla-balance-auto";
+pub(super) const NAME: &str = subscriptions::AUTOMATIC_BALANCE;
 
 const VERSION: &str = "version:1";
 

@@ -11,7 +11,7 @@ use ottla_protocol::messages::{
     MetadataRequest, MetadataResponse, describe_configs_request::DescribeConfigsResource,
     metadata_request::MetadataRequestTopic,
 };
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, extensions::topic_settings};
 use tokio::time::Instant;
 
 use super::{
@@ -163,7 +163,7 @@ impl Source<'_> {
             let keys = [
                 "min.insync.replicas",
                 "remote.storage.enable",
-                "ottla.restore.in.progress",
+                topic_settings::RESTORE_IN_PROGRESS,
             ];
             let values = self.settings(topics, keys).await;
             let values = values.unwrap_or_else(|error| {
