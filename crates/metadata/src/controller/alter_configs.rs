@@ -9,7 +9,7 @@ use ottla_config::{AlterOp, Alteration, Scope, apply_alterations, entries_to_val
 use ottla_protocol::metadata::{ClearElrRecord, MetadataRecord, PartitionChangeRecord};
 use ottla_types::{
     BrokerId, ErrorCode,
-    cluster_mirror::{LINK, STATE},
+    extensions::Right,
     system_topics::{HIGHEST_SCHEMA_ID, OWNER, RELEASED, RESTORE_DONE, RESTORE_SOURCE},
 };
 
@@ -247,11 +247,12 @@ impl Controller {
             .iter()
             .filter_map(|(key, value)| Some((key.clone(), value.clone()?)))
             .collect();
-        // The caller has not seen these values in a description, so it cannot have meant to remove them.
+        // The caller has not seen these values in a description, or may lack the right to remove them.
         let unseen = current.iter().filter(|(key, value)| {
             let is_note = key.starts_with(HIGHEST_SCHEMA_ID)
                 || key.starts_with(RESTORE_DONE)
-                || [STATE, LINK].contains(&key.as_str())
+                || resource.kind == ConfigKind::TOPIC
+                    && Right::of_topic_setting(key) == Some(Right::AlterCluster)
                 || *key == OWNER && *value != RELEASED;
             is_note && !given.contains_key(*key)
         });

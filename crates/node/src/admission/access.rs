@@ -2,13 +2,13 @@
 
 use std::{fmt::Display, ops::Deref, sync::atomic::AtomicU64};
 
-use ottla_metadata::ConfigKind;
+use ottla_metadata::{ConfigKind, Refusal};
 use ottla_protocol::ApiKey;
 use ottla_security::{
     Principal,
     acl::{AclOperation, Action, Client, Decision, ResourceType},
 };
-use ottla_types::{ErrorCode, TopicId};
+use ottla_types::{ErrorCode, TopicId, extensions::Right};
 
 use super::{
     Admission, Operation, Resource,
@@ -243,7 +243,7 @@ impl<'a> Access<'a> {
     pub(crate) fn select<T>(
         self,
         asked: impl IntoIterator<Item = T>,
-        is_allowed: impl Fn(&T) -> bool,
+        is_allowed: impl FnMut(&T) -> bool,
     ) -> (Admitted<Vec<T>>, Vec<T>) {
         let (admitted, refused) = asked.into_iter().partition(is_allowed);
         (Admitted(admitted), refused)
@@ -298,6 +298,27 @@ impl<'a> Access<'a> {
                 .map_err(|()| ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
         };
         outcome.map(|()| Admitted(asked))
+    }
+
+    /// Checks the further right that the setting `key` of a topic needs, if it is an internal one.
+    pub(crate) fn topic_setting(self, topic: &str, key: &str) -> Result<(), Refusal> {
+        let Some(right) = Right::of_topic_setting(key) else {
+            return Ok(());
+        };
+        let (is_allowed, code) = match right {
+            Right::AlterTopicConfigs => (
+                self.allows(Operation::AlterConfigs, Resource::Topic(topic)),
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+            ),
+            _ => (
+                self.allows(Operation::Alter, Resource::Cluster),
+                ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+            ),
+        };
+        let message = || format!("The setting {key} needs the right {}.", right.text());
+        is_allowed
+            .then_some(())
+            .ok_or_else(|| Refusal::new(code, message()))
     }
 
     /// Checks the right to act for the owner of a delegation token, which clients have for themselves.

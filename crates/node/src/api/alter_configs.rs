@@ -58,14 +58,20 @@ pub(crate) fn handle_incremental(
         let right = admit(call, &named).and_then(|right| {
             check_incremental(call, &named, is_repeated, &resource.configs)?;
             own::check_incremental(call, &named, &resource.configs)?;
-            Ok(right)
+            let mut resource = resource.clone().into_owned();
+            admit_settings(call, &named, &mut resource.configs, |it| {
+                let is_set =
+                    ConfigOperation::from_number(it.config_operation) == Some(ConfigOperation::Set);
+                (&it.name, it.value.as_deref().filter(|_| is_set))
+            })?;
+            Ok(right.with(resource))
         });
         match right {
             Ok(_) if named.kind == ConfigKind::BROKER_LOGGER => {
                 let outcome = change_loggers(call, resource, request.validate_only);
                 decided.push((named, outcome));
             }
-            Ok(right) => admitted.push(right.with(resource.clone().into_owned())),
+            Ok(resource) => admitted.push(resource),
             Err(refusal) => decided.push((named, Err(refusal))),
         }
     }
@@ -136,6 +142,30 @@ fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, Contro
     })
 }
 
+/// Checks the rights for the internal settings of a topic. `wanted` returns the key of an entry, and its next value.
+///
+/// Many tools send all settings back after changing one. So an entry that repeats the current value needs no right. It is
+/// removed instead, since the value may change before the controller decides.
+fn admit_settings<T>(
+    call: &Call<'_>,
+    named: &ConfigResource,
+    entries: &mut Vec<T>,
+    wanted: impl Fn(&T) -> (&str, Option<&str>),
+) -> Result<(), ControllerRefusal> {
+    if named.kind != ConfigKind::TOPIC {
+        return Ok(());
+    }
+    let (image, access, topic) = (call.node.image(), call.access(), &named.name);
+    entries.retain(|entry| {
+        let (key, value) = wanted(entry);
+        image.configs().value(named.kind, topic, key) != value
+            || access.probing().topic_setting(topic, key).is_ok()
+    });
+    entries
+        .iter()
+        .try_for_each(|it| access.topic_setting(topic, wanted(it).0))
+}
+
 /// As in Apache Kafka, an unknown operation fails all resources of the request, without a message.
 fn unknown_operation(request: &IncrementalAlterConfigsRequest<'_>) -> Outcomes {
     let refused = |resource: &AlterConfigsResource<'_>| {
@@ -192,10 +222,10 @@ pub(crate) fn handle_legacy(call: &mut Call<'_>, request: AlterConfigsRequest<'_
         *times.entry(named).or_default() += 1;
     }
     let (mut decided, mut admitted) = (Outcomes::new(), Vec::new());
-    for resource in request.resources {
+    for mut resource in request.resources {
         let named = resource_of(resource.resource_type, &resource.resource_name);
         let is_repeated = times.get(&named) != Some(&1);
-        match admit_legacy(call, &named, is_repeated, &resource.configs) {
+        match admit_legacy(call, &named, is_repeated, &mut resource.configs) {
             Ok(right) => admitted.push(right.with(resource.into_owned())),
             Err(refusal) => decided.push((named, Err(refusal))),
         }
@@ -231,7 +261,7 @@ fn admit_legacy(
     call: &Call<'_>,
     named: &ConfigResource,
     is_repeated: bool,
-    configs: &[alter_configs_request::AlterableConfig<'_>],
+    configs: &mut Vec<alter_configs_request::AlterableConfig<'_>>,
 ) -> Result<Admitted<()>, ControllerRefusal> {
     let keys: Vec<Key<'_>> = configs
         .iter()
@@ -251,6 +281,7 @@ fn admit_legacy(
         check()?;
     }
     own::check_legacy(call, named, configs)?;
+    admit_settings(call, named, configs, |it| (&it.name, it.value.as_deref()))?;
     Ok(right)
 }
 

@@ -8,13 +8,14 @@ use ottla_config::ConfigMap;
 use ottla_metadata::{CreateTopics, Refusal, TopicOutcome};
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse,
+    create_topics_request::CreatableTopic,
     create_topics_response::{CreatableTopicConfigs, CreatableTopicResult},
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{ErrorCode, Saturate};
 
 use crate::{
-    admission::{Operation, Resource, TopicKey},
+    admission::{Access, Operation, Resource, TopicKey},
     node::Node,
     request::{Call, Mutations, Outcome, Reply},
     topics::new_topic,
@@ -31,9 +32,9 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> Reply {
     let mut request = request.into_owned();
     let (access, timeout_ms) = (call.access(), request.timeout_ms);
-    // The controller refuses the name of the metadata log, with the same error for every client.
+    let mut refusals = Vec::new();
     let (admitted, refused) = access.select(std::mem::take(&mut request.topics), |topic| {
-        topic.name == METADATA_TOPIC || access.topic(TopicKey::Name(&topic.name)).is_ok()
+        admit(access, topic).map_err(|it| refusals.push(it)).is_ok()
     });
     let is_strict = call.version() >= STRICT_QUOTA;
     let (mutations, admitted, throttled) =
@@ -78,22 +79,26 @@ pub(crate) fn handle(call: &mut Call<'_>, request: CreateTopicsRequest<'_>) -> R
             .topics
             .iter_mut()
             .for_each(|topic| hide_configs(call, topic));
-        response.topics.extend(refused.into_iter().map(|topic| {
-            let refusal = Refusal::new(
-                ErrorCode::TOPIC_AUTHORIZATION_FAILED,
-                "Authorization failed.",
-            );
-            let name = topic.name.into_owned();
-            result(
-                call,
-                TopicOutcome {
-                    name,
-                    outcome: Err(refusal),
-                },
-            )
-        }));
+        for (topic, refusal) in refused.into_iter().zip(refusals) {
+            let (name, outcome) = (topic.name.into_owned(), Err(refusal));
+            response
+                .topics
+                .push(result(call, TopicOutcome { name, outcome }));
+        }
         call.respond_throttled(response, throttle)
     })
+}
+
+/// Checks the rights to create a topic, and to give it its settings.
+fn admit(access: Access<'_>, topic: &CreatableTopic<'_>) -> Result<(), Refusal> {
+    // The controller refuses the name of the metadata log, with the same error for every client.
+    if topic.name == METADATA_TOPIC {
+        return Ok(());
+    }
+    let admitted = access.topic(TopicKey::Name(&topic.name));
+    admitted.map_err(|code| Refusal::new(code, "Authorization failed."))?;
+    let mut settings = topic.configs.iter();
+    settings.try_for_each(|it| access.topic_setting(&topic.name, &it.name))
 }
 
 fn result(call: &Call<'_>, outcome: TopicOutcome) -> CreatableTopicResult<'static> {

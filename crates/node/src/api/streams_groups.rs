@@ -11,7 +11,7 @@ use ottla_protocol::{
     DecodeError, Reader, Response, Writer,
     messages::{
         StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
-        v4_4,
+        streams_group_heartbeat_request::Topology, v4_4,
     },
 };
 use ottla_types::ErrorCode;
@@ -45,6 +45,16 @@ fn source_partitions(call: &Call<'_>, request: &StreamsGroupHeartbeatRequest<'_>
         .sum()
 }
 
+/// The message about the first setting that the client may not give to a topic which the topology creates.
+fn find_denied_setting(call: &Call<'_>, topology: &Topology<'_>) -> Option<String> {
+    let parts = topology.subtopologies.iter();
+    parts
+        .flat_map(|it| [&it.state_changelog_topics, &it.repartition_source_topics])
+        .flatten()
+        .flat_map(|topic| topic.topic_configs.iter().map(|it| (&topic.name, &it.key)))
+        .find_map(|(topic, key)| call.access().topic_setting(topic, key).err()?.message)
+}
+
 pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatRequest<'_>) -> Reply {
     let parts = request.topology.iter().flat_map(|it| &it.subtopologies);
     let topics = parts.flat_map(|part| {
@@ -59,7 +69,10 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
     let group = admit_member(call, Protocol::Streams, &request.group_id, topics);
     // As in Apache Kafka, an invalid topology comes before the rights on its topics.
     if matches!(group, Ok(_) | Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
-        && let Some(message) = request.topology.as_ref().and_then(find_invalid_topics)
+        && let Some(message) = request
+            .topology
+            .as_ref()
+            .and_then(|it| find_invalid_topics(it).or_else(|| find_denied_setting(call, it)))
     {
         return call.respond(v4_4::StreamsGroupHeartbeatResponse {
             error_code: ErrorCode::STREAMS_INVALID_TOPOLOGY,

@@ -132,6 +132,7 @@ macro_rules! with {
 // After the macros that they use.
 mod acls;
 mod groups;
+mod internal_settings;
 
 #[test]
 fn a_client_without_rights_gets_the_errors_of_apache_kafka_and_changes_nothing() {

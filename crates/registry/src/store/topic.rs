@@ -202,11 +202,16 @@ async fn create(connections: &Connections, name: &str) -> Result<(), Failure> {
         .config("segment.bytes", (16 << 20).to_string());
     let marked = topic.clone().config(OWNER, REGISTRY);
     let mut results = connections.admin.create_topics(&[marked]).await?;
-    // Apache Kafka does not know the mark.
-    let is_unknown = |error: &ClientError| error.code() == Some(ErrorCode::INVALID_CONFIG);
+    // Apache Kafka does not know the mark, and Ottla requires AlterConfigs on the topic for it.
+    let is_refused = |error: &ClientError| {
+        matches!(
+            error.code(),
+            Some(ErrorCode::INVALID_CONFIG | ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+        )
+    };
     if results
         .iter()
-        .any(|it| it.result.as_ref().is_err_and(is_unknown))
+        .any(|it| it.result.as_ref().is_err_and(is_refused))
     {
         results = connections.admin.create_topics(&[topic]).await?;
     }

@@ -230,7 +230,10 @@ async fn unsealable(promotion: &Promotion<'_>) -> Option<String> {
             .err()?;
         Some(format!(
             "{name}: Cannot seal it at the source: {}",
-            explain(&error, "AlterConfigs on the topic")
+            explain(
+                &error,
+                "AlterConfigs on the topic, and Alter on the cluster"
+            )
         ))
     };
     for batch in promotion
