@@ -290,7 +290,7 @@ impl MetadataLog {
 
     /// Makes sure that the disk has a readable snapshot of `image`, unless that is empty.
     fn secure_snapshot(&self, now: Now, image: &Image) -> Result<SnapshotId, MetadataLogError> {
-        let id = super::id_of(image);
+        let id = super::snapshots::id_of(image);
         if id.end_offset == Offset(0) {
             return Ok(SnapshotId::BOOTSTRAP);
         }

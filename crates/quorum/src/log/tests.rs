@@ -1,9 +1,14 @@
 use ottla_config::Sources;
-use ottla_protocol::metadata::{FeatureLevelRecord, NoOpRecord, RemoveDelegationTokenRecord};
+use ottla_metadata::{Image, MetadataVersion};
+use ottla_protocol::metadata::{
+    FeatureLevelRecord, MetadataRecord, NoOpRecord, RemoveDelegationTokenRecord,
+};
+use ottla_records::control::ControlType;
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_types::Mono;
 
-use super::*;
+use super::{voter_sets::note_control, *};
+use crate::features;
 
 fn at(days: i64) -> Now {
     Now {
