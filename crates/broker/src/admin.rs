@@ -37,16 +37,14 @@ mod visitors;
 use std::{
     net::SocketAddr,
     sync::{Arc, OnceLock, Weak},
-    thread::{self, JoinHandle},
-    time::Duration,
 };
 
 use axum::{Extension, Router};
 use ottla_config::BrokerConfig;
 use ottla_node::Node;
 use parking_lot::Mutex;
-use tokio::{net::TcpListener, sync::watch, task::JoinSet};
-use tracing::{error, info};
+use tokio::{net::TcpListener, runtime::Builder, task::JoinSet};
+use tracing::info;
 
 use self::health::Phase;
 use crate::{
@@ -60,14 +58,11 @@ use crate::{
         sasl::Sasl,
         tls::{ADMIN_LISTENER, Tls},
     },
+    threads::service_thread::{BLOCKING_THREADS, ServiceThread},
 };
 
 /// With two threads, a slow page does not delay a health check.
 const WORKER_THREADS: usize = 2;
-/// The most threads for logins, host names and long computations. Further work waits for one.
-const BLOCKING_THREADS: usize = 64;
-/// How long a stop waits for scrapes and name lookups that are still running.
-const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The parts of a node that exist before its logs are opened.
 #[derive(Debug)]
@@ -139,13 +134,12 @@ pub(crate) struct AdminListener {
     shared: Arc<Shared>,
     url: Option<String>,
     registry_url: Option<String>,
-    /// The thread ends when the sender is dropped.
-    running: Option<(watch::Sender<()>, JoinHandle<()>)>,
-    balancer: Option<balancer::Thread>,
+    running: Option<ServiceThread>,
+    balancer: Option<ServiceThread>,
     #[cfg(feature = "backup")]
-    backup: Option<backup::Thread>,
+    backup: Option<ServiceThread>,
     #[cfg(feature = "linking")]
-    linking: Option<linking::Thread>,
+    linking: Option<ServiceThread>,
 }
 
 impl AdminListener {
@@ -171,12 +165,12 @@ impl AdminListener {
             running: None,
             balancer: None,
             #[cfg(feature = "backup")]
-            backup: backup::Thread::start(&shared)?,
+            backup: backup::start(&shared)?,
             #[cfg(feature = "linking")]
             linking: None,
         };
         if config.identity.roles.broker {
-            let thread = balancer::Thread::start(&shared);
+            let thread = balancer::start(&shared);
             listener.balancer = Some(thread.map_err(StartError::system("start the balancer"))?);
         }
         let mut sites = Vec::new();
@@ -232,7 +226,7 @@ impl AdminListener {
         if sites.is_empty() {
             return Ok(listener);
         }
-        let running = spawn(sites, shared.parts.failed.clone());
+        let running = spawn(sites, &shared.parts.failed);
         listener.running = Some(running.map_err(StartError::system("start the admin listener"))?);
         Ok(listener)
     }
@@ -297,7 +291,7 @@ impl AdminListener {
         dispatch: &crate::threads::dispatch::Dispatch,
     ) -> Result<Self, StartError> {
         if self.shared.config.identity.roles.broker {
-            let thread = linking::Thread::start(&self.shared, dispatch);
+            let thread = linking::start(&self.shared, dispatch);
             self.linking =
                 Some(thread.map_err(StartError::system("start the thread of the links"))?);
         }
@@ -314,20 +308,6 @@ impl AdminListener {
         #[cfg(feature = "linking")]
         drop(self.linking.take());
         *self.shared.phase.lock() = Phase::Stopping;
-    }
-}
-
-impl Drop for AdminListener {
-    fn drop(&mut self) {
-        drop(self.balancer.take());
-        #[cfg(feature = "backup")]
-        drop(self.backup.take());
-        if let Some((stop, thread)) = self.running.take() {
-            drop(stop);
-            if thread.join().is_err() {
-                error!("The thread of the admin listener has panicked.");
-            }
-        }
     }
 }
 
@@ -353,53 +333,19 @@ fn options(tls: Option<ottla_tls::SharedContext>) -> ottla_http::Options {
 
 type Site = (std::net::TcpListener, Router, ottla_http::Options);
 
-/// Serves the sites until the returned sender is dropped, or the node fails.
-fn spawn(
-    sites: Vec<Site>,
-    failed: Failure,
-) -> std::io::Result<(watch::Sender<()>, JoinHandle<()>)> {
-    let failure = failed.clone();
-    let (stop, stopping) = watch::channel(());
-    let (report, started) = crossbeam_channel::bounded(1);
-    // The runtime lives on this thread, since it may be neither blocked on nor dropped in the caller's async code.
-    let run = move || {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(WORKER_THREADS)
-            .max_blocking_threads(BLOCKING_THREADS)
-            .thread_name("admin")
-            .enable_all()
-            .build()?;
+/// Serves the sites until the thread is dropped, or the node fails.
+fn spawn(sites: Vec<Site>, failure: &Failure) -> std::io::Result<ServiceThread> {
+    let mut runtime = Builder::new_multi_thread();
+    runtime
+        .worker_threads(WORKER_THREADS)
+        .max_blocking_threads(BLOCKING_THREADS)
+        .thread_name("admin");
+    ServiceThread::with_runtime("admin", failure, runtime, |stop| {
         let mut servers = JoinSet::new();
         for (socket, router, options) in sites {
-            let _context = runtime.enter();
-            let (mut stopping, failed) = (stopping.clone(), failed.wait());
-            let shutdown = async move {
-                tokio::select! {
-                    _ = stopping.changed() => {}
-                    () = failed => {}
-                }
-            };
-            servers.spawn(ottla_http::serve(
-                TcpListener::from_std(socket)?,
-                router,
-                options,
-                shutdown,
-            ));
+            let (socket, shutdown) = (TcpListener::from_std(socket)?, stop.clone().requested());
+            servers.spawn(ottla_http::serve(socket, router, options, shutdown));
         }
-        Ok((runtime, servers))
-    };
-    let thread = thread::Builder::new()
-        .name("admin".to_owned())
-        .spawn(failure.catch_thread(move || match run() {
-            Ok((runtime, servers)) => {
-                drop(report);
-                runtime.block_on(servers.join_all());
-                runtime.shutdown_timeout(STOP_TIMEOUT);
-            }
-            Err(error) => report.send(error).unwrap_or_default(),
-        }))?;
-    match started.recv() {
-        Ok(error) => Err(error),
-        Err(crossbeam_channel::RecvError) => Ok((stop, thread)),
-    }
+        Ok(servers.join_all())
+    })
 }

@@ -2,6 +2,8 @@
 
 mod guest;
 mod registration;
+#[cfg(all(test, feature = "console"))]
+mod tests;
 
 use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 

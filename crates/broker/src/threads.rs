@@ -11,6 +11,8 @@ pub(crate) mod new_logs;
 pub(crate) mod peer_clients;
 pub(crate) mod publisher;
 pub(crate) mod rate;
+#[cfg(feature = "console")]
+pub(crate) mod service_thread;
 pub(crate) mod worker_pool;
 
 use std::{sync::Arc, thread::JoinHandle};

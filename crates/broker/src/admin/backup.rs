@@ -8,12 +8,7 @@
 
 mod notices;
 
-use std::{
-    io,
-    sync::Arc,
-    thread::{self, JoinHandle},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use ottla_backup::{BackupId, Job, ListedTopic, Outcome};
 use ottla_client::Admin;
@@ -28,17 +23,17 @@ use ottla_types::{
     text::{Escaped, joined},
 };
 use tokio::{
-    sync::oneshot,
+    runtime::Builder,
     time::{Instant, sleep, sleep_until},
 };
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use self::notices::Notices;
 use super::{
-    STOP_TIMEOUT, Shared,
+    Shared,
     clients::{self, PerCertificate},
 };
-use crate::error::StartError;
+use crate::{error::StartError, threads::service_thread::ServiceThread};
 
 /// The time between two looks at the node's metadata and settings.
 const STEP_INTERVAL: Duration = Duration::from_millis(250);
@@ -53,69 +48,29 @@ const MIN_MAX_AGE: Duration = Duration::from_secs(20);
 /// The most problems and topics that one line of the log names.
 const SHOWN_ITEMS: usize = 5;
 
-/// The handle of the thread, which ends when this is dropped. A backup that is under way leaves only chunks, which a later one prunes.
-#[derive(Debug)]
-pub(super) struct Thread(Option<(oneshot::Sender<()>, JoinHandle<()>)>);
-
-impl Thread {
-    /// Starts the thread, if the node is a broker with `ottla.backup.enable`. The store is not contacted yet.
-    pub(super) fn start(shared: &Arc<Shared>) -> Result<Option<Self>, StartError> {
-        let config = &shared.config;
-        let identity = shared.parts.bucket_identity.clone();
-        let Some(identity) = identity.filter(|_| config.tiering().is_backup_enabled) else {
-            return Ok(None);
-        };
-        let settings = StoreSettings::parse(&config.remote_store_properties());
-        let bucket = settings.and_then(|it| Bucket::open(&it));
-        let bucket = bucket.map_err(|error| StartError::Tiering {
-            reason: error.to_string(),
-        })?;
-        let thread = Self::spawn(Arc::clone(shared), bucket.guarded(identity));
-        let thread = thread.map_err(StartError::system("start the thread of the backup"))?;
-        Ok(Some(thread))
-    }
-
-    fn spawn(shared: Arc<Shared>, bucket: Bucket) -> io::Result<Self> {
-        let (stop, stopping) = oneshot::channel();
-        let failure = shared.parts.failed.clone();
-        let (report, started) = crossbeam_channel::bounded(1);
-        // The runtime lives on this thread, since it may not be dropped in the caller's async code.
-        let run = move || {
-            let mut builder = tokio::runtime::Builder::new_current_thread();
-            builder.max_blocking_threads(ottla_objects::BLOCKING_THREADS);
-            let runtime = match builder.enable_all().build() {
-                Ok(runtime) => runtime,
-                Err(error) => return report.send(error).unwrap_or_default(),
-            };
-            drop(report);
-            runtime.block_on(async {
-                tokio::select! {
-                    _ = stopping => {}
-                    () = shared.parts.failed.wait() => {}
-                    // Boxed, since a round is too large for the stack of a debug build.
-                    () = Box::pin(Writer::new(&shared, bucket).run()) => {}
-                }
-            });
-            runtime.shutdown_timeout(STOP_TIMEOUT);
-        };
-        let thread = thread::Builder::new().name("backup".to_owned());
-        let thread = thread.spawn(failure.catch_thread(run))?;
-        match started.recv() {
-            Ok(error) => Err(error),
-            Err(crossbeam_channel::RecvError) => Ok(Self(Some((stop, thread)))),
-        }
-    }
-}
-
-impl Drop for Thread {
-    fn drop(&mut self) {
-        if let Some((stop, thread)) = self.0.take() {
-            drop(stop);
-            if thread.join().is_err() {
-                error!("The thread of the backup has panicked.");
-            }
-        }
-    }
+/// Starts the thread, if the node is a broker with `ottla.backup.enable`. The store is not contacted yet.
+///
+/// A stop during a backup leaves only chunks, which a later backup prunes.
+pub(super) fn start(shared: &Arc<Shared>) -> Result<Option<ServiceThread>, StartError> {
+    let config = &shared.config;
+    let identity = shared.parts.bucket_identity.clone();
+    let Some(identity) = identity.filter(|_| config.tiering().is_backup_enabled) else {
+        return Ok(None);
+    };
+    let settings = StoreSettings::parse(&config.remote_store_properties());
+    let bucket = settings.and_then(|it| Bucket::open(&it));
+    let bucket = bucket.map_err(|error| StartError::Tiering {
+        reason: error.to_string(),
+    })?;
+    let (own, bucket) = (Arc::clone(shared), bucket.guarded(identity));
+    let mut runtime = Builder::new_current_thread();
+    runtime.max_blocking_threads(ottla_objects::BLOCKING_THREADS);
+    let thread = ServiceThread::with_runtime("backup", &shared.parts.failed, runtime, |stop| {
+        // Boxed, since a round is too large for the stack of a debug build.
+        Ok(stop.cancelling(async move { Box::pin(Writer::new(&own, bucket).run()).await }))
+    });
+    let thread = thread.map_err(StartError::system("start the thread of the backup"))?;
+    Ok(Some(thread))
 }
 
 /// The part of the node's metadata and settings that decides who writes, and when.

@@ -2,15 +2,8 @@
 //!
 //! While the mode is off, the thread only reads the settings once a second, and has no runtime and no connections.
 
-use std::{
-    collections::BTreeSet,
-    io,
-    sync::Arc,
-    thread::{self, JoinHandle},
-    time::Duration,
-};
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_client::{
     Admin,
     admin::{
@@ -22,74 +15,31 @@ use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::ConfigKind;
 use ottla_types::{BrokerId, Saturate, extensions::client_ids, text::Escaped};
 use tokio::time::sleep;
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use super::{
-    STOP_TIMEOUT, Shared,
+    Shared,
     clients::{self, PerCertificate},
 };
+use crate::threads::service_thread::{ServiceThread, Stop};
 
 /// The time between two steps.
 const STEP_INTERVAL: Duration = Duration::from_secs(1);
-/// The longest time for which a step goes on after the node has stopped.
-const STOP_INTERVAL: Duration = Duration::from_millis(50);
 /// The pause after the node could not create its runtime or its client.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Dropping it ends the thread. A run that is under way stays in the cluster's journal, for the next broker.
-#[derive(Debug)]
-pub(super) struct Thread(Option<(Sender<()>, JoinHandle<()>)>);
-
-impl Thread {
-    pub(super) fn start(shared: &Arc<Shared>) -> io::Result<Self> {
-        let (stop, stopping) = crossbeam_channel::bounded(0);
-        let shared = Arc::clone(shared);
-        let thread = thread::Builder::new().name("balancer".to_owned());
-        let thread = thread.spawn(move || run(&shared, &stopping))?;
-        Ok(Self(Some((stop, thread))))
-    }
+/// Starts the thread. A stop leaves an unfinished run in the cluster's journal, for the next broker.
+pub(super) fn start(shared: &Arc<Shared>) -> io::Result<ServiceThread> {
+    let (own, failure) = (Arc::clone(shared), &shared.parts.failed);
+    ServiceThread::start("balancer", failure, move |stop| run(&own, &stop))
 }
 
-impl Drop for Thread {
-    fn drop(&mut self) {
-        if let Some((stop, thread)) = self.0.take() {
-            drop(stop);
-            if thread.join().is_err() {
-                error!("The thread of automatic balancing has panicked.");
-            }
-        }
-    }
-}
-
-fn run(shared: &Arc<Shared>, stopping: &Receiver<()>) {
-    let is_stopped = |wait| stopping.recv_timeout(wait) != Err(RecvTimeoutError::Timeout);
+fn run(shared: &Arc<Shared>, stop: &Stop) {
     let (mut balancer, mut pause) = (Balancer::default(), STEP_INTERVAL);
-    while !is_stopped(std::mem::replace(&mut pause, STEP_INTERVAL)) {
-        if !Balancer::is_needed(&**shared) {
-            continue;
-        }
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .max_blocking_threads(super::BLOCKING_THREADS)
-            .enable_all()
-            .build();
-        let result = runtime
-            .map_err(|error| error.to_string())
-            .and_then(|runtime| {
-                let stopped = async {
-                    while !is_stopped(Duration::ZERO) {
-                        sleep(STOP_INTERVAL).await;
-                    }
-                };
-                let result = runtime.block_on(async {
-                    tokio::select! {
-                        () = stopped => Ok(()),
-                        result = steps(shared, &mut balancer) => result,
-                    }
-                });
-                runtime.shutdown_timeout(STOP_TIMEOUT);
-                result
-            });
-        if let Err(error) = result {
+    while !stop.is_requested_within(std::mem::replace(&mut pause, STEP_INTERVAL)) {
+        if Balancer::is_needed(&**shared)
+            && let Err(error) = stop.run(steps(shared, &mut balancer))
+        {
             warn!("Automatic balancing cannot run on this broker: {error}");
             pause = RETRY_INTERVAL;
         }

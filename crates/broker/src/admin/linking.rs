@@ -8,74 +8,46 @@ mod host;
 use std::{
     io,
     sync::{Arc, Weak},
-    thread::{self, JoinHandle},
     time::Duration,
 };
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use ottla_linking::{Service, Subject};
 use ottla_metadata::{ConfigKind, Image};
 use ottla_node::{MirrorReporter, Resource};
 use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
 use tokio::time::sleep;
-use tracing::error;
 
 use self::host::NodeHost;
 use super::{
-    STOP_TIMEOUT, Shared,
+    Shared,
     clients::{self, PerCertificate},
 };
-use crate::threads::dispatch::Dispatch;
+use crate::threads::{
+    dispatch::Dispatch,
+    service_thread::{ServiceThread, Stop},
+};
 
 /// The time between two looks at the metadata of a cluster without links.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
-/// The longest time for which the links go on after the node has stopped.
-const STOP_INTERVAL: Duration = Duration::from_millis(20);
 /// The time between two looks at the certificates, and the pause after a failure.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Dropping it ends the thread.
-#[derive(Debug)]
-pub(super) struct Thread {
-    running: Option<(Sender<()>, JoinHandle<()>)>,
-    _service: Arc<Service>,
+/// Starts the thread, and adds the links to the node's reports and metrics.
+pub(super) fn start(shared: &Arc<Shared>, dispatch: &Dispatch) -> io::Result<ServiceThread> {
+    let service = Arc::new(Service::new(Arc::new(NodeHost::new(shared, dispatch))));
+    let reporter = Arc::new(Reporter(Arc::downgrade(&service)));
+    dispatch
+        .node
+        .set_mirror_reporter(Arc::<Reporter>::clone(&reporter));
+    dispatch.node.add_health_source(reporter);
+    dispatch.metrics.attach_links(&service);
+    let shared = Arc::clone(shared);
+    ServiceThread::start("cluster-links", &dispatch.failed, move |stop| {
+        run(&shared, &service, &stop);
+    })
 }
 
-impl Thread {
-    pub(super) fn start(shared: &Arc<Shared>, dispatch: &Dispatch) -> io::Result<Self> {
-        let service = Arc::new(Service::new(Arc::new(NodeHost::new(shared, dispatch))));
-        let reporter = Arc::new(Reporter(Arc::downgrade(&service)));
-        dispatch
-            .node
-            .set_mirror_reporter(Arc::<Reporter>::clone(&reporter));
-        dispatch.node.add_health_source(reporter);
-        dispatch.metrics.attach_links(&service);
-        let (stop, stopping) = crossbeam_channel::bounded(0);
-        let (shared, running) = (Arc::clone(shared), Arc::clone(&service));
-        let run = dispatch
-            .failed
-            .catch_thread(move || run(&shared, &running, &stopping));
-        let thread = thread::Builder::new().name("cluster-links".to_owned());
-        Ok(Self {
-            running: Some((stop, thread.spawn(run)?)),
-            _service: service,
-        })
-    }
-}
-
-impl Drop for Thread {
-    fn drop(&mut self) {
-        if let Some((stop, thread)) = self.running.take() {
-            drop(stop);
-            if thread.join().is_err() {
-                error!("The thread of the links has panicked.");
-            }
-        }
-    }
-}
-
-fn run(shared: &Arc<Shared>, service: &Service, stopping: &Receiver<()>) {
-    let is_stopped = |wait| stopping.recv_timeout(wait) != Err(RecvTimeoutError::Timeout);
+fn run(shared: &Arc<Shared>, service: &Service, stop: &Stop) {
     let mut without_links = Weak::new();
     let mut is_needed = || {
         let image = shared.serving_node().map(|it| it.image());
@@ -89,31 +61,10 @@ fn run(shared: &Arc<Shared>, service: &Service, stopping: &Receiver<()>) {
         is_needed
     };
     let mut pause = IDLE_INTERVAL;
-    while !is_stopped(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
-        if !is_needed() {
-            continue;
-        }
-        let mut builder = tokio::runtime::Builder::new_current_thread();
-        let runtime = builder
-            .max_blocking_threads(super::BLOCKING_THREADS)
-            .enable_all()
-            .build();
-        let outcome = runtime.map_err(|it| it.to_string()).and_then(|runtime| {
-            let stopped = async {
-                while !is_stopped(Duration::ZERO) {
-                    sleep(STOP_INTERVAL).await;
-                }
-            };
-            let outcome = runtime.block_on(async {
-                tokio::select! {
-                    () = stopped => Ok(()),
-                    outcome = Box::pin(serve(shared, service)) => outcome,
-                }
-            });
-            runtime.shutdown_timeout(STOP_TIMEOUT);
-            outcome
-        });
-        if let Err(reason) = outcome {
+    while !stop.is_requested_within(std::mem::replace(&mut pause, IDLE_INTERVAL)) {
+        if is_needed()
+            && let Err(reason) = stop.run(Box::pin(serve(shared, service)))
+        {
             service.set_problem(Some(reason));
             pause = CHECK_INTERVAL;
         }
