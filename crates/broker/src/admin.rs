@@ -1,10 +1,7 @@
 //! The admin listener: metrics, health checks and the console over HTTP, and the port of the schema registry.
 //!
 //! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
-//! a thread that serves Kafka's clients. The rest of the crate uses only [`AdminListener`].
-//!
-//! The threads of automatic balancing, of the backup and of the links live here too, since they are other clients of the node. They need no
-//! HTTP port.
+//! a thread that serves Kafka's clients. The background services also use [`Shared`] and [`clients`].
 //!
 //! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
 //!     whom a Kafka listener would admit
@@ -12,11 +9,8 @@
 //! A3  the default address never keeps a node from starting
 
 mod agent;
-#[cfg(feature = "backup")]
-mod backup;
-mod balancer;
 mod certificates;
-mod clients;
+pub(crate) mod clients;
 mod console;
 #[cfg(feature = "backup")]
 mod console_backups;
@@ -25,8 +19,6 @@ mod exposure;
 mod health;
 mod identity;
 mod in_sync;
-#[cfg(feature = "linking")]
-mod linking;
 #[cfg_attr(not(feature = "schemas"), path = "admin/no_registry.rs")]
 mod registry;
 mod routes;
@@ -70,10 +62,10 @@ pub(crate) struct Parts {
     sasl: Arc<Sasl>,
     tls: Arc<Tls>,
     metrics: NodeMetrics,
-    clock: Clock,
-    failed: Failure,
+    pub(crate) clock: Clock,
+    pub(crate) failed: Failure,
     #[cfg(feature = "backup")]
-    bucket_identity: Option<Arc<ottla_objects::identity::Identity>>,
+    pub(crate) bucket_identity: Option<Arc<ottla_objects::identity::Identity>>,
 }
 
 impl Parts {
@@ -106,23 +98,23 @@ impl Parts {
     }
 }
 
-/// The node as the handlers see it.
+/// The node as the handlers and the services see it.
 #[derive(Debug)]
-struct Shared {
+pub(crate) struct Shared {
     /// The static configuration.
-    config: BrokerConfig,
-    parts: Parts,
+    pub(crate) config: BrokerConfig,
+    pub(crate) parts: Parts,
     node: OnceLock<Weak<Node>>,
     phase: Mutex<Phase>,
     schemas: registry::Schemas,
 }
 
 impl Shared {
-    fn node(&self) -> Option<Arc<Node>> {
+    pub(crate) fn node(&self) -> Option<Arc<Node>> {
         self.node.get()?.upgrade()
     }
 
-    fn serving_node(&self) -> Option<Arc<Node>> {
+    pub(crate) fn serving_node(&self) -> Option<Arc<Node>> {
         let is_serving = *self.phase.lock() == Phase::Serving && !self.parts.failed.is_set();
         self.node().filter(|_| is_serving)
     }
@@ -131,15 +123,10 @@ impl Shared {
 /// The HTTP ports of a node, of which there may be none. Dropping it closes them and ends their threads.
 #[derive(Debug)]
 pub(crate) struct AdminListener {
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
     url: Option<String>,
     registry_url: Option<String>,
     running: Option<ServiceThread>,
-    balancer: Option<ServiceThread>,
-    #[cfg(feature = "backup")]
-    backup: Option<ServiceThread>,
-    #[cfg(feature = "linking")]
-    linking: Option<ServiceThread>,
 }
 
 impl AdminListener {
@@ -163,16 +150,7 @@ impl AdminListener {
             url: None,
             registry_url: None,
             running: None,
-            balancer: None,
-            #[cfg(feature = "backup")]
-            backup: backup::start(&shared)?,
-            #[cfg(feature = "linking")]
-            linking: None,
         };
-        if config.identity.roles.broker {
-            let thread = balancer::start(&shared);
-            listener.balancer = Some(thread.map_err(StartError::system("start the balancer"))?);
-        }
         let mut sites = Vec::new();
         if let Some(port) = registry {
             let (site, url) = registry::site(&shared, port);
@@ -284,29 +262,12 @@ impl AdminListener {
         node.add_health_source(Arc::new(registry::Health(Arc::downgrade(&self.shared))));
     }
 
-    /// Starts the thread of the links, if the node is a broker.
-    #[cfg(feature = "linking")]
-    pub(crate) fn with_links(
-        mut self,
-        dispatch: &crate::threads::dispatch::Dispatch,
-    ) -> Result<Self, StartError> {
-        if self.shared.config.identity.roles.broker {
-            let thread = linking::start(&self.shared, dispatch);
-            self.linking =
-                Some(thread.map_err(StartError::system("start the thread of the links"))?);
-        }
-        Ok(self)
-    }
-
     pub(crate) fn set_serving(&self) {
         *self.shared.phase.lock() = Phase::Serving;
         self.shared.schemas.start();
     }
 
-    pub(crate) fn set_stopping(&mut self) {
-        // No append may follow the close of the logs.
-        #[cfg(feature = "linking")]
-        drop(self.linking.take());
+    pub(crate) fn set_stopping(&self) {
         *self.shared.phase.lock() = Phase::Stopping;
     }
 }

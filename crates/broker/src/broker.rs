@@ -83,6 +83,8 @@ const CANCEL_GRACE: Duration = Duration::from_secs(5);
 pub struct Broker {
     addresses: Vec<(String, SocketAddr)>,
     running: Running,
+    #[cfg(feature = "console")]
+    services: crate::services::Services,
     admin: AdminListener,
 }
 
@@ -169,10 +171,8 @@ impl Broker {
         let mut opened = open_storage(&fs, config, options.cluster_id.as_deref(), now, seed)?;
         guest.inspect(|it| it.extend(&mut opened.bootstrap));
         let listeners = bind(config)?;
-        let mut addresses: Vec<(String, SocketAddr)> = listeners
-            .iter()
-            .map(|listener| (listener.name().to_owned(), listener.local_addr()))
-            .collect();
+        let address = |it: &Listener| (it.name().to_owned(), it.local_addr());
+        let mut addresses = Vec::from_iter(listeners.iter().map(address));
         let loading_since = clock.mono();
         let (node, quorum) = open_node(&options, opened, fs, clock, &addresses)?;
         if let Some(agent) = providers.opa.clone() {
@@ -212,8 +212,8 @@ impl Broker {
         #[cfg(feature = "schemas")]
         crate::validation::attach(&dispatch, admin.catalog());
         crate::health::attach(&dispatch, providers);
-        #[cfg(feature = "linking")]
-        let admin = admin.with_links(&dispatch)?;
+        #[cfg(feature = "console")]
+        let services = crate::services::Services::start(&admin.shared, &dispatch)?;
         let inboxes = Inboxes {
             timers: TimerInbox {
                 deadlines: deadline_receiver,
@@ -245,6 +245,8 @@ impl Broker {
         Ok(Self {
             addresses,
             running,
+            #[cfg(feature = "console")]
+            services,
             admin,
         })
     }
@@ -312,6 +314,8 @@ impl Broker {
     }
 
     pub(crate) fn end(mut self, ending: Ending) -> Result<Stopped, StartError> {
+        #[cfg(feature = "console")]
+        self.services.stop_links();
         self.admin.set_stopping();
         self.running.end(ending)?;
         Ok(Stopped {

@@ -63,6 +63,8 @@ mod process;
 mod running;
 mod runtime;
 mod service;
+#[cfg(feature = "console")]
+mod services;
 mod thread_limit;
 mod threads;
 #[cfg_attr(not(feature = "tiering"), path = "no_tiering.rs")]

@@ -307,6 +307,11 @@ mod tests {
                 "ottla_node::partitions::log_creation",
                 "ottla_node::creations",
             ),
+            ("ottla_broker::services::balancer", "ottla_broker::admin"),
+            (
+                "ottla_broker::services::backup::notices",
+                "ottla_broker::admin::backup",
+            ),
             ("ottla_broker::threads::disks", "ottla_broker::disk_threads"),
             ("ottla_broker::network::peers::login", "ottla_broker::peers"),
             (

@@ -1,4 +1,4 @@
-//! The Kafka clients with which the exporter and the console connect to this node.
+//! The Kafka clients with which the exporter, the console and the services connect to this node.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::Shared;
 use crate::network::own_address::OwnAddress;
 
 /// A value that contains a client. It is created at its first use, and again after the listener's certificates change.
-pub(super) struct PerCertificate<T>(Mutex<Option<(Option<Arc<Context>>, T)>>);
+pub(crate) struct PerCertificate<T>(Mutex<Option<(Option<Arc<Context>>, T)>>);
 
 impl<T> Default for PerCertificate<T> {
     fn default() -> Self {
@@ -21,7 +21,7 @@ impl<T> Default for PerCertificate<T> {
 
 impl<T: Clone + Send + 'static> PerCertificate<T> {
     /// `create` may block.
-    pub(super) async fn get(
+    pub(crate) async fn get(
         &self,
         shared: &Arc<Shared>,
         listener: &str,
@@ -46,7 +46,7 @@ impl<T: Clone + Send + 'static> PerCertificate<T> {
 }
 
 /// A client of the inter-broker listener, with the node's key and login.
-pub(super) fn of_node(shared: &Shared) -> Result<Connector, String> {
+pub(crate) fn of_node(shared: &Shared) -> Result<Connector, String> {
     let connector = connector(shared, &shared.config.listeners.inter_broker, |_, _| ())?;
     Ok(match &shared.parts.sasl.to_brokers {
         Some(login) => connector.with_sasl(login.client()),

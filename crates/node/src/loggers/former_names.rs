@@ -55,6 +55,7 @@ const MOVED: &[(&str, &str)] = &[
     ("ottla_broker::network::sasl", "ottla_broker::sasl"),
     ("ottla_broker::network::sockets", "ottla_broker::sockets"),
     ("ottla_broker::network::tls", "ottla_broker::tls"),
+    ("ottla_broker::services", "ottla_broker::admin"),
     ("ottla_broker::threads::cleaner", "ottla_broker::cleaner"),
     ("ottla_broker::threads::disks", "ottla_broker::disk_threads"),
     ("ottla_broker::threads::dispatch", "ottla_broker::dispatch"),

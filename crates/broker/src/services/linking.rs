@@ -18,13 +18,15 @@ use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
 use tokio::time::sleep;
 
 use self::host::NodeHost;
-use super::{
-    Shared,
-    clients::{self, PerCertificate},
-};
-use crate::threads::{
-    dispatch::Dispatch,
-    service_thread::{ServiceThread, Stop},
+use crate::{
+    admin::{
+        Shared,
+        clients::{self, PerCertificate},
+    },
+    threads::{
+        dispatch::Dispatch,
+        service_thread::{ServiceThread, Stop},
+    },
 };
 
 /// The time between two looks at the metadata of a cluster without links.

@@ -29,11 +29,14 @@ use tokio::{
 use tracing::{info, warn};
 
 use self::notices::Notices;
-use super::{
-    Shared,
-    clients::{self, PerCertificate},
+use crate::{
+    admin::{
+        Shared,
+        clients::{self, PerCertificate},
+    },
+    error::StartError,
+    threads::service_thread::ServiceThread,
 };
-use crate::{error::StartError, threads::service_thread::ServiceThread};
 
 /// The time between two looks at the node's metadata and settings.
 const STEP_INTERVAL: Duration = Duration::from_millis(250);

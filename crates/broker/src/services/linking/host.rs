@@ -17,8 +17,7 @@ use ottla_types::{
 };
 use parking_lot::Mutex;
 
-use super::super::Shared;
-use crate::{error::with_causes, threads::dispatch::Dispatch};
+use crate::{admin::Shared, error::with_causes, threads::dispatch::Dispatch};
 
 /// The time after which a view that lacks a led replica is built again. The log may have been created meanwhile.
 const INCOMPLETE_AGE: Duration = Duration::from_millis(100);

@@ -17,11 +17,14 @@ use ottla_types::{BrokerId, Saturate, extensions::client_ids, text::Escaped};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::{
-    Shared,
-    clients::{self, PerCertificate},
+use crate::{
+    admin::{
+        Shared,
+        clients::{self, PerCertificate},
+    },
+    failure::Failure,
+    threads::service_thread::{ServiceThread, Stop},
 };
-use crate::threads::service_thread::{ServiceThread, Stop};
 
 /// The time between two steps.
 const STEP_INTERVAL: Duration = Duration::from_secs(1);
@@ -29,9 +32,9 @@ const STEP_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Starts the thread. A stop leaves an unfinished run in the cluster's journal, for the next broker.
-pub(super) fn start(shared: &Arc<Shared>) -> io::Result<ServiceThread> {
-    let (own, failure) = (Arc::clone(shared), &shared.parts.failed);
-    ServiceThread::start("balancer", failure, move |stop| run(&own, &stop))
+pub(super) fn start(shared: &Arc<Shared>, failure: &Failure) -> io::Result<ServiceThread> {
+    let shared = Arc::clone(shared);
+    ServiceThread::start("balancer", failure, move |stop| run(&shared, &stop))
 }
 
 fn run(shared: &Arc<Shared>, stop: &Stop) {

@@ -1,0 +1,52 @@
+//! The background services of a broker: automatic balancing, the backup, and the links to other clusters.
+//!
+//! Each is a client of the cluster with the node's credentials. It runs on a [`ServiceThread`], needs no HTTP port, and is
+//! idle until the node serves clients.
+
+#[cfg(feature = "backup")]
+mod backup;
+mod balancer;
+#[cfg(feature = "linking")]
+mod linking;
+
+use std::sync::Arc;
+
+use crate::{
+    admin::Shared,
+    error::StartError,
+    threads::{dispatch::Dispatch, service_thread::ServiceThread},
+};
+
+/// The threads of the services, which end when this is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Services {
+    links: Option<ServiceThread>,
+    others: Vec<ServiceThread>,
+}
+
+impl Services {
+    /// Starts the services of this build. A node that is only a controller has none.
+    pub(crate) fn start(shared: &Arc<Shared>, dispatch: &Dispatch) -> Result<Self, StartError> {
+        let mut services = Self::default();
+        if !shared.config.identity.roles.broker {
+            return Ok(services);
+        }
+        let balancer = balancer::start(shared, &dispatch.failed);
+        let balancer = balancer.map_err(StartError::system("start the balancer"))?;
+        services.others.push(balancer);
+        #[cfg(feature = "backup")]
+        services.others.extend(backup::start(shared)?);
+        #[cfg(feature = "linking")]
+        {
+            let links = linking::start(shared, dispatch);
+            let links = links.map_err(StartError::system("start the thread of the links"))?;
+            services.links = Some(links);
+        }
+        Ok(services)
+    }
+
+    /// Stops the links. They append to the node's logs directly, so they must end before the logs close.
+    pub(crate) fn stop_links(&mut self) {
+        drop(self.links.take());
+    }
+}
