@@ -5,6 +5,7 @@
 //! unfinished work, disabled debug assertions, broken links and paths in the docs, and files that are too long. Reports all findings.
 
 mod assertions;
+mod crate_groups;
 mod docs;
 mod footprint;
 mod layers;
@@ -120,6 +121,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     }
     findings.extend(docs::check(root, &files)?);
     let manifest = read(&root.join("Cargo.toml"))?;
+    findings.extend(crate_groups::check(root, &manifest)?);
     for path in files {
         let place = path
             .strip_prefix(root)
