@@ -1,7 +1,9 @@
 //! The server as a process of its own.
 #![allow(dead_code, reason = "each test uses its part")]
 
+pub(crate) mod cluster;
 pub(crate) mod separate;
+pub(crate) mod tool;
 
 use std::{
     cell::RefCell,

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use crate::harness::{Cluster, Ran};
+use crate::server::{cluster::Cluster, tool::Ran};
 
 /// Runs a describe command until its JSON has `expected` at `pointer`: a broker learns of a change a moment after
 /// the controller has answered.

@@ -24,9 +24,11 @@ use tempfile::TempDir;
 use tokio::{runtime::Builder, time::timeout};
 
 use crate::{
-    harness::{command, finish, run},
     health::verdict,
-    server::Server,
+    server::{
+        Server,
+        tool::{command, finish, run},
+    },
 };
 
 /// Runs `future` to its end. A console needs the client's futures to be `Send`.

@@ -12,8 +12,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::{
-    harness::{Cluster, command, finish, run},
-    server::Server,
+    server::{
+        Server,
+        cluster::Cluster,
+        tool::{command, finish, run},
+    },
     tiering::console,
 };
 

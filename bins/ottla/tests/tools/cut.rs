@@ -18,8 +18,8 @@ use ottla_types::{Offset, system_topics::SystemTopic};
 use tokio::time::Instant;
 
 use crate::{
-    harness::Cluster,
     replicas::{block_on, tool},
+    server::cluster::Cluster,
     tiering::until,
 };
 

@@ -9,7 +9,7 @@ use std::{
 use ottla_test_wait as wait;
 use serde_json::{Value, json};
 
-use crate::harness::{Cluster, command};
+use crate::server::{cluster::Cluster, tool::command};
 
 /// A node whose groups form without delay, with a topic `t` of three partitions.
 fn cluster() -> Cluster {

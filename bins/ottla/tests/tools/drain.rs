@@ -9,8 +9,8 @@ use ottla_client::{
 use ottla_test_wait as wait;
 
 use crate::{
-    harness::Cluster,
     replicas::{block_on, create, produce, reassignments, start_run, tool},
+    server::cluster::Cluster,
     tiering::console,
 };
 

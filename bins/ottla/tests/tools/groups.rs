@@ -8,7 +8,7 @@ use ottla_client::{
 };
 use serde_json::{Value, json};
 
-use crate::harness::{Cluster, Ran};
+use crate::server::{cluster::Cluster, tool::Ran};
 
 /// A cluster with the topic `t`, whose one partition has five records.
 fn cluster(nodes: u16) -> Cluster {

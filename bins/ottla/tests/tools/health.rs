@@ -7,8 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::{
-    harness::{Cluster, run},
     replicas::{create, tool},
+    server::{cluster::Cluster, tool::run},
 };
 
 /// The exit code and the JSON of `health OPTIONS`, once its summary starts with `expected`.

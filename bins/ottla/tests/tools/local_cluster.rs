@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::harness::Cluster;
+use crate::server::cluster::Cluster;
 
 #[test]
 fn four_nodes_have_three_voters_and_survive_the_loss_of_the_last_two() {

@@ -10,7 +10,6 @@ mod cut;
 mod data;
 mod drain;
 mod groups;
-mod harness;
 mod health;
 mod local_cluster;
 mod manual;

@@ -3,8 +3,8 @@
 use std::{path::Path, process::Command};
 
 use crate::{
-    harness::{Cluster, finish},
     page::{examples, matches},
+    server::{cluster::Cluster, tool::finish},
 };
 
 #[test]

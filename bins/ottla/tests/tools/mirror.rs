@@ -12,9 +12,9 @@ use ottla_test_wait as wait;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::{
-    harness::{Ran, command, finish, run},
-    server::Server,
+use crate::server::{
+    Server,
+    tool::{Ran, command, finish, run},
 };
 
 const SAMPLE: &str = include_str!("../../../../packaging/archive/connect-mirror-maker.properties");

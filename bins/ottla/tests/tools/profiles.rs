@@ -4,7 +4,10 @@ use std::{fs, os::unix::fs::PermissionsExt as _};
 
 use tempfile::TempDir;
 
-use crate::harness::{Cluster, Ran, command, finish};
+use crate::server::{
+    cluster::Cluster,
+    tool::{Ran, command, finish},
+};
 
 /// Runs `line` for a user with the directory `home` and the environment `variables`.
 fn run_with(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Ran {

@@ -13,13 +13,16 @@ use ottla_client::{
 pub(crate) use ottla_test_wait::block_on;
 use serde_json::{Value, json};
 
-use crate::harness::{Cluster, command};
+use crate::server::{
+    cluster::Cluster,
+    tool::{Ran, command},
+};
 
 const RATE: &str = "leader.replication.throttled.rate";
 const LIST: &str = "leader.replication.throttled.replicas";
 
 /// Runs a tool on `cluster`.
-pub(crate) fn tool(cluster: &Cluster, line: &str) -> crate::harness::Ran {
+pub(crate) fn tool(cluster: &Cluster, line: &str) -> Ran {
     cluster.run(&format!("{line} --bootstrap-server {{B}}"))
 }
 

@@ -21,8 +21,8 @@ use tempfile::TempDir;
 
 use self::site::{AUTHORIZER, Record, Site, TIERED, files, record, send};
 use crate::{
-    harness::run,
     replicas::{block_on, tool},
+    server::tool::run,
     tiering::{console, until},
 };
 

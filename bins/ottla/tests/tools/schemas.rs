@@ -12,8 +12,11 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::{
-    harness::{Cluster, Ran, finish},
     page::{examples, matches},
+    server::{
+        cluster::Cluster,
+        tool::{Ran, finish},
+    },
 };
 
 /// A node, and the URL of its registry.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, Ran};
+use crate::server::{cluster::Cluster, tool::Ran};
 
 fn keys(ran: &Ran) -> String {
     let key = |line| serde_json::from_str::<Value>(line).unwrap()["key"].to_string();

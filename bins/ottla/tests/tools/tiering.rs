@@ -16,9 +16,9 @@ pub(crate) use ottla_test_wait::retry as until;
 use serde_json::{Value, json};
 
 use crate::{
-    harness::{Cluster, run},
     health::verdict,
     replicas::{produce, tool},
+    server::{cluster::Cluster, tool::run},
 };
 
 const CATALOGUE: &str = "__remote_log_metadata";

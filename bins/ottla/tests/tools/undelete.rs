@@ -11,7 +11,7 @@ use ottla_test_wait::{block_on, until};
 use ottla_types::PartitionIndex;
 use serde_json::Value;
 
-use crate::harness::{Cluster, Ran};
+use crate::server::{cluster::Cluster, tool::Ran};
 
 const SETTINGS: &str =
     "offsets.topic.num.partitions=2\nshare.coordinator.state.topic.num.partitions=1\n";

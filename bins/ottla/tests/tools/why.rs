@@ -11,8 +11,11 @@ use ottla_test_wait as wait;
 use serde_json::Value;
 
 use crate::{
-    harness::{Cluster, command, finish},
     replicas::{block_on, create, produce, tool},
+    server::{
+        cluster::Cluster,
+        tool::{command, finish},
+    },
 };
 
 /// The answer to `question`, once its causes are `expected`. Metadata takes a moment to reach every broker.

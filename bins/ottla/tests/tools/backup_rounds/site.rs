@@ -15,8 +15,8 @@ use ottla_types::{WallMs, system_topics::CATALOGUE_TOPIC};
 use tempfile::TempDir;
 
 use crate::{
-    harness::{command, finish, run},
     replicas::block_on,
+    server::tool::{command, finish, run},
     tiering::until,
 };
 

@@ -18,7 +18,7 @@ use super::{
     HASTY, POLL, block_on, client, create, processor::Processor, produce, read_until, reader,
     record,
 };
-use crate::harness::Cluster;
+use crate::server::cluster::Cluster;
 
 const INPUT: &str = "input";
 const PARTITIONS: i32 = 3;

@@ -7,8 +7,8 @@ use tempfile::TempDir;
 
 use super::site::{AUTHORIZER, Site, TIERED, files, record};
 use crate::{
-    harness::Ran,
     replicas::tool,
+    server::tool::Ran,
     tiering::{console, until},
 };
 

@@ -11,7 +11,7 @@ use super::{
     site::{Site, TIERED, files, record},
     target::{assert_has, register, secured, with_orders},
 };
-use crate::{harness::Ran, tiering::until};
+use crate::{server::tool::Ran, tiering::until};
 
 #[track_caller]
 fn assert_ran(ran: &Ran, code: i32, text: &str) {

@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::site::{Site, files};
-use crate::{harness::Ran, replicas::tool};
+use crate::{replicas::tool, server::tool::Ran};
 
 /// Restores from the bucket of `site` through S3, which refuses the keys that end with `refused`. Returns the key of each
 /// read, and `LIST PREFIX` for each listing.

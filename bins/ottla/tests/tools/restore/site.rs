@@ -15,8 +15,8 @@ use ottla_client::{
 use serde_json::Value;
 
 use crate::{
-    harness::{Cluster, Ran},
     replicas::{block_on, tool},
+    server::{cluster::Cluster, tool::Ran},
     tiering::until,
 };
 

@@ -11,10 +11,7 @@ use super::{
     features::commit,
     site::{Site, tiered},
 };
-use crate::{
-    harness::run,
-    server::{self, Server},
-};
+use crate::server::{self, Server, tool::run};
 
 const IDENTITY: &str =
     "replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy";

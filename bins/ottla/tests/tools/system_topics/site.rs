@@ -6,7 +6,7 @@ use ottla_mirror::{Mirror, MirrorConfig};
 use ottla_test_wait::{block_on, retry};
 use serde_json::json;
 
-use crate::harness::{Ran, command, finish};
+use crate::server::tool::{Ran, command, finish};
 
 pub(super) struct Site {
     pub(super) cluster: EmbeddedCluster,

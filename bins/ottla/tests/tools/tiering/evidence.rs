@@ -4,9 +4,12 @@ use std::fs;
 
 use super::{RECORD_BYTES, audit, await_offset, create, expect, files, until};
 use crate::{
-    harness::{Cluster, command, finish},
     health::verdict,
     replicas::{produce, tool},
+    server::{
+        cluster::Cluster,
+        tool::{command, finish},
+    },
 };
 
 fn segments(cluster: &Cluster) -> usize {

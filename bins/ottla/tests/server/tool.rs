@@ -1,0 +1,66 @@
+//! Runs the command-line tools.
+
+use std::{
+    io::Write as _,
+    process::{Command, Stdio},
+};
+
+/// The results of a tool that has ended.
+#[derive(Debug)]
+pub(crate) struct Ran {
+    pub(crate) code: Option<i32>,
+    pub(crate) out: String,
+    pub(crate) err: String,
+}
+
+impl Ran {
+    /// Standard output of a tool that must have succeeded.
+    #[track_caller]
+    pub(crate) fn ok(self) -> String {
+        assert_eq!(self.code, Some(0), "{}{}", self.out, self.err);
+        self.out
+    }
+
+    /// Standard output as one JSON document.
+    #[track_caller]
+    pub(crate) fn json(self) -> serde_json::Value {
+        let out = self.ok();
+        serde_json::from_str(&out).unwrap_or_else(|error| panic!("{error}: {out}"))
+    }
+}
+
+/// `ottla` with the words of `line`, where `{B}` stands for `bootstrap`.
+pub(crate) fn command(bootstrap: &str, line: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let words = line.split_whitespace();
+    command
+        .args(words.map(|word| word.replace("{B}", bootstrap)))
+        // The empty name turns off the default profile and the local server, which belong to the user.
+        .env("OTTLA_PROFILE", "")
+        .env_remove("KAFKA_BOOTSTRAP_SERVERS")
+        .env_remove("SCHEMA_REGISTRY_URL");
+    command
+}
+
+/// Runs [`command`] to its end.
+pub(crate) fn run(bootstrap: &str, line: &str) -> Ran {
+    finish(&mut command(bootstrap, line), "")
+}
+
+/// Runs `command` to its end, with `input` as its standard input.
+pub(crate) fn finish(command: &mut Command, input: &str) -> Ran {
+    command.stdin(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut process = command.spawn().unwrap();
+    let mut stdin = process.stdin.take().unwrap();
+    let output = std::thread::scope(|scope| {
+        // A tool may end without reading its input.
+        scope.spawn(move || stdin.write_all(input.as_bytes()).unwrap_or_default());
+        process.wait_with_output().unwrap()
+    });
+    Ran {
+        code: output.status.code(),
+        out: String::from_utf8_lossy(&output.stdout).into_owned(),
+        err: String::from_utf8_lossy(&output.stderr).into_owned(),
+    }
+}
