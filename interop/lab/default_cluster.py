@@ -65,29 +65,40 @@ class Cluster:
         home.mkdir(parents=True, exist_ok=True)
         for id, place in places.items():
             text = PROPERTIES.format(id=id, voters=voters, place=place, metadata=self.metadata_directory(id))
-            self._properties(id).write_text(text + "".join(f"{line}\n" for line in [*settings, *place.settings]))
+            self.properties(id).write_text(text + "".join(f"{line}\n" for line in [*settings, *place.settings]))
+
+    def properties(self, id: int) -> Path:
+        return self.home / f"node-{id}.properties"
 
     def metadata_directory(self, id: int) -> Path:
         return self.home / f"metadata-{id}"
 
-    def create(self) -> None:
+    def create(self, *format_options: str) -> None:
         """Formats and starts all nodes."""
         cluster_id = base64.urlsafe_b64encode(b"\x01" + uuid.uuid4().bytes[1:]).decode().rstrip("=")
         storage = [self._ottla, "storage"] if self._ottla else self._apache.tool("kafka-storage")
         for id, place in self.places.items():
-            process.run([*place.enter, *storage, "format", "-t", cluster_id, "-c", self._properties(id)], PATIENCE_S)
+            process.run([*place.enter, *storage, "format", "-t", cluster_id, "-c", self.properties(id), *format_options], PATIENCE_S)
         for id in IDS:
             self.start(id)
         self.wait_until_whole(PATIENCE_S)
 
     def start(self, id: int) -> None:
-        properties = self._properties(id)
+        properties = self.properties(id)
         server = [self._ottla, "server-start", properties] if self._ottla else self._apache.server(properties)
         with self._log(id).open("ab") as log:
             self._running[id] = process.start([*self.places[id].enter, *server], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def send_signal(self, id: int, number: int) -> None:
         self._running[id].send_signal(number)
+
+    def stop(self, id: int) -> None:
+        """Stops a node with SIGTERM. It must exit with code 0, or 143 as a JVM does."""
+        node = self._running.pop(id)
+        is_late = process.end(node, wait_s=PATIENCE_S)
+        if is_late or node.returncode not in (0, 143):
+            outcome = f"did not end within {PATIENCE_S} s" if is_late else f"ended with code {node.returncode}"
+            raise Failure(f"node {id} {outcome} after SIGTERM{process.last_lines(self._log(id).read_bytes())}")
 
     def kill(self, id: int) -> None:
         process.end(self._running.pop(id), signal.SIGKILL)
@@ -144,9 +155,6 @@ class Cluster:
             return brokers == set(IDS) and all(it.leader >= 0 and it.isr == brokers for it in partitions.values())
 
         process.wait_until(lambda: all(map(is_whole, IDS)), timeout_s, "all nodes are unfenced and in every ISR")
-
-    def _properties(self, id: int) -> Path:
-        return self.home / f"node-{id}.properties"
 
     def _log(self, id: int) -> Path:
         return self.home / f"node-{id}.log"

@@ -7,22 +7,20 @@ import http.client
 import json
 import subprocess
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from .. import process, servers
-from ..credentials import CertificateAuthority, Login, jaas, write_properties
-from ..default_cluster import IDS, PATIENCE_S
+from .. import default_cluster, process, servers
+from ..apache import Apache
+from ..credentials import CertificateAuthority, Login, jaas
+from ..default_cluster import IDS, PATIENCE_S, Place
 from ..process import Failure
 from ..schema_registry.rest import TIMEOUT_S, Exchange
 from ..tiering.stores import Store
 
 MECHANISM, ADMIN = "SCRAM-SHA-512", "admin"
 SETTINGS = {
-    "process.roles": "broker,controller",
-    "controller.listener.names": "CONTROLLER",
     "inter.broker.listener.name": "CLIENT",
     "listener.security.protocol.map": "CLIENT:SASL_SSL,CONTROLLER:SSL",
     "listener.name.controller.ssl.client.auth": "required",
@@ -31,7 +29,6 @@ SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": f"User:{ADMIN};User:CN=node",
     "auto.create.topics.enable": "false",
-    "min.insync.replicas": "2",
     "group.initial.rebalance.delay.ms": "0",
     "offsets.topic.num.partitions": "3",
     "transaction.state.log.num.partitions": "3",
@@ -48,64 +45,55 @@ def password(user: str) -> str:
     return f"{user}-secret"
 
 
-class Cluster:
-    def __init__(self, ottla: Path, home: Path, store: Store) -> None:
-        # The binary whose tools are used. Each node keeps its own until it is replaced.
-        self.tools, self.home = ottla, home
+class Cluster(default_cluster.Cluster):
+    """Has no plaintext listener, so requests go through `tool` and `registry` instead of `ask`."""
+
+    def __init__(self, apache: Apache, ottla: Path, home: Path, store: Store) -> None:
+        self._tools = ottla
         # `ottla health` reports certificates that expire soon.
         self.authority = CertificateAuthority(home / "tls", days=365)
-        self._brokers, controllers, self._registries = ({id: f"127.0.0.1:{process.free_port()}" for id in IDS} for _ in range(3))
-        self.bootstrap = ",".join(self._brokers.values())
-        shared = SETTINGS | self.authority.server_settings("node") | dict(line.split("=", 1) for line in store.settings()) | {
-            "controller.quorum.voters": ",".join(f"{id}@{address}" for id, address in controllers.items()),
+        self._registries: dict[int, str] = {}
+        places = {}
+        for id in IDS:
+            broker, controller, admin, self._registries[id] = (f"127.0.0.1:{process.free_port()}" for _ in range(4))
+            own = [f"listeners=CLIENT://{broker},CONTROLLER://{controller}", f"advertised.listeners=CLIENT://{broker}",
+                   f"ottla.schema.registry.listener={self._registries[id]}"]
+            places[id] = Place(broker, controller, admin, home / f"data-{id}", settings=own)
+        shared = SETTINGS | self.authority.server_settings("node") | {
             f"listener.name.client.{MECHANISM.lower()}.sasl.jaas.config": jaas(MECHANISM, username=ADMIN, password=password(ADMIN)),
         }
-        for id, broker in self._brokers.items():
-            write_properties(self.properties(id), shared | {
-                "node.id": str(id),
-                "log.dirs": str(self.data(id)),
-                "listeners": f"CLIENT://{broker},CONTROLLER://{controllers[id]}",
-                "advertised.listeners": f"CLIENT://{broker}",
-                "ottla.schema.registry.listener": self._registries[id],
-                "ottla.admin.listener": f"127.0.0.1:{process.free_port()}",
-            })
-        self._running: dict[int, servers.Node] = {}
+        super().__init__(apache, ottla, home, places, [*(f"{key}={value}" for key, value in shared.items()), *store.settings()])
 
-    def properties(self, id: int) -> Path:
-        return self.home / f"node-{id}" / "node-1.properties"
-
-    def data(self, id: int) -> Path:
-        return self.home / f"node-{id}" / "data-1"
+    def metadata_directory(self, id: int) -> Path:
+        return self.places[id].data
 
     @contextmanager
     def created(self) -> Iterator[Cluster]:
-        cluster_id = process.run([self.tools, "storage", "random-uuid"], PATIENCE_S).strip()
-        admin = f"{MECHANISM}=[name={ADMIN},password={password(ADMIN)}]"
-        for id in IDS:
-            process.run([self.tools, "storage", "format", "-t", cluster_id, "-c", self.properties(id), "--add-scram", admin], PATIENCE_S)
-        try:
-            # Voters wait for each other.
-            with ThreadPoolExecutor() as pool:
-                list(pool.map(lambda id: self.start(id, self.tools), IDS))
-            self.await_health()
+        with closing(self):
+            self.create("--add-scram", f"{MECHANISM}=[name={ADMIN},password={password(ADMIN)}]")
             yield self
-        finally:
-            while self._running:
-                self._running.popitem()[1].kill()
 
-    def start(self, id: int, ottla: Path) -> None:
-        node = self._running[id] = servers.OttlaNode(ottla, self.data(id).parent)
-        node.tls = self.authority.client_context()
-        node.start(PATIENCE_S)
+    def install(self, ottla: Path) -> None:
+        """Replaces the binary of the tools. Each node keeps its own until it is started again."""
+        self._tools = self._ottla = ottla
 
-    def stop(self, id: int) -> None:
-        self._running.pop(id).stop(PATIENCE_S)
+    def await_listener(self, id: int, timeout_s: float = PATIENCE_S) -> None:
+        def answers() -> bool:
+            self.check_running()
+            return servers.answers(self.places[id].broker, self.authority.client_context())
+
+        process.wait_until(answers, timeout_s, f"node {id} answers")
+
+    def wait_until_whole(self, timeout_s: float) -> None:
+        for id in IDS:
+            self.await_listener(id, timeout_s)
+        self.await_health()
 
     def attempt(self, *arguments: str | Path, user: str = ADMIN, stdin: str = "") -> subprocess.CompletedProcess[str]:
         """Runs a tool, and appends its output to tools.log."""
         login = Login(self.bootstrap, MECHANISM, user, password(user), ca=self.authority.certificate)
         settings = login.write_properties(self.home / f"{user}.properties")
-        argv = [self.tools, *arguments, "--bootstrap-server", self.bootstrap, "--command-config", settings]
+        argv = [self._tools, *arguments, "--bootstrap-server", self.bootstrap, "--command-config", settings]
         try:
             result = subprocess.run(argv, input=stdin, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         except subprocess.TimeoutExpired as late:

@@ -32,7 +32,7 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
             stores.callback(live.kill)
             stores.callback(copied.kill)
             live.start()
-            with Cluster(old, work / "source", live).created() as cluster:
+            with Cluster(apache, old, work / "source", live).created() as cluster:
                 before = _fill(cluster)
                 old_point = _await_restore_point(ottla, cluster)
                 with live.paused():
@@ -50,7 +50,7 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
                 restores.append(("old backup, live bucket", live, ["--backup", old_point], before))
                 restores.append(("new backup, live bucket", live, ["--backup", new_point], after))
         for number, (name, store, options, wanted) in enumerate(restores, 1):
-            with table.row(NAME, name) as shown, Cluster(ottla, work / f"target-{number}", store).created() as target:
+            with table.row(NAME, name) as shown, Cluster(apache, ottla, work / f"target-{number}", store).created() as target:
                 shown.append(_restore(target, options, copy.deepcopy(wanted)))
 
 
@@ -70,7 +70,7 @@ def _fill(cluster: Cluster) -> Contents:
 
 def _upgrade(cluster: Cluster, ottla: Path, held: Contents) -> None:
     """Replaces the nodes under load. Every mix of releases must register and serve schemas, and enforce the ACLs."""
-    cluster.tools = ottla
+    cluster.install(ottla)
     with closing(Load(cluster, "during", min(held.schemas))) as load:
         load.await_progress()
         for id in IDS:
@@ -80,7 +80,8 @@ def _upgrade(cluster: Cluster, ottla: Path, held: Contents) -> None:
             cluster.await_health("--can-stop", str(id))
             cluster.stop(id)
             load.await_progress()
-            cluster.start(id, ottla)
+            cluster.start(id)
+            cluster.await_listener(id)
             cluster.await_health("--in-sync", str(id))
             cluster.tool("leader-election", "--election-type=preferred", "--all-topic-partitions")
             load.await_progress()
