@@ -3,36 +3,25 @@
 
 mod server;
 
-use std::{
-    fs,
-    io::{BufRead as _, BufReader},
-    os::unix::fs::symlink,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
-use ottla_test_wait as wait;
+use rustix::process::Signal;
 use tempfile::TempDir;
+
+use crate::server::{BINARY, Server, started_by};
 
 const ANY_PORT: &str = "127.0.0.1:0";
 
-fn kill(signal: &str, process: &str) {
-    let killed = Command::new("kill").args(["-s", signal, process]).status();
-    assert!(killed.unwrap().success());
-}
-
 /// Starts a server, sends it signals once it has logged `moment`, and checks that it stops in good order.
 /// Returns the rest of its log.
-fn stop_with(mut command: Command, directory: &Path, moment: &str, signals: &[&str]) -> String {
-    let mut process = command.spawn().unwrap();
-    let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
-    let has_come = |line: std::io::Result<String>| line.unwrap().contains(moment);
-    assert!(log.any(has_come), "the server did not say {moment:?}");
+fn stop_with(mut command: Command, directory: &Path, moment: &str, signals: &[Signal]) -> String {
+    let mut server = Server::launch(&mut command);
+    server.wait_for(moment);
     for signal in signals {
-        kill(signal, &process.id().to_string());
+        server.signal(*signal);
     }
-    let rest: Vec<String> = log.map(Result::unwrap).collect();
-    assert_eq!(wait::for_exit(&mut process).code(), Some(0), "{rest:#?}");
+    let (code, rest) = server.wait_for_exit();
+    assert_eq!(code, Some(0), "{rest:#?}");
     assert!(directory.join(".kafka_cleanshutdown").exists(), "{rest:#?}");
     // A supervisor that reads this line may start the next server, so nothing may follow it.
     assert!(
@@ -42,25 +31,18 @@ fn stop_with(mut command: Command, directory: &Path, moment: &str, signals: &[&s
     rest.join("\n")
 }
 
-/// A command that becomes the server.
-fn started_by(other: &[&str], server: &Command) -> Command {
-    let mut command = Command::new(other[0]);
-    command
-        .args(&other[1..])
-        .arg(server.get_program())
-        .args(server.get_args())
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped());
-    command
-}
-
 #[test]
 fn the_end_of_its_terminal_stops_a_server_in_good_order() {
     let directory = TempDir::new().unwrap();
     let server = server::command(directory.path(), ANY_PORT);
     // These tests may run under nohup themselves.
     let command = started_by(&["env", "--default-signal=HUP"], &server);
-    let log = stop_with(command, directory.path(), "Listening on PLAIN", &["HUP"]);
+    let log = stop_with(
+        command,
+        directory.path(),
+        "Listening on PLAIN",
+        &[Signal::HUP],
+    );
     assert!(log.contains("due to signal SIGHUP"), "{log}");
 }
 
@@ -69,7 +51,7 @@ fn a_server_under_nohup_outlives_its_terminal() {
     let directory = TempDir::new().unwrap();
     let server = server::command(directory.path(), ANY_PORT);
     let command = started_by(&["sh", "-c", "trap '' HUP; exec \"$@\"", "sh"], &server);
-    let signals = ["HUP", "TERM"];
+    let signals = [Signal::HUP, Signal::TERM];
     let log = stop_with(command, directory.path(), "Listening on PLAIN", &signals);
     assert!(log.contains("due to signal SIGTERM"), "{log}");
 }
@@ -78,7 +60,12 @@ fn a_server_under_nohup_outlives_its_terminal() {
 fn a_signal_during_the_start_stops_a_server_in_good_order() {
     let directory = TempDir::new().unwrap();
     let command = server::command(directory.path(), ANY_PORT);
-    stop_with(command, directory.path(), "Log directories", &["TERM"]);
+    stop_with(
+        command,
+        directory.path(),
+        "Log directories",
+        &[Signal::TERM],
+    );
 }
 
 /// Apache Kafka's start script in an installation directory, with the arguments of a server with its data
@@ -87,7 +74,7 @@ fn start_script(installation: &Path) -> Command {
     let scripts = installation.join("bin");
     fs::create_dir(&scripts).unwrap();
     let script = scripts.join("kafka-server-start.sh");
-    symlink(env!("CARGO_BIN_EXE_ottla"), &script).unwrap();
+    symlink(BINARY, &script).unwrap();
     let data = installation.join("data");
     let server = server::command(&data, ANY_PORT);
     let mut command = Command::new(script);
@@ -101,7 +88,7 @@ fn start_script(installation: &Path) -> Command {
 fn the_option_daemon_starts_a_server_in_the_background() {
     use rustix::{
         event::{PollFd, PollFlags, poll},
-        process::{Pid, PidfdFlags, pidfd_open},
+        process::{Pid, PidfdFlags, kill_process, pidfd_open},
     };
 
     let installation = TempDir::new().unwrap();
@@ -117,7 +104,7 @@ fn the_option_daemon_starts_a_server_in_the_background() {
     let process = process.split(',').next().unwrap();
     let id = Pid::from_raw(process.parse().unwrap()).unwrap();
     let ended = pidfd_open(id, PidfdFlags::empty()).unwrap();
-    kill("TERM", process);
+    kill_process(id, Signal::TERM).unwrap();
     poll(&mut [PollFd::new(&ended, PollFlags::IN)], None).unwrap();
     let log = fs::read_to_string(log).unwrap();
     assert!(log.contains("shut down completed"), "{log}");
@@ -142,12 +129,11 @@ fn a_server_that_waits_for_other_controllers_can_be_stopped() {
     command
         .env("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw")
         .args(["--override", voters]);
-    let mut process = command.spawn().unwrap();
-    let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
-    assert!(log.any(|line| line.unwrap().contains("Formatting")));
-    kill("TERM", &process.id().to_string());
-    let rest: Vec<String> = log.map(Result::unwrap).collect();
-    assert_eq!(wait::for_exit(&mut process).code(), Some(1), "{rest:#?}");
+    let mut server = Server::launch(&mut command);
+    server.wait_for("Formatting");
+    server.signal(Signal::TERM);
+    let (code, rest) = server.wait_for_exit();
+    assert_eq!(code, Some(1), "{rest:#?}");
     assert!(
         rest.last()
             .unwrap()

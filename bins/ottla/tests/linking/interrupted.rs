@@ -1,14 +1,17 @@
 //! Switches that are killed, or meet another one.
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use ottla_broker::Topic;
 use ottla_test_wait as wait;
 
-use crate::side::{Side, TOPIC, builder, pair};
+use crate::{
+    server::binary,
+    side::{Side, TOPIC, builder, pair},
+};
 
 pub(crate) fn spawn(target: &Side, action: &str) -> Child {
-    Command::new(env!("CARGO_BIN_EXE_ottla"))
+    binary()
         .args(["cluster-mirrors", "--mirror", "dr", action, "--execute"])
         .args(["--bootstrap-server", target.kafka.bootstrap_servers()])
         .stdout(Stdio::null())

@@ -10,5 +10,7 @@ mod model;
 mod observing;
 mod records;
 mod replacing;
+#[path = "../server/mod.rs"]
+mod server;
 mod side;
 mod switching;

@@ -5,13 +5,13 @@ use std::{path::Path, process::Command};
 use tempfile::TempDir;
 
 use crate::{
-    server::{self, Server},
+    server::{self, Server, overrides},
     shell::{free_ports, succeed},
 };
 
 fn command(directory: &Path, settings: &[&str]) -> Command {
     let mut command = server::command(directory, "127.0.0.1:0");
-    command.args(settings.iter().flat_map(|it| ["--override", it]));
+    command.args(overrides(settings));
     command
 }
 

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use crate::{
     mock,
-    server::{self, Server},
+    server::{self, Server, overrides},
     shell::succeed,
 };
 
@@ -38,15 +38,13 @@ fn command(directory: &Path, token: &str, reference: &str) -> Command {
         ("KUBERNETES_AUTH_TOKEN", token),
         ("KUBERNETES_NAMESPACE", "kafka"),
     ]);
-    for setting in [
+    command.args(overrides([
         "config.providers=secrets,maps,vault",
         "config.providers.secrets.class=io.strimzi.kafka.KubernetesSecretConfigProvider",
         "config.providers.maps.class=io.strimzi.kafka.KubernetesConfigMapConfigProvider",
         "config.providers.vault.class=com.example.Vault",
         &format!("broker.rack={reference}"),
-    ] {
-        command.args(["--override", setting]);
-    }
+    ]));
     command
 }
 

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use self::peer::{Peer, bearer};
 use crate::{
     logins::{ADMIN_LISTENER, Logins},
-    server::{self, Server},
+    server::{self, Server, overrides},
 };
 
 const PACKAGE: &str = "org.apache.kafka.common.security";
@@ -196,9 +196,7 @@ fn a_secured_node_warns_that_the_filters_of_a_jmx_exporter_are_not_applied() {
     );
     for (settings, warns) in [(Vec::new(), false), (settings(&[]), true)] {
         let mut command = server::command(directory.path(), "127.0.0.1:0");
-        for setting in settings {
-            command.arg("--override").arg(setting);
-        }
+        command.args(overrides(settings));
         let output = server::refused(command.env("KAFKA_OPTS", &agent));
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(said.contains("of the JMX exporter agent: "), "{said}");
@@ -284,15 +282,13 @@ fn a_listener_with_keys_refuses_an_unsigned_token() {
     fs::write(&keys, format!(r#"{{"keys":[{key}]}}"#)).unwrap();
     let url = format!("file://{}", keys.display());
     let mut command = server::command(&directory.path().join("data"), "127.0.0.1:0");
-    for setting in settings(&[
+    command.args(overrides(settings(&[
         "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=\
          ~.oauthbearer.OAuthBearerValidatorCallbackHandler",
         &format!("sasl.oauthbearer.jwks.endpoint.url={url}"),
         "sasl.oauthbearer.allow.unverified.audience=true",
         "sasl.oauthbearer.allow.unverified.issuer=true",
-    ]) {
-        command.arg("--override").arg(setting);
-    }
+    ])));
     let refused = server::refused(command.env_remove("KAFKA_OPTS"));
     let said = String::from_utf8_lossy(&refused.stderr);
     assert!(

@@ -6,13 +6,14 @@ use std::{
     process::{Command, Stdio},
 };
 
+use crate::server::binary_directory;
+
 /// A command that runs `script` in `directory`, with the tested binary in its `PATH`.
 pub(crate) fn shell(directory: &Path, script: &str) -> Command {
-    let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
     let mut command = Command::new("bash");
     command
         .args(["-ec", &format!("PATH=$0:$PATH\n{script}")])
-        .arg(binaries)
+        .arg(binary_directory())
         .current_dir(directory)
         .stdin(Stdio::null())
         .stdout(Stdio::null())

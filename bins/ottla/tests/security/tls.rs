@@ -25,7 +25,7 @@ use tempfile::TempDir;
 
 use crate::{
     logins::{ADMIN_LISTENER, Logins},
-    server::{Server, command},
+    server::{Server, command, overrides},
 };
 
 const DAY: i64 = 24 * 3600;
@@ -381,9 +381,7 @@ fn a_setting_that_cannot_be_used_stops_the_start() {
     ] {
         let directory = TempDir::new().unwrap();
         let mut command = command(directory.path(), "127.0.0.1:0");
-        for setting in pki.server_settings("SSL", more) {
-            command.arg("--override").arg(setting);
-        }
+        command.args(overrides(pki.server_settings("SSL", more)));
         let output = crate::server::refused(&mut command);
         let log = String::from_utf8(output.stderr).unwrap();
         assert!(

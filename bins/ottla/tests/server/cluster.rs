@@ -1,19 +1,23 @@
 //! Nodes that `ottla cluster up` starts.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
 use ottla_client::{Admin, ClientConfig};
+use rustix::process::Pid;
 use tempfile::TempDir;
 
 use super::{
     free_address, separate,
-    tool::{Ran, command, finish},
+    tool::{Ran, finish, isolated_binary, with_words},
 };
 
 /// A cluster of `ottla cluster up`. It is stopped when the test ends.
 pub(crate) struct Cluster {
     directory: TempDir,
+    /// The binary with the environment of the nodes and the tools.
+    binary: fn() -> Command,
     bootstrap: String,
+    up_output: String,
 }
 
 impl Cluster {
@@ -28,9 +32,20 @@ impl Cluster {
 
     /// `settings` are lines of a properties file. The nodes get them as `KAFKA_` variables, so a restart drops them.
     pub(crate) fn up_with(options: &str, settings: &str) -> Self {
+        Self::create(TempDir::new().unwrap(), isolated_binary, options, settings)
+    }
+
+    /// A cluster in `directory`, whose commands inherit the test's environment unchanged.
+    pub(crate) fn up_in(directory: TempDir, options: &str) -> Self {
+        Self::create(directory, super::binary, options, "")
+    }
+
+    fn create(directory: TempDir, binary: fn() -> Command, options: &str, settings: &str) -> Self {
         let mut cluster = Self {
-            directory: TempDir::new().unwrap(),
+            directory,
+            binary,
             bootstrap: String::new(),
+            up_output: String::new(),
         };
         if separate::controller().is_some() {
             let nodes = options
@@ -38,7 +53,7 @@ impl Cluster {
                 .and_then(|it| it.split(' ').next());
             cluster.write_brokers(nodes.unwrap().parse().unwrap());
         }
-        let mut up = command("", &format!("cluster up --port 0 {options} --dir"));
+        let mut up = cluster.command(&format!("cluster up --port 0 {options} --dir"));
         for (key, value) in settings.lines().filter_map(|it| it.split_once('=')) {
             up.env(
                 format!("KAFKA_{}", key.to_uppercase().replace('.', "_")),
@@ -49,6 +64,7 @@ impl Cluster {
         let addresses = out.lines().filter_map(|line| line.split_once(" runs at "));
         let addresses: Vec<_> = addresses.map(|(_, address)| address).collect();
         cluster.bootstrap = addresses.join(",");
+        cluster.up_output = out;
         cluster
     }
 
@@ -91,6 +107,28 @@ impl Cluster {
         &self.bootstrap
     }
 
+    /// The address of one broker. The first has the id 1.
+    pub(crate) fn address(&self, node: usize) -> &str {
+        self.bootstrap.split(',').nth(node - 1).unwrap()
+    }
+
+    /// The output of the `ottla cluster up` that created the cluster.
+    pub(crate) fn up_output(&self) -> &str {
+        &self.up_output
+    }
+
+    /// The URLs of the schema registries, separated by commas.
+    pub(crate) fn registry(&self) -> &str {
+        let mut lines = self.up_output.lines();
+        let urls = lines.find_map(|it| it.strip_prefix("Schema registry: "));
+        urls.unwrap_or_else(|| panic!("{}", self.up_output))
+    }
+
+    pub(crate) fn pid(&self, node: u16) -> Pid {
+        let pid = fs::read_to_string(self.directory().join(format!("node-{node}.pid"))).unwrap();
+        Pid::from_raw(pid.trim().parse().unwrap()).unwrap()
+    }
+
     pub(crate) fn directory(&self) -> &Path {
         self.directory.path()
     }
@@ -99,13 +137,17 @@ impl Cluster {
         Admin::new(ClientConfig::new(&self.bootstrap).unwrap())
     }
 
+    fn command(&self, line: &str) -> Command {
+        with_words((self.binary)(), &self.bootstrap, line)
+    }
+
     /// Runs a tool in the cluster's directory. `{B}` stands for the addresses of the brokers.
     pub(crate) fn run(&self, line: &str) -> Ran {
         self.run_with_input(line, "")
     }
 
     pub(crate) fn run_with_input(&self, line: &str, input: &str) -> Ran {
-        let mut command = command(&self.bootstrap, line);
+        let mut command = self.command(line);
         finish(command.current_dir(self.directory()), input)
     }
 
@@ -115,7 +157,7 @@ impl Cluster {
     }
 
     pub(crate) fn try_control(&self, line: &str) -> Ran {
-        let mut command = command("", &format!("cluster {line} --dir"));
+        let mut command = self.command(&format!("cluster {line} --dir"));
         finish(command.arg(self.directory()), "")
     }
 }

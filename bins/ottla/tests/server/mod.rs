@@ -1,21 +1,40 @@
-//! The server as a process of its own.
+//! The harness of all tests of the binary. No other module names the binary's path.
+//!
+//! [`Server`] is one node whose log the test reads, and [`cluster::Cluster`] has the nodes of `ottla cluster up`.
+//! [`tool`] runs a command to its end, and [`process::Process`] keeps one in the background.
 #![allow(dead_code, reason = "each test uses its part")]
 
 pub(crate) mod cluster;
+pub(crate) mod process;
 pub(crate) mod separate;
 pub(crate) mod tool;
 
 use std::{
-    cell::RefCell,
+    cell::{OnceCell, RefCell},
     fs,
     net::{SocketAddr, TcpListener, TcpStream},
     path::Path,
-    process::{Child, Command, Output, Stdio},
+    process::{Command, Output, Stdio},
     vec,
 };
 
 use ottla_test_wait::{self as wait, Lines};
+use rustix::process::Signal;
 use tempfile::TempDir;
+
+use self::process::Process;
+
+pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_ottla");
+
+/// The binary without arguments, in the environment of the test.
+pub(crate) fn binary() -> Command {
+    Command::new(BINARY)
+}
+
+/// The directory that a shell needs in its `PATH` to find the binary.
+pub(crate) fn binary_directory() -> &'static Path {
+    Path::new(BINARY).parent().unwrap()
+}
 
 /// A free loopback address. It is left in TIME_WAIT, so that only an explicit bind gets it for the next minute.
 pub(crate) fn free_address() -> SocketAddr {
@@ -28,8 +47,9 @@ pub(crate) fn free_address() -> SocketAddr {
 
 /// A running server and its directory.
 pub(crate) struct Server {
-    process: Child,
-    address: String,
+    process: Process,
+    address: OnceCell<String>,
+    controller_address: OnceCell<String>,
     directory: Option<TempDir>,
     /// The lines up to the one with the address, unless [`Self::wait_for`] has read them.
     first_lines: RefCell<vec::IntoIter<String>>,
@@ -51,16 +71,14 @@ impl Server {
     pub(crate) fn start_with(directory: TempDir, settings: &[&str]) -> Self {
         let mut command = command(directory.path(), "127.0.0.1:0");
         if let Some(of_broker) = separate::broker_settings(1, 1, "127.0.0.1:0") {
-            command.args(of_broker.iter().flat_map(|it| ["--override", it]));
+            command.args(overrides(of_broker));
             command.env("CLUSTER_ID", separate::CLUSTER_ID);
         }
-        for setting in settings {
-            command.arg("--override").arg(setting);
-        }
+        command.args(overrides(settings));
         Self::spawn(command, directory)
     }
 
-    /// Runs a server's command, whose standard error must be piped, and returns when the server listens.
+    /// Runs a server's command, and returns when the server listens.
     pub(crate) fn spawn(command: Command, directory: TempDir) -> Self {
         Self::spawn_with_listener("PLAINTEXT", command, directory)
     }
@@ -71,20 +89,62 @@ impl Server {
         mut command: Command,
         directory: TempDir,
     ) -> Self {
-        let mut process = command.spawn().unwrap();
-        let mut server = Self {
-            log: Lines::of(process.stderr.take().unwrap()),
-            process,
-            address: String::new(),
-            directory: Some(directory),
-            first_lines: RefCell::default(),
-        };
-        let prefix = format!("Listening on {name}://");
-        let lines = server.log.through(&prefix);
-        let (_, rest) = lines.last().unwrap().split_once(&prefix).unwrap();
-        server.address = rest.split(' ').next().unwrap().to_owned();
+        let server = Self::launch(&mut command).owning(directory);
+        let lines = server.log.through(&format!("Listening on {name}://"));
+        server
+            .address
+            .set(address_in(lines.last().unwrap()))
+            .unwrap();
         server.first_lines.replace(lines.into_iter());
         server
+    }
+
+    /// Runs a server's command without waiting for the start, which may fail.
+    pub(crate) fn launch(command: &mut Command) -> Self {
+        let mut process = Process::spawn(command.stderr(Stdio::piped()));
+        Self {
+            log: Lines::of(process.stderr.take().unwrap()),
+            process,
+            address: OnceCell::new(),
+            controller_address: OnceCell::new(),
+            directory: None,
+            first_lines: RefCell::default(),
+        }
+    }
+
+    /// Keeps `directory` until the server has ended. [`Self::kill`] and [`Self::stop`] return it.
+    pub(crate) fn owning(mut self, directory: TempDir) -> Self {
+        self.directory = Some(directory);
+        self
+    }
+
+    /// Launches [`Self::broker_command`] with a new directory.
+    pub(crate) fn add_broker(&self, settings: &[&str]) -> Self {
+        let directory = TempDir::new().unwrap();
+        Self::launch(&mut self.broker_command(directory.path(), settings)).owning(directory)
+    }
+
+    /// A broker with id 2, whose controller is this server.
+    pub(crate) fn broker_command(&self, directory: &Path, settings: &[&str]) -> Command {
+        let mut command = command(directory, "127.0.0.1:0");
+        let controller = self.controller_address();
+        command.args(overrides([
+            "process.roles=broker",
+            "node.id=2",
+            "controller.listener.names=CONTROLLER",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            "advertised.listeners=PLAINTEXT://127.0.0.1:0",
+            &format!("controller.quorum.bootstrap.servers={controller}"),
+        ]));
+        command.args(overrides(settings));
+        command.env("CLUSTER_ID", self.cluster_id());
+        command
+    }
+
+    pub(crate) fn cluster_id(&self) -> String {
+        let meta = fs::read_to_string(self.directory().join("meta.properties")).unwrap();
+        let id = meta.lines().find_map(|it| it.strip_prefix("cluster.id="));
+        id.unwrap().to_owned()
     }
 
     /// The next line of the log that contains `text`.
@@ -93,25 +153,31 @@ impl Server {
         found.unwrap_or_else(|| self.log.find(text))
     }
 
+    /// The address for clients. After [`Self::launch`], the first call reads the log up to that address.
     pub(crate) fn address(&self) -> &str {
-        &self.address
+        let read = || address_in(&self.wait_for("Listening on PLAINTEXT://"));
+        self.address.get_or_init(read)
     }
 
-    /// Sends a signal such as `STOP` to the server.
-    pub(crate) fn signal(&self, name: &str) {
-        let arguments = [format!("-{name}"), self.process.id().to_string()];
-        assert!(
-            Command::new("kill")
-                .args(arguments)
-                .status()
-                .unwrap()
-                .success()
-        );
-        if name == "STOP" {
-            // Threads keep running until one of them has been scheduled to handle the signal.
-            let pid = rustix::process::Pid::from_child(&self.process);
-            rustix::process::waitpid(Some(pid), rustix::process::WaitOptions::UNTRACED).unwrap();
-        }
+    /// The address of the controller listener. The first call reads the log up to that address.
+    pub(crate) fn controller_address(&self) -> &str {
+        let read = || address_in(&self.wait_for("Listening on CONTROLLER://"));
+        self.controller_address.get_or_init(read)
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) {
+        self.process.signal(signal);
+    }
+
+    pub(crate) fn is_running(&mut self) -> bool {
+        self.process.try_wait().unwrap().is_none()
+    }
+
+    /// Waits for the server's end. Returns its exit code, and the lines that [`Self::wait_for`] has not read.
+    pub(crate) fn wait_for_exit(&mut self) -> (Option<i32>, Vec<String>) {
+        let code = wait::for_exit(&mut self.process).code();
+        let lines = self.first_lines.take().chain(self.log.rest());
+        (code, lines.collect())
     }
 
     pub(crate) fn directory(&self) -> &Path {
@@ -160,19 +226,16 @@ impl Server {
         self.directory.take().unwrap()
     }
 
-    fn terminate(&mut self) {
-        let process = self.process.id().to_string();
-        let killed = Command::new("kill").arg(process).status().unwrap();
-        assert!(killed.success());
-        assert_eq!(wait::for_exit(&mut self.process).code(), Some(0));
+    /// Stops the server, and checks that it exits with code 0.
+    pub(crate) fn terminate(&mut self) {
+        self.process.stop();
     }
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ended_already = self.process.kill();
-        let _ended_already = self.process.wait();
-    }
+/// The address in a "Listening on" line.
+fn address_in(line: &str) -> String {
+    let (_, rest) = line.split_once("://").unwrap();
+    rest.split(' ').next().unwrap().to_owned()
 }
 
 /// Starts a server that is to fail, and waits for its end.
@@ -218,22 +281,39 @@ pub(crate) fn refused(server: &mut Command) -> Output {
 
 /// A server with its data in `directory`, whose log can be read from standard error.
 pub(crate) fn command(directory: &Path, listener: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
-    command.arg("server-start");
-    for setting in [
+    let mut command = minimal_command(directory, listener);
+    command.args(overrides(["offsets.topic.num.partitions=2"]));
+    command
+}
+
+/// Like [`command`], but sets only the directory and the addresses.
+pub(crate) fn minimal_command(directory: &Path, listener: &str) -> Command {
+    let mut command = binary();
+    command.arg("server-start").args(overrides([
         format!("log.dirs={}", directory.display()),
         format!("listeners=PLAINTEXT://{listener},CONTROLLER://127.0.0.1:0"),
         format!("advertised.listeners=PLAINTEXT://{listener},CONTROLLER://127.0.0.1:0"),
         "controller.quorum.bootstrap.servers=localhost:0".to_owned(),
         "ottla.admin.listener=".to_owned(),
         "ottla.schema.registry.listener=".to_owned(),
-        "offsets.topic.num.partitions=2".to_owned(),
-    ] {
-        command.arg("--override").arg(setting);
-    }
+    ]));
     command
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
+    command
+}
+
+/// The arguments that give `settings` to a server.
+pub(crate) fn overrides(settings: impl IntoIterator<Item: AsRef<str>>) -> Vec<String> {
+    let settings = settings.into_iter().map(|it| it.as_ref().to_owned());
+    Vec::from_iter(settings.flat_map(|it| ["--override".to_owned(), it]))
+}
+
+/// The program and arguments of `server` behind the words of `wrapper`, which must replace itself with them.
+pub(crate) fn started_by(wrapper: &[&str], server: &Command) -> Command {
+    let mut command = Command::new(wrapper[0]);
+    command.args(&wrapper[1..]).arg(server.get_program());
+    command.args(server.get_args()).stdout(Stdio::null());
     command
 }

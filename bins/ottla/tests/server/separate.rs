@@ -1,13 +1,13 @@
 //! A second layout for tests: a controller of its own, whose settings differ from those of the brokers.
 //!
-//! [`also_with_separate_controller`] repeats tests in that layout. While such a test runs, the harnesses start their
+//! [`also_with_separate_controller`] repeats tests in that layout. While such a test runs, the harness starts its
 //! nodes as brokers of that controller. The test can have one cluster, which it may restart.
 
 use std::cell::Cell;
 
 use tempfile::TempDir;
 
-use super::{Server, command, free_address};
+use super::{Server, command, free_address, overrides};
 
 pub(crate) const CLUSTER_ID: &str = "q1Sh-9_ISia_zwGINzRvyQ";
 
@@ -54,9 +54,8 @@ pub(crate) fn run(test: impl FnOnce()) {
         format!("controller.quorum.bootstrap.servers={address}"),
         format!("controller.quorum.voters=100@{address}"),
     ];
-    for setting in addresses.iter().map(String::as_str).chain(CONTROLLER) {
-        command.args(["--override", setting]);
-    }
+    command.args(overrides(addresses));
+    command.args(overrides(CONTROLLER));
     command.env("CLUSTER_ID", CLUSTER_ID);
     let _controller = Server::spawn_with_listener("CONTROLLER", command, directory);
     ADDRESS.set(Some(address));

@@ -31,10 +31,19 @@ impl Ran {
 
 /// `ottla` with the words of `line`, where `{B}` stands for `bootstrap`.
 pub(crate) fn command(bootstrap: &str, line: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    with_words(isolated_binary(), bootstrap, line)
+}
+
+pub(super) fn with_words(mut command: Command, bootstrap: &str, line: &str) -> Command {
     let words = line.split_whitespace();
+    command.args(words.map(|word| word.replace("{B}", bootstrap)));
     command
-        .args(words.map(|word| word.replace("{B}", bootstrap)))
+}
+
+/// The binary without the user's default cluster and registry.
+pub(super) fn isolated_binary() -> Command {
+    let mut command = super::binary();
+    command
         // The empty name turns off the default profile and the local server, which belong to the user.
         .env("OTTLA_PROFILE", "")
         .env_remove("KAFKA_BOOTSTRAP_SERVERS")

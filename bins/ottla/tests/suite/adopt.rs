@@ -17,7 +17,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::server::{self, Server};
+use crate::server::{self, Server, binary};
 
 const ARCHIVE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -27,7 +27,7 @@ const REFUSED: &str = "6 partitions of 5 topics would be lost";
 
 /// Runs a tool and gives its exit code, and what it printed to either stream.
 fn run(arguments: &[&str]) -> (Option<i32>, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     let output = command.args(arguments).output().unwrap();
     let printed = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(printed).unwrap())

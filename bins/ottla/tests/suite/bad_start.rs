@@ -5,7 +5,7 @@ use std::{fs, net::TcpListener, path::Path};
 
 use tempfile::TempDir;
 
-use crate::server::{self, Server};
+use crate::server::{self, Server, binary};
 
 const ANY_PORT: &str = "127.0.0.1:0";
 const META: &str = "meta.properties";
@@ -241,7 +241,7 @@ fn formatting_with_a_file_for_zookeeper_says_how_to_configure_a_cluster() {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("server.properties");
     fs::write(&file, "broker.id=2\nzookeeper.connect=zk:2181").unwrap();
-    let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+    let output = binary()
         .args([
             "storage",
             "format",

@@ -10,13 +10,13 @@ use std::{
 use ottla_config::{Scope, keys};
 use tempfile::TempDir;
 
-use crate::server::{self, Server, free_address};
+use crate::server::{self, Server, binary, free_address, overrides};
 
 /// The part that all secrets and records of these tests have.
 const MARK: &str = "m4rked";
 
 fn ottla(directory: &Path, line: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     command.args(line.split(' ')).current_dir(directory);
     command
 }
@@ -85,7 +85,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
     let server = Server::spawn(
         {
             let mut command = server::command(data.path(), "127.0.0.1:0");
-            command.args(settings.iter().flat_map(|it| ["--override", it]));
+            command.args(overrides(&settings));
             command
         },
         data,

@@ -1,12 +1,12 @@
 //! `ottla check`. [`server::refused`] compares it with each start that the other tests see fail.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use tempfile::TempDir;
 
 use crate::{
     bad_start::contents,
-    server::{self, Server},
+    server::{self, Server, binary},
 };
 
 fn messages<'a>(findings: &'a [(String, String)], kind: &str) -> Vec<&'a str> {
@@ -15,7 +15,7 @@ fn messages<'a>(findings: &'a [(String, String)], kind: &str) -> Vec<&'a str> {
 }
 
 fn ottla(line: &str) -> (Option<i32>, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     let output = command.args(line.split(' ')).output().unwrap();
     (
         output.status.code(),
@@ -204,7 +204,7 @@ fn a_node_with_a_new_disk_is_judged_by_the_metadata_of_the_brokers() {
             fs::create_dir_all(data.join("t-0")).unwrap();
             fs::copy(server.directory().join(name), data.join(name)).unwrap();
         }
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+        let mut command = binary();
         command.arg("server-start").arg(file);
         let (_, findings) = server::check(&command, &["--bootstrap-server", address]);
         messages(&findings, kind).join("\n")

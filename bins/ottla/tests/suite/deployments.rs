@@ -10,7 +10,7 @@ use ottla_test_wait::{self as wait, block_on};
 use ottla_tls::{Authority, Settings, TrustStore};
 use tempfile::{NamedTempFile, TempDir};
 
-use crate::server::{self, Server, free_address};
+use crate::server::{self, Server, free_address, overrides};
 
 fn get(address: SocketAddr, path: &str) -> Result<String, String> {
     let agent = ottla_tls::https_agent(&Settings::default(), Duration::from_secs(60)).unwrap();
@@ -38,7 +38,7 @@ fn a_node_with_tls_reaches_itself_without_its_advertised_address() {
     .unwrap();
     let directory = TempDir::new().unwrap();
     let mut command = server::command(directory.path(), &bound.to_string());
-    for setting in [
+    command.args(overrides([
         format!(
             "advertised.listeners=PLAINTEXT://localhost:{},CONTROLLER://{controller}",
             mapped.port()
@@ -53,9 +53,7 @@ fn a_node_with_tls_reaches_itself_without_its_advertised_address() {
         format!("ottla.schema.registry.listener={registry}"),
         "ottla.schema.registry.tls=off".to_owned(),
         "transaction.state.log.num.partitions=1".to_owned(),
-    ] {
-        command.args(["--override", &setting]);
-    }
+    ]));
     let _server = Server::spawn(command, directory);
 
     let mut tls = Settings::default();

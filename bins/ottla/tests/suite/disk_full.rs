@@ -10,7 +10,7 @@ use std::{
     net::TcpStream,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::mpsc::{Receiver, channel},
+    sync::mpsc::{RecvTimeoutError, channel},
     thread,
     time::Duration,
 };
@@ -29,7 +29,10 @@ use ottla_records::{BatchBuilder, Decompressor, RecordDraft, batches};
 use ottla_test_wait as wait;
 use ottla_types::ErrorCode;
 use ottla_wire::Reader;
+use rustix::process::Signal;
 use tempfile::TempDir;
+
+use crate::server::{Server, minimal_command, started_by};
 
 const TOPIC: &str = "t";
 const OK: ErrorCode = ErrorCode::NONE;
@@ -114,120 +117,25 @@ impl Drop for Disk {
     }
 }
 
-/// A server in the namespace of a disk.
-struct Server {
-    process: Child,
-    address: String,
-    lines: Receiver<String>,
-}
-
-impl Server {
-    fn start(disk: &Disk) -> Self {
-        let directory = disk.at.path().display();
-        let mut command = Command::new("nsenter");
-        command
-            .args(["--user", "--mount", "--preserve-credentials", "--target"])
-            .arg(disk.holder.id().to_string())
-            .arg(env!("CARGO_BIN_EXE_ottla"))
-            .arg("server-start");
-        for setting in [
-            format!("log.dirs={directory}"),
-            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0".to_owned(),
-            "advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0".to_owned(),
-            "controller.quorum.bootstrap.servers=localhost:0".to_owned(),
-            "ottla.admin.listener=".to_owned(),
-            "ottla.schema.registry.listener=".to_owned(),
-            format!(
-                "log.flush.offset.checkpoint.interval.ms={}",
-                CHECKPOINTS.as_millis()
-            ),
-        ] {
-            command.arg("--override").arg(setting);
-        }
-        let mut process = command
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let (sender, lines) = channel();
-        let output = BufReader::new(process.stderr.take().unwrap());
-        thread::spawn(move || {
-            let said = output.lines().map_while(Result::ok);
-            said.take_while(|line| sender.send(line.clone()).is_ok())
-                .for_each(drop);
-        });
-        let mut server = Self {
-            process,
-            address: String::new(),
-            lines,
-        };
-        let line = server.wait_for("Listening on PLAINTEXT://");
-        let (_, address) = line.split_once("PLAINTEXT://").unwrap();
-        address
-            .split(' ')
-            .next()
-            .unwrap()
-            .clone_into(&mut server.address);
-        server
-    }
-
-    /// The next line that holds `text`.
-    fn wait_for(&self, text: &str) -> String {
-        let mut said = Vec::new();
-        loop {
-            match self.lines.recv_timeout(PATIENCE) {
-                Ok(line) if line.contains(text) => return line,
-                Ok(line) => said.push(line),
-                Err(end) => panic!("no {text:?} but {end}:\n{}", said.join("\n")),
-            }
-        }
-    }
-
-    /// Whether a line that holds `text` comes, with no more than `patience` between two lines.
-    fn says(&self, text: &str, patience: Duration) -> bool {
-        while let Ok(line) = self.lines.recv_timeout(patience) {
-            if line.contains(text) {
-                return true;
-            }
-        }
-        false
-    }
-
-    fn kill(mut self) {
-        self.process.kill().unwrap();
-        self.process.wait().unwrap();
-    }
-
-    fn stop(mut self) {
-        let process = self.process.id().to_string();
-        assert!(
-            Command::new("kill")
-                .arg(process)
-                .status()
-                .unwrap()
-                .success()
-        );
-        assert_eq!(wait::for_exit(&mut self.process).code(), Some(0));
-    }
-
-    fn is_running(&mut self) -> bool {
-        self.process.try_wait().unwrap().is_none()
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ended_already = self.process.kill();
-        let _ended_already = self.process.wait();
-    }
+/// Starts a server in the namespace of `disk`, and skips the lines that it logs before it listens.
+fn start(disk: &Disk) -> Server {
+    let mut command = minimal_command(disk.at.path(), "127.0.0.1:0");
+    let interval = CHECKPOINTS.as_millis();
+    let setting = format!("log.flush.offset.checkpoint.interval.ms={interval}");
+    command.args(["--override", &setting]);
+    let holder = disk.holder.id();
+    let enter = format!("nsenter --user --mount --preserve-credentials --target {holder}");
+    let mut command = started_by(&Vec::from_iter(enter.split(' ')), &command);
+    let server = Server::launch(command.stdin(Stdio::null()));
+    server.address();
+    server
 }
 
 struct Client(TcpStream);
 
 impl Client {
     fn of(server: &Server) -> Self {
-        let stream = TcpStream::connect(&server.address).unwrap();
+        let stream = TcpStream::connect(server.address()).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         Self(stream)
     }
@@ -361,18 +269,22 @@ impl Client {
 
     /// Frees a little space and fills the disk again, until that happens between two checkpoints: a
     /// checkpoint equal to the previous one is not written.
-    fn produce_until_checkpoints_fail(&mut self, disk: &Disk, server: &Server) -> i64 {
-        let mut taken = 0;
-        for _ in 0..100 {
-            disk.make_room();
-            assert_eq!(self.produce(), OK);
-            disk.take(512 << 10);
-            taken += 1 + self.produce_until_full(disk);
-            if server.says("The checkpoints cannot be written", CHECKPOINTS * 20) {
-                return taken;
+    fn produce_until_checkpoints_fail(&mut self, disk: &Disk, server: &mut Server) -> i64 {
+        let (sender, logged) = channel();
+        thread::scope(|scope| {
+            scope.spawn(move || sender.send(server.wait_for("The checkpoints cannot be written")));
+            let mut taken = 0;
+            loop {
+                disk.make_room();
+                assert_eq!(self.produce(), OK);
+                disk.take(512 << 10);
+                taken += 1 + self.produce_until_full(disk);
+                // If the line never comes, the reading thread panics, and so does the scope.
+                if logged.recv_timeout(CHECKPOINTS * 20) != Err(RecvTimeoutError::Timeout) {
+                    return taken;
+                }
             }
-        }
-        panic!("a full disk takes every checkpoint");
+        })
     }
 
     /// Whether the log directory is said to be well, and its free bytes.
@@ -395,7 +307,7 @@ fn a_full_disk_refuses_writes_and_nothing_else() {
     let Some(disk) = Disk::mount() else {
         return;
     };
-    let mut server = Server::start(&disk);
+    let mut server = start(&disk);
     let mut client = Client::of(&server);
     client.create_topic(TOPIC);
 
@@ -413,7 +325,7 @@ fn a_full_disk_refuses_writes_and_nothing_else() {
     assert_eq!(client.count(), acknowledged);
 
     // Full when checkpoints are written.
-    acknowledged += client.produce_until_checkpoints_fail(&disk, &server);
+    acknowledged += client.produce_until_checkpoints_fail(&disk, &mut server);
     assert!(server.is_running());
     assert_eq!(client.count(), acknowledged);
 
@@ -434,23 +346,23 @@ fn a_full_disk_refuses_writes_and_nothing_else() {
     acknowledged += client.produce_until_full(&disk);
 
     // A start at zero free bytes, after a crash.
-    server.kill();
-    let mut server = Server::start(&disk);
+    drop(server);
+    let mut server = start(&disk);
     let mut client = Client::of(&server);
     assert_eq!(client.count(), acknowledged);
     acknowledged += client.produce_until_full(&disk);
     assert_eq!(client.log_dir(), (OK, 0));
-    acknowledged += client.produce_until_checkpoints_fail(&disk, &server);
+    acknowledged += client.produce_until_checkpoints_fail(&disk, &mut server);
     assert!(server.is_running());
     disk.make_room();
     assert_eq!(client.produce(), OK);
     acknowledged += 1;
     assert_eq!(client.count(), acknowledged);
 
-    server.stop();
-    let server = Server::start(&disk);
+    server.terminate();
+    let mut server = start(&disk);
     assert_eq!(Client::of(&server).count(), acknowledged);
-    server.stop();
+    server.terminate();
 }
 
 #[test]
@@ -458,15 +370,16 @@ fn a_journal_that_has_no_room_is_missed_in_one_line() {
     let Some(disk) = Disk::mount() else {
         return;
     };
-    let mut server = Server::start(&disk);
+    let mut server = start(&disk);
     let mut client = Client::of(&server);
     client.create_topic(TOPIC);
     // The node tries to create the journal with every 64th sync.
     for _ in 0..200 {
         assert_eq!(client.produce(), OK);
     }
-    server.process.kill().unwrap();
-    let missed = server.lines.iter().filter(|line| line.contains("journal"));
+    server.signal(Signal::KILL);
+    let (_, lines) = server.wait_for_exit();
+    let missed = lines.iter().filter(|line| line.contains("journal"));
     assert_eq!(missed.count(), 1);
 }
 
@@ -475,7 +388,7 @@ fn logs_that_cannot_be_created_are_reported_in_one_line_with_the_cause() {
     let Some(disk) = Disk::mount() else {
         return;
     };
-    let server = Server::start(&disk);
+    let server = start(&disk);
     let mut client = Client::of(&server);
     disk.take(0);
     disk.fill();

@@ -17,7 +17,7 @@ use ottla_types::ErrorCode;
 use ottla_wire::Reader;
 use tempfile::TempDir;
 
-use crate::server::{self, separate};
+use crate::server::{self, binary, separate};
 
 /// Kind and name of the resource of all brokers.
 const BROKERS: (i8, &str) = (4, "");
@@ -170,7 +170,7 @@ fn only_a_server_without_a_configuration_starts_new_groups_at_once() {
         let mut command = server::command(directory.path(), "127.0.0.1:0");
         configure(&mut command);
         let server = server::Server::spawn(command, directory);
-        let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+        let output = binary()
             .args(["configs", "--describe", "--all", "--broker", "1"])
             .args(["--bootstrap-server", server.address()])
             .output()
@@ -196,7 +196,7 @@ fn the_sample_client_files_work_without_warnings() {
     );
     let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../config");
     let run = |arguments: &str| {
-        let output = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"))
+        let output = binary()
             .args(arguments.split(' '))
             .args(["--bootstrap-server", server.address(), "--topic", "t"])
             .current_dir(samples)

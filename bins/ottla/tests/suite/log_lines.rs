@@ -5,15 +5,14 @@ use std::{
     io::{Read as _, Write as _},
     net::TcpStream,
     path::Path,
-    process::Command,
 };
 
-use crate::server;
+use crate::server::{self, binary};
 
 #[test]
 fn a_start_after_a_kill_says_which_logs_it_recovers() {
     let server = server::Server::start_new();
-    let created = Command::new(env!("CARGO_BIN_EXE_ottla"))
+    let created = binary()
         .args(["topics", "--create", "--topic", "t", "--partitions", "3"])
         .args(["--bootstrap-server", server.address()])
         .status();

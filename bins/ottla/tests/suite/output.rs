@@ -4,28 +4,20 @@ use std::{
     fs::File,
     io::{BufRead, BufReader, ErrorKind, Lines, PipeWriter, Read as _, Write as _},
     net::TcpStream,
-    process::{Child, ChildStderr, Command, Output, Stdio},
+    process::{ChildStderr, Output, Stdio},
     time::Duration,
 };
 
-use ottla_test_wait as wait;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tempfile::TempDir;
 
-use crate::server;
+use crate::server::{self, binary, process::Process};
 
 const ANY_PORT: &str = "127.0.0.1:0";
 
-/// Stops a server and checks that it ends in good order.
-fn stop(mut process: Child) {
-    let id = process.id().to_string();
-    assert!(Command::new("kill").arg(id).status().unwrap().success());
-    assert_eq!(wait::for_exit(&mut process).code(), Some(0));
-}
-
 /// Starts a server and reads its log until it listens on the port that is returned.
-fn start(directory: &TempDir) -> (Child, Lines<BufReader<ChildStderr>>, u16) {
-    let mut process = server::command(directory.path(), ANY_PORT).spawn().unwrap();
+fn start(directory: &TempDir) -> (Process, Lines<BufReader<ChildStderr>>, u16) {
+    let mut process = Process::spawn(&mut server::command(directory.path(), ANY_PORT));
     let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
     let port = port_of(&mut log);
     (process, log, port)
@@ -61,21 +53,20 @@ fn cause_log_line(port: u16) {
 #[test]
 fn a_server_outlives_the_reader_of_its_log() {
     let directory = TempDir::new().unwrap();
-    let (process, log, port) = start(&directory);
+    let (mut process, log, port) = start(&directory);
     drop(log);
     cause_log_line(port);
     cause_log_line(port);
-    stop(process);
+    process.stop();
 }
 
 #[test]
 fn a_server_does_not_wait_for_the_reader_of_its_log() {
     let directory = TempDir::new().unwrap();
     let (reader, mut writer) = std::io::pipe().unwrap();
-    let process = server::command(directory.path(), ANY_PORT)
-        .stderr(writer.try_clone().unwrap())
-        .spawn()
-        .unwrap();
+    let mut process = Process::spawn(
+        server::command(directory.path(), ANY_PORT).stderr(writer.try_clone().unwrap()),
+    );
     let mut log = BufReader::new(reader).lines();
     let port = port_of(&mut log);
     while has_room(&writer) {
@@ -86,7 +77,7 @@ fn a_server_does_not_wait_for_the_reader_of_its_log() {
     assert!(log.by_ref().take(100).all(|line| line.is_ok()));
     cause_log_line(port);
     let reader = std::thread::spawn(move || log.map(Result::unwrap).collect::<Vec<_>>());
-    stop(process);
+    process.stop();
     let lines = reader.join().unwrap();
     let is_told = |line: &String| line.contains("lines of the log are missing");
     assert!(lines.iter().any(is_told), "{:?}", lines.last());
@@ -95,21 +86,21 @@ fn a_server_does_not_wait_for_the_reader_of_its_log() {
 #[test]
 fn a_server_starts_while_its_log_is_on_a_full_disk() {
     let directory = TempDir::new().unwrap();
-    let mut process = server::command(directory.path(), ANY_PORT)
-        .arg("-detached")
-        .stdout(Stdio::piped())
-        .stderr(File::create("/dev/full").unwrap())
-        .spawn()
-        .unwrap();
+    let mut process = Process::spawn(
+        server::command(directory.path(), ANY_PORT)
+            .arg("-detached")
+            .stdout(Stdio::piped())
+            .stderr(File::create("/dev/full").unwrap()),
+    );
     let mut said = String::new();
     let mut output = BufReader::new(process.stdout.take().unwrap());
     output.read_line(&mut said).unwrap();
     assert_eq!(said, "running\n");
-    stop(process);
+    process.stop();
 }
 
 fn ottla(arguments: &[&str], output: impl Into<Stdio>) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     command.args(arguments).stdin(Stdio::null()).stdout(output);
     command.stderr(Stdio::piped());
     command.spawn().unwrap().wait_with_output().unwrap()

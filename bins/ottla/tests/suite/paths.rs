@@ -9,12 +9,12 @@ use ottla_client::{
 use ottla_types::ErrorCode;
 use tempfile::TempDir;
 
-use crate::server::{self, Server};
+use crate::server::{self, Server, binary, overrides};
 
 /// A server that runs in `directory`.
 fn command(directory: &TempDir, settings: &[&str]) -> Command {
     let mut command = server::command(directory.path(), "127.0.0.1:0");
-    command.args(settings.iter().flat_map(|it| ["--override", it]));
+    command.args(overrides(settings));
     command.current_dir(directory);
     command
 }
@@ -96,7 +96,7 @@ fn a_directory_that_is_named_twice_stops_the_start() {
 
 /// The standard output of a tool that is run against `server`.
 fn run_tool(server: &Server, arguments: &[&str]) -> String {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut tool = binary();
     tool.args(arguments);
     tool.args(["--bootstrap-server", server.address()]);
     String::from_utf8(tool.output().unwrap().stdout).unwrap()

@@ -2,9 +2,10 @@
 
 use std::{fs, process::Command};
 
+use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::server::{self, Server};
+use crate::server::{self, Server, binary, overrides};
 
 /// The exit code, and a line for each finding.
 fn check(command: &Command, options: &str) -> (i32, String) {
@@ -46,7 +47,7 @@ fn each_risk_is_named_until_its_item_is_accepted() {
         server.address()
     );
     assert!(
-        Command::new(command.get_program())
+        binary()
             .args(create.split(' '))
             .output()
             .unwrap()
@@ -155,14 +156,12 @@ fn the_values_of_a_config_provider_are_compared_with_those_of_the_start() {
     fs::write(&file, "lag=30000\npassword=old").unwrap();
     let [command, start] = [(); 2].map(|()| {
         let mut command = server::command(directory.path(), "127.0.0.1:0");
-        for setting in [
+        command.args(overrides([
             "config.providers=file",
             "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
             &format!("replica.lag.time.max.ms=${{file:{}:lag}}", file.display()),
             &format!("ssl.key.password=${{file:{}:password}}", file.display()),
-        ] {
-            command.args(["--override", setting]);
-        }
+        ]));
         command
     });
     let _server = Server::spawn(start, directory);
@@ -184,7 +183,7 @@ fn the_metadata_of_a_hanging_node_is_not_taken_as_current() {
     let command = server::command(server.directory(), "127.0.0.1:0");
     let (_, text) = check(&command, "");
     assert!(!text.contains("not-checked replication"), "{text}");
-    server.signal("STOP");
+    server.signal(Signal::STOP);
     let (_, text) = check(&command, "--timeout-ms 100");
     let line = "not-checked replication: The cluster's current brokers and topics. This node's metadata log got no record";
     assert!(text.contains(line), "{text}");

@@ -13,10 +13,10 @@ use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const OTTLA: &str = env!("CARGO_BIN_EXE_ottla");
+use crate::server::{BINARY, binary};
 
 fn command(temporary: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(OTTLA);
+    let mut command = binary();
     command.arg("test-broker").args(arguments);
     command.env("TMPDIR", temporary);
     command.env("KAFKA_LISTENERS", "nonsense");
@@ -64,7 +64,7 @@ impl Running {
     /// The output of a tool that connects with the properties file of the first line.
     fn tool(&self, arguments: &[&str]) -> String {
         let file = self.first_line["client_properties_file"].as_str().unwrap();
-        let mut tool = Command::new(OTTLA);
+        let mut tool = binary();
         tool.args(arguments).args(["--command-config", file]);
         let servers = self.first_line["bootstrap_servers"].as_str().unwrap();
         let output = tool.args(["--bootstrap-server", servers]).output().unwrap();
@@ -106,7 +106,7 @@ fn the_registry_leaves_a_fault_to_the_application() {
     broker.must(&json!({"command": "drop_response", "api": "Metadata"}));
     let schema = temporary.path().join("a.avsc");
     fs::write(&schema, r#""string""#).unwrap();
-    let mut tool = Command::new(OTTLA);
+    let mut tool = binary();
     tool.args(["schemas", "register", "a-value"]).arg(schema);
     tool.args([
         "--command-config",
@@ -358,7 +358,7 @@ fn a_secure_command_gets_the_login_and_the_registries_of_all_nodes() {
             .ends_with(url)
     );
     let list = ["schemas", "list", "--command-config", &file];
-    let output = Command::new(OTTLA).args(list).output().unwrap();
+    let output = binary().args(list).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     runner.stop();
 }
@@ -366,7 +366,7 @@ fn a_secure_command_gets_the_login_and_the_registries_of_all_nodes() {
 #[test]
 fn a_command_gets_the_address_and_gives_the_exit_code() {
     let temporary = TempDir::new().unwrap();
-    let script = format!("'{OTTLA}' topics --list; exit 7");
+    let script = format!("'{BINARY}' topics --list; exit 7");
     let arguments = ["--topic=orders", "--", "sh", "-c", &script];
     let output = command(temporary.path(), &arguments).output().unwrap();
     assert!(String::from_utf8(output.stdout).unwrap().contains("orders"));

@@ -24,8 +24,10 @@ use ottla_types::ErrorCode;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::inputs::client::Connection;
-use crate::server::Server;
+use crate::{
+    inputs::client::Connection,
+    server::{Server, binary},
+};
 
 const JOURNAL: &str = "ottla.journal";
 
@@ -73,7 +75,7 @@ fn offline_properties(directory: &Path) -> String {
 
 /// Runs a tool that must succeed, and returns its standard output.
 fn run(arguments: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     let output = command.args(arguments).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
@@ -351,10 +353,7 @@ fn storage_journal_restores_and_extracts_a_journal_that_was_set_aside() {
     fs::rename(data.path().join(JOURNAL), &kept).unwrap();
     let journal = ["storage", "journal", "--file", kept.to_str().unwrap()];
 
-    let compared = Command::new(env!("CARGO_BIN_EXE_ottla"))
-        .args(journal)
-        .output()
-        .unwrap();
+    let compared = binary().args(journal).output().unwrap();
     assert_eq!(compared.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&compared.stdout).contains("missing; --restore appends them"));
     let files = run(&[

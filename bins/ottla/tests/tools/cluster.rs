@@ -1,11 +1,6 @@
 //! `metadata-quorum`, `features`, `transactions` and `metadata-shell`, and the admin client for controllers.
 
-use std::{
-    fs,
-    path::Path,
-    process::{Child, Stdio},
-    time::Duration,
-};
+use std::{fs, path::Path, process::Stdio, time::Duration};
 
 use ottla_client::{
     Admin, AlterConfig, AlterConfigKind, ClientConfig, ConfigResource, ErrorCode,
@@ -27,6 +22,7 @@ use crate::{
     health::verdict,
     server::{
         Server,
+        process::Process,
         tool::{command, finish, run},
     },
 };
@@ -37,57 +33,46 @@ fn block_on<T>(future: impl Future<Output = T> + Send) -> T {
     runtime.block_on(async { timeout(Duration::from_mins(2), future).await.unwrap() })
 }
 
-/// A node that is only a controller, in a dynamic quorum.
-struct Controller {
-    process: Child,
-    config: String,
-}
-
-impl Controller {
-    fn start(directory: &Path, id: usize, addresses: &[String], role: &str) -> Self {
-        let config = format!("{}/{id}.properties", directory.display());
-        let settings = [
-            "process.roles=controller".to_owned(),
-            format!("node.id={id}"),
-            format!("listeners=CONTROLLER://{}", addresses[id]),
-            "controller.listener.names=CONTROLLER".to_owned(),
-            format!(
-                "controller.quorum.bootstrap.servers={}",
-                addresses.join(",")
-            ),
-            format!("log.dirs={}/{id}", directory.display()),
-        ];
-        fs::write(&config, settings.join("\n")).unwrap();
-        run(
-            "",
-            &format!("storage format -t q1Sh-9_ISia_zwGINzRvyQ -c {config} {role}"),
-        )
-        .ok();
-        let mut server = command(
-            "",
-            &format!("server-start {config} --override ottla.admin.listener="),
-        );
-        server.stdout(Stdio::null()).stderr(Stdio::null());
-        Self {
-            process: server.spawn().unwrap(),
-            config,
-        }
-    }
-}
-
-impl Drop for Controller {
-    fn drop(&mut self) {
-        self.process.kill().unwrap();
-        self.process.wait().unwrap();
-    }
+/// Starts a node that is only a controller, in a dynamic quorum. Returns it with the path of its configuration.
+fn start_controller(
+    directory: &Path,
+    id: usize,
+    addresses: &[String],
+    role: &str,
+) -> (Process, String) {
+    let config = format!("{}/{id}.properties", directory.display());
+    let settings = [
+        "process.roles=controller".to_owned(),
+        format!("node.id={id}"),
+        format!("listeners=CONTROLLER://{}", addresses[id]),
+        "controller.listener.names=CONTROLLER".to_owned(),
+        format!(
+            "controller.quorum.bootstrap.servers={}",
+            addresses.join(",")
+        ),
+        format!("log.dirs={}/{id}", directory.display()),
+    ];
+    fs::write(&config, settings.join("\n")).unwrap();
+    run(
+        "",
+        &format!("storage format -t q1Sh-9_ISia_zwGINzRvyQ -c {config} {role}"),
+    )
+    .ok();
+    let mut server = command(
+        "",
+        &format!("server-start {config} --override ottla.admin.listener="),
+    );
+    server.stdout(Stdio::null()).stderr(Stdio::null());
+    (Process::spawn(&mut server), config)
 }
 
 #[test]
 fn a_controller_replaces_the_leader_of_a_dynamic_quorum() {
     let directory = TempDir::new().unwrap();
     let addresses = [(); 2].map(|()| crate::server::free_address().to_string());
-    let _first = Controller::start(directory.path(), 0, &addresses, "--standalone");
-    let second = Controller::start(directory.path(), 1, &addresses, "--no-initial-controllers");
+    let _first = start_controller(directory.path(), 0, &addresses, "--standalone");
+    let (_second, config) =
+        start_controller(directory.path(), 1, &addresses, "--no-initial-controllers");
     let quorum = |line: &str| {
         run(
             &addresses[0],
@@ -106,7 +91,7 @@ fn a_controller_replaces_the_leader_of_a_dynamic_quorum() {
             }
         }
     });
-    let add = format!("--command-config {} add-controller", second.config);
+    let add = format!("--command-config {config} add-controller");
     assert!(quorum(&add).ok().starts_with("Added controller 1 with"));
     let again = quorum(&add);
     assert!(again.err.contains("DuplicateVoterException"), "{again:?}");

@@ -30,8 +30,7 @@ struct Paused(Pid);
 
 impl Paused {
     fn new(cluster: &Cluster, node: u16) -> Self {
-        let pid = fs::read_to_string(cluster.directory().join(format!("node-{node}.pid"))).unwrap();
-        let pid = Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
+        let pid = cluster.pid(node);
         kill_process(pid, Signal::STOP).unwrap();
         Self(pid)
     }

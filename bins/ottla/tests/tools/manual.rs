@@ -1,16 +1,15 @@
 //! Runs the commands of `docs/guide/tools.md`, and compares their output with the page.
 
-use std::{path::Path, process::Command};
+use std::process::Command;
 
 use crate::{
     page::{examples, matches},
-    server::{cluster::Cluster, tool::finish},
+    server::{binary_directory, cluster::Cluster, tool::finish},
 };
 
 #[test]
 fn the_commands_of_the_manual_print_what_it_shows() {
     let cluster = Cluster::start(4);
-    let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
     let examples = examples(include_str!("../../../../docs/guide/tools.md"));
     assert!(examples.len() > 30);
     for (line, shown) in examples {
@@ -18,7 +17,7 @@ fn the_commands_of_the_manual_print_what_it_shows() {
         let mut shell = Command::new("bash");
         shell
             .args(["-c", &script])
-            .arg(binaries)
+            .arg(binary_directory())
             .current_dir(cluster.directory());
         let ran = finish(
             shell.env("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap()),

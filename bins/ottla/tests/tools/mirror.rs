@@ -5,15 +5,16 @@ use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{TcpListener, TcpStream},
     path::Path,
-    process::{Child, Stdio},
+    process::Stdio,
 };
 
 use ottla_test_wait as wait;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::server::{
     Server,
+    process::Process,
     tool::{Ran, command, finish, run},
 };
 
@@ -26,16 +27,6 @@ fn run_in(directory: &Path, line: &str) -> Ran {
             .env("LOG_DIR", directory),
         "",
     )
-}
-
-/// A process that is killed when the test ends.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ended_already = self.0.kill();
-        let _ended_already = self.0.wait();
-    }
 }
 
 #[test]
@@ -144,14 +135,8 @@ fn the_old_script_prints_a_file_that_continues_its_work() {
     write("mm2", file + "offset.storage.partitions=1");
 
     let mut mirror = command("", "mirror-maker mm2 --metrics-listener 127.0.0.1:0");
-    let mut mirror = Running(
-        mirror
-            .current_dir(directory.path())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap(),
-    );
-    let mut log = BufReader::new(mirror.0.stderr.take().unwrap())
+    let mut mirror = Process::spawn(mirror.current_dir(directory.path()).stderr(Stdio::piped()));
+    let mut log = BufReader::new(mirror.stderr.take().unwrap())
         .lines()
         .map(Result::unwrap);
     let address = |line: String| Some(line.split_once("http://")?.1.split_once('/')?.0.to_owned());
@@ -170,7 +155,7 @@ fn the_old_script_prints_a_file_that_continues_its_work() {
     let read = "console-consumer --bootstrap-server {B} --topic orders --partition 0 --offset earliest --max-messages 1";
     assert_eq!(run(to, read).ok(), "new\n");
 
-    kill_process(Pid::from_child(&mirror.0), Signal::TERM).unwrap();
+    mirror.signal(Signal::TERM);
     assert!(log.any(|line| line.contains("INFO Kafka MirrorMaker stopped.")));
-    assert_eq!(wait::for_exit(&mut mirror.0).code(), Some(0));
+    assert_eq!(wait::for_exit(&mut mirror).code(), Some(0));
 }

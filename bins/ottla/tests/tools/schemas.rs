@@ -4,7 +4,6 @@ use std::{
     fs,
     io::{BufRead, BufReader, Write},
     net::TcpListener,
-    path::Path,
     process::Command,
     thread,
 };
@@ -14,6 +13,7 @@ use serde_json::{Value, json};
 use crate::{
     page::{examples, matches},
     server::{
+        binary, binary_directory,
         cluster::Cluster,
         tool::{Ran, finish},
     },
@@ -25,20 +25,15 @@ struct Registry(Cluster, String);
 impl Registry {
     fn start() -> Self {
         let cluster = Cluster::start(1);
-        let out = cluster.control("up");
-        let url = out
-            .lines()
-            .find_map(|it| it.strip_prefix("Schema registry: "));
-        let url = url.unwrap_or_else(|| panic!("{out}")).to_owned();
+        let url = cluster.registry().to_owned();
         Self(cluster, url)
     }
 
     /// Runs a line of bash, with this node as the default.
     fn shell(&self, line: &str) -> Ran {
-        let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
         let script = format!("set -eo pipefail; PATH=$0:$PATH; {line}");
         let mut shell = Command::new("bash");
-        shell.args(["-c", &script]).arg(binaries);
+        shell.args(["-c", &script]).arg(binary_directory());
         shell.env("KAFKA_BOOTSTRAP_SERVERS", self.0.bootstrap());
         shell.env("SCHEMA_REGISTRY_URL", &self.1);
         shell.env("XDG_CONFIG_HOME", self.0.directory());
@@ -281,7 +276,7 @@ fn a_subject_is_listed_without_the_right_to_read_it() {
             .unwrap();
         }
     });
-    let mut list = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut list = binary();
     let out = finish(
         list.args(["schemas", "list", "--schema-registry", &url]),
         "",

@@ -3,10 +3,11 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
 use tempfile::TempDir;
+
+use crate::server::binary;
 
 const CLUSTER: &str = "xHrznAlKSz66dVGcdjxtfw";
 
@@ -42,7 +43,7 @@ impl Machine {
 
     /// The exit code and all output of a command with the file and the variables.
     fn storage(&self, arguments: &[&str]) -> (i32, String) {
-        let output = Command::new(env!("CARGO_BIN_EXE_ottla"))
+        let output = binary()
             .arg("storage")
             .args(arguments)
             .args(["--config", "server.properties"])

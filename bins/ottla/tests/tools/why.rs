@@ -3,17 +3,20 @@
 use std::{
     fs,
     io::{BufRead as _, BufReader},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
 
 use ottla_client::{ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig};
 use ottla_test_wait as wait;
+use rustix::process::{Signal, kill_process};
 use serde_json::Value;
 
 use crate::{
     replicas::{block_on, create, produce, tool},
     server::{
+        BINARY,
         cluster::Cluster,
+        process::Process,
         tool::{command, finish},
     },
 };
@@ -41,39 +44,20 @@ fn follow(answer: &Value, finding: usize, step: usize) -> String {
     let line = line.replace("acls --remove", "acls --remove --force");
     let script = format!("ottla() {{ \"$PROGRAM\" \"$@\"; }}; {line}");
     let mut shell = Command::new("sh");
-    shell
-        .args(["-c", &script])
-        .env("PROGRAM", env!("CARGO_BIN_EXE_ottla"));
+    shell.args(["-c", &script]).env("PROGRAM", BINARY);
     finish(&mut shell, "").ok()
 }
 
-/// A member of a group that never commits. It is killed when dropped.
-struct Member(Child);
-
-impl Member {
-    /// Returns when the member has received a record.
-    fn join(cluster: &Cluster, group: &str, topic: &str) -> Self {
-        let line = format!(
-            "console-consumer --bootstrap-server {{B}} --group {group} --topic {topic} \
-             --command-property enable.auto.commit=false"
-        );
-        let mut member = Self(
-            command(cluster.bootstrap(), &line)
-                .stdout(Stdio::piped())
-                .spawn()
-                .unwrap(),
-        );
-        let mut lines = BufReader::new(member.0.stdout.as_mut().unwrap()).lines();
-        lines.next().unwrap().unwrap();
-        member
-    }
-}
-
-impl Drop for Member {
-    fn drop(&mut self) {
-        self.0.kill().unwrap();
-        self.0.wait().unwrap();
-    }
+/// Starts a member of a group that never commits, and returns when it has received a record.
+fn join(cluster: &Cluster, group: &str, topic: &str) -> Process {
+    let line = format!(
+        "console-consumer --bootstrap-server {{B}} --group {group} --topic {topic} \
+         --command-property enable.auto.commit=false"
+    );
+    let mut member = Process::spawn(command(cluster.bootstrap(), &line).stdout(Stdio::piped()));
+    let mut lines = BufReader::new(member.stdout.as_mut().unwrap()).lines();
+    lines.next().unwrap().unwrap();
+    member
 }
 
 #[test]
@@ -170,7 +154,7 @@ fn lag_is_explained() {
     );
 
     set("stuck", 1);
-    let _member = Member::join(&cluster, "stuck", "orders");
+    let _member = join(&cluster, "stuck", "orders");
     let stalled = diagnosed(&cluster, "lag stuck --interval-ms 50", &["stalled"]);
     assert_eq!(follow(&stalled, 0, 0), "poison\n");
 
@@ -192,7 +176,7 @@ fn lag_is_explained() {
         producer.send(&record).await.unwrap().wait().await.unwrap();
     });
     set("blocked", 3);
-    let _member = Member::join(&cluster, "blocked", "orders");
+    let _member = join(&cluster, "blocked", "orders");
     let blocked = diagnosed(
         &cluster,
         "lag blocked --interval-ms 50",
@@ -225,14 +209,7 @@ fn under_replication_is_explained() {
     .ok();
     diagnosed(&cluster, QUESTION, &[]);
 
-    let pid = fs::read_to_string(cluster.directory().join("node-3.pid")).unwrap();
-    assert!(
-        Command::new("kill")
-            .arg(pid.trim())
-            .status()
-            .unwrap()
-            .success()
-    );
+    kill_process(cluster.pid(3), Signal::TERM).unwrap();
     let down = diagnosed(&cluster, QUESTION, &["no-leader", "broker-down"]);
     assert!(follow(&down, 0, 0).contains("single"));
     assert!(follow(&down, 1, 0).contains("copied"));

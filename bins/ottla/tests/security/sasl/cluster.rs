@@ -2,7 +2,6 @@
 
 use std::{
     fs,
-    io::Write as _,
     path::Path,
     process::{Command, Stdio},
     thread,
@@ -13,7 +12,10 @@ use ottla_test_wait as wait;
 use tempfile::TempDir;
 
 use super::{PACKAGE, peer::Peer};
-use crate::{audit::assert_no_debug_formatting, server::Server};
+use crate::{
+    audit::assert_no_debug_formatting,
+    server::{Server, binary, tool::finish},
+};
 
 /// Controllers use PLAIN, and brokers SCRAM with the credentials that `storage format` has seeded.
 const JAAS: &str = "
@@ -25,7 +27,7 @@ KafkaClient { ~.scram.ScramLoginModule required username=admin password=crayon; 
 ";
 
 fn ottla(directory: &Path, line: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     command.args(line.split(' ')).current_dir(directory);
     command.env("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas.conf");
     command
@@ -37,16 +39,7 @@ fn ottla(directory: &Path, line: &str) -> Command {
 
 /// The output of a command that must succeed.
 fn run(directory: &Path, line: &str, input: &str) -> String {
-    let mut process = ottla(directory, line).spawn().unwrap();
-    process
-        .stdin
-        .take()
-        .unwrap()
-        .write_all(input.as_bytes())
-        .unwrap();
-    let output = process.wait_with_output().unwrap();
-    assert!(output.status.success(), "{line}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
+    finish(&mut ottla(directory, line), input).ok()
 }
 
 fn start(id: usize, controllers: &[String]) -> Server {

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{PACKAGE, peer::Peer};
 use crate::{
-    server::{self, Server},
+    server::{self, Server, binary},
     shell::{run, write},
 };
 
@@ -18,7 +18,7 @@ const JAAS: &str = "listener.name.new.plain.sasl.jaas.config";
 /// Starts a server that advertises all of its listeners.
 fn start(directory: TempDir) -> Server {
     let fixed = server::command(directory.path(), "127.0.0.1:0");
-    let mut command = std::process::Command::new(fixed.get_program());
+    let mut command = binary();
     command.arg("server-start");
     let arguments = fixed.get_args().filter_map(|it| it.to_str());
     for setting in arguments.filter(|it| it.contains('=') && !it.starts_with("advertised")) {

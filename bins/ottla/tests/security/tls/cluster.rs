@@ -7,40 +7,12 @@ use ottla_config::Properties;
 use tempfile::TempDir;
 
 use super::{block_on, plain, refusal};
-
-/// A cluster that is stopped when the test ends, however it does.
-struct Cluster(TempDir);
-
-impl Cluster {
-    fn run(&self, arguments: &[&str]) -> String {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
-        output(
-            command
-                .arg("cluster")
-                .args(arguments)
-                .arg("--dir")
-                .arg(self.0.path()),
-        )
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        self.run(&["down"]);
-    }
-}
-
-fn output(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
+use crate::server::{BINARY, cluster::Cluster, tool::finish};
 
 #[test]
 fn a_secure_cluster_replicates_and_keeps_its_secrets_private() {
-    let cluster = Cluster(TempDir::with_prefix("it's secure").unwrap());
-    let directory = cluster.0.path();
-    let out = cluster.run(&["up", "--secure", "--port", "0"]);
+    let cluster = Cluster::up_in(TempDir::with_prefix("it's secure").unwrap(), "--secure");
+    let (directory, out) = (cluster.directory(), cluster.up_output().to_owned());
     let mode = |file: &str| {
         fs::metadata(directory.join(file))
             .unwrap()
@@ -62,7 +34,7 @@ fn a_secure_cluster_replicates_and_keeps_its_secrets_private() {
         .find_map(|line| line.strip_prefix("  ottla "))
         .unwrap();
     let script = format!("\"$0\" {example}");
-    let created = output(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_ottla")]));
+    let created = finish(Command::new("sh").args(["-c", &script, BINARY]), "").ok();
     assert_eq!(created, "Created topic hello.\n");
 
     let address = out.lines().next().unwrap().rsplit(' ').next().unwrap();
@@ -87,10 +59,10 @@ fn a_secure_cluster_replicates_and_keeps_its_secrets_private() {
 
     assert!(
         cluster
-            .run(&["restart", "2"])
+            .control("restart 2")
             .starts_with("Node 2 runs at localhost:")
     );
-    let status = cluster.run(&["status"]);
+    let status = cluster.control("status");
     assert_eq!(status.matches(" runs").count(), 3, "{status}");
 
     let password = properties

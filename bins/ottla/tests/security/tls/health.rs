@@ -3,6 +3,7 @@
 use ottla_client::admin::health::{Answer, Check, Health, Monitor, Status};
 
 use super::*;
+use crate::server::binary;
 
 fn check(connector: Connector) -> Health {
     block_on(Monitor::new(&Admin::new(connector)).check())
@@ -55,7 +56,7 @@ fn what_the_acls_hide_does_not_pass_for_healthy() {
         )
     };
     let administer = |line: &str| {
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"));
+        let mut command = binary();
         let ran = command
             .args(line.split(' '))
             .args(["--bootstrap-server", server.address()])
@@ -107,7 +108,7 @@ fn the_report_on_tiered_storage_names_only_topics_that_the_user_may_describe() {
         ],
     );
     let administer = |line: &str| {
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ottla"));
+        let mut command = binary();
         command
             .args(line.split(' '))
             .args(["--bootstrap-server", server.address()]);

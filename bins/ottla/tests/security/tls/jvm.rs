@@ -5,7 +5,7 @@ use std::{fs, process::Command};
 use tempfile::TempDir;
 
 use super::tls_address;
-use crate::server::{Server, command};
+use crate::server::{Server, binary, command, overrides};
 
 const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/tls/tests/stores");
 const REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation=true";
@@ -28,9 +28,7 @@ fn server(directory: &TempDir) -> Command {
         "ssl.client.auth=required".to_owned(),
     ];
     let mut command = command(&directory.path().join("data"), "127.0.0.1:0");
-    for setting in settings.into_iter().chain(key_store()) {
-        command.arg("--override").arg(setting);
-    }
+    command.args(overrides(settings.into_iter().chain(key_store())));
     command
 }
 
@@ -51,7 +49,7 @@ fn the_trust_store_of_the_jvm_is_the_default() {
     let server = Server::spawn(command, directory);
     let address = tls_address(&server);
     let list = |variables: &[(&str, &str)]| {
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_ottla"));
+        let mut tool = binary();
         tool.args([
             "topics",
             "--list",

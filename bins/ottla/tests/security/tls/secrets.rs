@@ -10,7 +10,7 @@ use ottla_client::{
 use tempfile::TempDir;
 
 use super::{Pki, YEAR, block_on, connector};
-use crate::server::{Server, command};
+use crate::server::{Server, command, overrides};
 
 /// A part of every password in this test.
 const SECRET: &str = "hunter2";
@@ -37,9 +37,7 @@ fn start(pki: &Pki) -> (Server, String) {
     let directory = TempDir::new().unwrap();
     let mut command = command(directory.path(), "127.0.0.1:0");
     command.env("KAFKA_LOG4J_ROOT_LOGLEVEL", "TRACE");
-    for setting in pki.server_settings("SASL_SSL", &settings) {
-        command.arg("--override").arg(setting);
-    }
+    command.args(overrides(pki.server_settings("SASL_SSL", &settings)));
     (
         Server::spawn(command, directory),
         key.nth(2).unwrap().to_owned(),

@@ -1,13 +1,11 @@
 //! The positions that a release's mirror has stored.
 
-use std::{
-    fs,
-    process::{Child, Command, Stdio},
-};
+use std::{fs, process::Stdio};
 
 use tempfile::NamedTempFile;
 
 use super::{Server, fixtures, run};
+use crate::server::{binary, process::Process};
 
 /// The source topic, its copy, and the mirror's internal topics.
 pub(super) const TOPICS: [&str; 5] = [
@@ -18,23 +16,13 @@ pub(super) const TOPICS: [&str; 5] = [
     "mm2-offsets.east.internal",
 ];
 
-/// A process that is killed when the test ends.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ended_already = self.0.kill();
-        let _ended_already = self.0.wait();
-    }
-}
-
 /// Checks that a mirror appends a new record right after the ten that the release has copied.
 pub(super) fn check_resumes(server: &Server) {
     check_copies(server, 10);
 
     let file = NamedTempFile::new().unwrap();
     fs::write(&file, "value-10\n").unwrap();
-    let mut producer = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut producer = binary();
     producer.args([
         "console-producer",
         "--topic",
@@ -47,13 +35,13 @@ pub(super) fn check_resumes(server: &Server) {
 
     let settings = fs::read_to_string(fixtures().join("mirror.properties")).unwrap();
     fs::write(&file, settings.replace("ADDRESS", server.address())).unwrap();
-    let mut mirror = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut mirror = binary();
     mirror.arg("mirror-maker").arg(file.path());
     mirror
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null());
-    let _mirror = Running(mirror.spawn().unwrap());
+    let _mirror = Process::spawn(&mut mirror);
     check_copies(server, 11);
 }
 

@@ -1,6 +1,6 @@
 //! The `recovery` archives: compacted logs with empty batches, a deleted topic, scan results, restore points and a link.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use ottla_test_wait as wait;
 use serde_json::{Value, json};
@@ -11,6 +11,7 @@ use super::{
     features::{bucket_url, check_prints, tool},
     last_stable_offset, list_offset, start_with, unpack,
 };
+use crate::server::binary;
 
 const ARCHIVES: [&str; 2] = ["f140516-recovery-stopped", "f140516-recovery-killed"];
 
@@ -56,7 +57,7 @@ fn empty_batches(server: &Server, topic: &str) -> Vec<i64> {
 
 /// The JSON of a tool whose exit code also reports findings.
 fn report(server: &Server, line: &str) -> Value {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut command = binary();
     command.args(line.split(' '));
     command.args(["--output=json", "--bootstrap-server", server.address()]);
     let output = command.output().unwrap();

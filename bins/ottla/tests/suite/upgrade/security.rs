@@ -1,11 +1,12 @@
 //! SCRAM users, ACLs, quotas and delegation tokens that a release has stored.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use serde_json::Value;
 use tempfile::{NamedTempFile, TempDir};
 
 use super::{Server, fixtures, run, start_with};
+use crate::server::binary;
 
 const LISTENERS: &str =
     "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
@@ -36,7 +37,7 @@ fn visible_topics(address: &str, mechanism: &str, login: &str) -> Option<String>
          sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required {login};\n"
     );
     fs::write(&config, properties).unwrap();
-    let mut topics = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut topics = binary();
     topics.args(["topics", "--list", "--topic", "orders|payments|trimmed"]);
     topics.args(["--bootstrap-server", address, "--command-config"]);
     let output = topics.arg(config.path()).output().unwrap();

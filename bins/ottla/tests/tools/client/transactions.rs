@@ -7,6 +7,7 @@ use ottla_client::{
     ProducerConfig, TopicPartition, TransactionConfig,
     TransactionErrorKind::{Abortable, Fatal, InvalidState, Retriable},
 };
+use rustix::process::Signal;
 
 use super::{
     POLL, block_on, client, create, processor::repeat, produce, read_until, reader, record, server,
@@ -118,12 +119,12 @@ fn a_commit_without_a_response_cannot_be_aborted() {
             };
             let producer = initialized(&client, config, name).await;
             begin_with(&producer, name, "in doubt").await;
-            server.signal("STOP");
+            server.signal(Signal::STOP);
             let error = producer.commit_transaction().await.unwrap_err();
             assert_eq!((error.kind, error.is_outcome_unknown), (Retriable, true));
             let refused = producer.abort_transaction().await.unwrap_err();
             assert_eq!(refused.kind, InvalidState);
-            server.signal("CONT");
+            server.signal(Signal::CONT);
             repeat(|| producer.commit_transaction()).await.unwrap();
             begin_with(&producer, name, "end").await;
             repeat(|| producer.commit_transaction()).await.unwrap();

@@ -81,12 +81,8 @@ impl Site {
             bucket.display()
         );
         let cluster = Cluster::up_with(&format!("--nodes {nodes} --tiered"), &settings);
-        let out = cluster.control("up");
-        let registry = out
-            .lines()
-            .find_map(|it| it.strip_prefix("Schema registry: "));
         Self {
-            registry: registry.unwrap().to_owned(),
+            registry: cluster.registry().to_owned(),
             bucket: bucket.to_owned(),
             cluster,
         }

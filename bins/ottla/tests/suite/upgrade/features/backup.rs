@@ -1,6 +1,6 @@
 //! `ottla restore` from the bucket of a release.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -9,6 +9,7 @@ use super::{
     EARLIEST, LATEST, bucket_url, check_settings, check_topics, dead_letters, list_offset, schemas,
     start, tool, unpack,
 };
+use crate::server::binary;
 
 #[test]
 fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
@@ -17,7 +18,7 @@ fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
     let (server, registry) = start(target);
 
     let bucket = bucket_url(source.path());
-    let mut restore = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut restore = binary();
     restore.args(["restore", "--execute", "--output=json", "--bucket", &bucket]);
     let output = restore
         .args(["--bootstrap-server", server.address()])

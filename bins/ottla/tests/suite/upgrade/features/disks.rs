@@ -1,9 +1,9 @@
 //! `ottla.replicas` and `ottla.directories` of a release. They have an effect only when data is missing.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use super::{LOG_DIRECTORIES, start, unpack};
-use crate::upgrade::offline_properties;
+use crate::{server::binary, upgrade::offline_properties};
 
 #[test]
 fn the_replica_list_of_5b66f9c_reveals_a_deleted_partition() {
@@ -32,7 +32,7 @@ fn the_directory_history_of_5b66f9c_reveals_a_missing_log_directory() {
     let config = home.path().join("server.properties");
     fs::write(&config, offline_properties(&first)).unwrap();
 
-    let mut info = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    let mut info = binary();
     info.args(["storage", "info", "--config"]).arg(config);
     let output = info.output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
