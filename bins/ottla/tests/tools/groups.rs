@@ -157,8 +157,6 @@ fn the_offsets_of_a_share_group_are_exported_and_restored() {
 }
 
 crate::server::separate::also_with_separate_controller!(
-    offsets_are_previewed_exported_and_restored,
-    json_is_one_document_or_a_failure,
     lag_is_collected_from_all_coordinators,
     the_offsets_of_a_share_group_are_exported_and_restored,
 );

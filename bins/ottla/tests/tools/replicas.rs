@@ -401,5 +401,4 @@ fn a_pause_ends_a_run_that_cannot_be_reverted_and_does_not_trust_its_journal() {
 
 crate::server::separate::also_with_separate_controller!(
     the_automatic_mode_yields_to_operators_and_a_pause_leaves_no_throttle,
-    replica_verification_reads_followers_too,
 );

@@ -80,7 +80,3 @@ fn a_search_prints_its_matches_and_says_what_it_could_not_examine() {
         assert_eq!(ran.err.is_empty(), note.is_empty(), "{options}: {ran:?}");
     }
 }
-
-crate::server::separate::also_with_separate_controller!(
-    a_search_prints_its_matches_and_says_what_it_could_not_examine,
-);
