@@ -1,16 +1,23 @@
 # shellcheck shell=bash
-# The driver of .ci/run and .ci/long. A script declares its steps with `step`, and then calls `run_steps "$@"`.
+# The driver of .ci/run, .ci/long and .ci/release. A script declares its steps with `step`, and then calls `run_steps "$@"`.
 
 names=()
-declare -A limits commands prerequisites results
-summary=()
-signals=0
+declare -A limits commands prerequisites kinds results
+signals=0 niceness=0 extra_minutes=0 background_pid=''
+needs='' when=always budget=0 passes=''
 
-# step NAME MINUTES COMMAND...: declares a step. The command may be a function. `needs=NAME step ...` names an earlier step to run first.
+# step NAME MINUTES COMMAND...: declares a step with a time limit. The command may be a function.
+# The variable `needs` names earlier steps to run first. The variable `when` says what a run without arguments does with the step:
+#   always      It runs.
+#   background  It runs at the lowest priority, beside the later steps of other kinds, which must not need it.
+#   rotating    It runs with some seeds if the script has a budget, and otherwise always.
+#   release     It runs only in .ci/release.
+#   needed      It runs only if another step needs it.
 step() {
   names+=("$1")
   limits[$1]=$2
-  prerequisites[$1]=${needs:-}
+  prerequisites[$1]=$needs
+  kinds[$1]=$when
   commands[$1]=$(printf '%q ' "${@:3}")
 }
 
@@ -45,47 +52,128 @@ end_processes() {
 run_limited() {
   # Job control gives it a process group, and keeps Bash from making it ignore SIGINT.
   set -m
-  timeout --kill-after=30s "$1m" bash -euo pipefail -c "$(declare -f); $2" </dev/null &
+  nice -n "$niceness" timeout --kill-after=30s "$1m" \
+    bash -euo pipefail -c "$(declare -f); trap 'times >\"\$1\"' EXIT; $2" step "$clock" </dev/null &
   group=$!
   set +m
   wait "$group"
 }
 
-# Runs a step after its prerequisite, unless it has run already.
-run_step() {
-  local name=$1 needed=${prerequisites[$1]} status=0 result=passed wall=0 user=0 system=0 TIMEFORMAT='%0R %0U %0S'
-  [ -z "${results[$name]:-}" ] || return 0
-  [ -z "$needed" ] || run_step "$needed"
-  if ((signals > 0)); then
-    result="FAILED: not run, after an interrupt"
-  elif [ -n "$needed" ] && [ "${results[$needed]}" != passed ]; then
-    result="FAILED: not run, since $needed has failed"
-  else
-    echo "==> $name (limit ${limits[$name]} min)"
-    { time run_limited "${limits[$name]}" "${commands[$name]}" 2>&3 3>&- || status=$?; } 3>&2 2>"$clock"
-    end_processes
-    read -r wall user system < <(tail -n 1 "$clock")
-    if ((signals > 0)); then
-      result="FAILED: interrupted"
-    elif ((status != 0 && wall + 1 >= limits[$name] * 60)); then
-      result="FAILED: did not end within ${limits[$name]} min"
-    elif ((status != 0)); then
-      result="FAILED: exit code $status"
-    fi
-  fi
-  results[$name]=$result
-  summary+=("$(printf '%-42s %5d s %5d s CPU  %s' "$name" "$wall" $((user + system)) "$result")")
-  ((signals > 0)) || echo "<== ${summary[-1]}"
-  [ "$result" = passed ] || failed+=("$name")
+# Prints the commit, the uncommitted changes, and a checksum of the files' times, which reveals an edit that was undone.
+tree_state() {
+  git rev-parse HEAD
+  git status --porcelain --untracked-files=normal
+  git ls-files -z | xargs -0 stat --format=%y -- | cksum
 }
 
-# Runs the named steps, or all. `fuzz` selects the step of that name, or else all steps named `fuzz-*`.
-run_steps() {
-  local chosen=() failed=() name word count script=.ci/${0##*/}
-  local usage="usage: ${SEED:+[SEED=N] }$script [--list | STEP...]"
+# Whether the script keeps its results, and the working tree differs from that at its start.
+tree_has_changed() {
+  [ -n "$passes" ] && [ "$(tree_state)" != "$initial_tree" ]
+}
+
+# record NAME SECONDS CPU_SECONDS RESULT: adds the result of a step to the file of this run.
+record() {
+  results[$1]=$4
+  printf '%s\t%s\t%s\t%s\t%s\n' "${suite:?}" "$@" >>"$run_record"
+}
+
+# Runs a step after its prerequisites, unless this run has its result already.
+run_step() {
+  local name=$1 limit=$((limits[$1] + extra_minutes)) needed missing='' status=0 result=passed start wall=0 cpu=0
+  [ -z "${results[$name]:-}" ] || return 0
+  for needed in ${prerequisites[$name]}; do
+    run_step "$needed"
+    [ "${results[$needed]}" = passed ] || missing=$needed
+  done
+  if ((signals > 0)); then
+    result="FAILED: not run, after an interrupt"
+  elif [ -n "$missing" ]; then
+    result="FAILED: not run, since $missing has failed"
+  elif tree_has_changed; then
+    result="FAILED: not run, since the working tree has changed"
+  else
+    echo "==> $name (limit $limit min)"
+    [ -z "$passes" ] || rm -f "$passes/$name"
+    : >"$clock"
+    start=$SECONDS
+    run_limited "$limit" "${commands[$name]}" || status=$?
+    wall=$((SECONDS - start))
+    end_processes
+    cpu=$(awk -F '[ms]' '{ sum += ($1 + $3) * 60 + $2 + $4 } END { printf "%d", sum }' "$clock")
+    if ((signals > 0)); then
+      result="FAILED: interrupted"
+    elif ((status != 0 && wall + 1 >= limit * 60)); then
+      result="FAILED: did not end within $limit min"
+    elif ((status != 0)); then
+      result="FAILED: exit code $status"
+    elif tree_has_changed; then
+      git status --short
+      result="FAILED: the working tree has changed"
+    elif [ -n "$passes" ]; then
+      touch "$passes/$name"
+    fi
+  fi
+  record "$name" "$wall" "$cpu" "$result"
+  ((signals > 0)) || echo "<== $name: $result ($wall s, $cpu s CPU)"
+}
+
+# Counts a signal, and passes it on to the background steps.
+interrupt() {
+  signals=$((signals + 1))
+  [ -z "$background_pid" ] || kill -TERM "$background_pid" 2>/dev/null || true
+}
+
+# Runs all background steps in turn. Their limits are longer, since the other steps may leave them no processor time.
+run_background() {
+  local name niceness=19 extra_minutes=30 clock=$clock-background
+  trap interrupt HUP INT TERM
+  for name in "${names[@]}"; do
+    [ "${kinds[$name]}" != background ] || run_step "$name"
+  done
+}
+
+start_background() {
+  echo "==> The background steps start, and write to $run_record.log"
+  set -m
+  run_background >"$run_record.log" 2>&1 </dev/null &
+  background_pid=$!
+  set +m
+}
+
+# Waits for the background steps, and prints their output. `summarize` reports a step that has left no result.
+join_background() {
+  echo "==> Waiting for the background steps"
+  while kill -0 "$background_pid" 2>/dev/null; do
+    wait "$background_pid" || true
+  done
+  background_pid=''
+  cat "$run_record.log"
+}
+
+# Passes the declared steps to a command of times.py.
+plan() {
+  local name
+  for name in "${names[@]}"; do
+    echo "$name ${kinds[$name]} ${limits[$name]} ${prerequisites[$name]}"
+  done | python3 .ci/times.py "$1" "$suite" "${selection:?}" "$budget" "${SEED:-0}"
+}
+
+# Prints the expected time of a step and its prerequisites, without those that have run.
+pending_seconds() {
+  local needed sum=0
+  [ -n "${results[$1]:-}" ] || sum=${expected[$1]}
+  for needed in ${prerequisites[$1]}; do
+    sum=$((sum + $(pending_seconds "$needed")))
+  done
+  echo "$sum"
+}
+
+# Adds the steps that the arguments name to `chosen`. `fuzz` selects the step of that name, or else all steps named `fuzz-*`.
+parse_arguments() {
+  local name word count usage="usage: ${SEED:+[SEED=N] }$script [--list | --plan | STEP...]"
   for word; do
     case $word in
-      --list) printf '%s\n' "${names[@]}" && exit ;;
+      --list | --plan) plan "${word#--}"; exit ;;
       -h | --help) echo "$usage" && exit ;;
       -*) echo "$usage" >&2 && exit 2 ;;
     esac
@@ -94,22 +182,87 @@ run_steps() {
       if [[ $name == "$word" || ($name == "$word"-* && -z ${limits[$word]:-}) ]]; then chosen+=("$name"); fi
     done
     if ((${#chosen[@]} == count)); then
-      echo "$script has no step '$word'; see .ci/run --list and .ci/long --list" >&2
+      echo "$script has no step '$word'; see --list of .ci/run, .ci/long and .ci/release" >&2
       exit 2
     fi
   done
-  (($# > 0)) || chosen=("${names[@]}")
-  clock=$(mktemp)
-  trap 'rm -f "$clock"' EXIT
-  trap 'signals=$((signals + 1))' HUP INT TERM
-  [ -z "${SEED:-}" ] || echo "SEED=$SEED"
+}
+
+# Refuses uncommitted changes, whose results would be attributed to the commit.
+prepare_passes() {
+  local changes
+  changes=$(git status --porcelain --untracked-files=normal)
+  if [ -n "$changes" ]; then
+    printf '%s\n' "$changes" "$script keeps its results by commit. Commit these changes, or run single steps with .ci/long STEP." >&2
+    exit 2
+  fi
+  initial_tree=$(tree_state)
+  mkdir -p "$passes"
+}
+
+# Prints the results, and exits with 1 if a step has failed.
+summarize() {
+  local name result passed=0 failed=() deferred=()
   for name in "${chosen[@]}"; do
-    run_step "$name"
+    grep -qF $'\t'"$name"$'\t' "$run_record" || record "$name" 0 0 "FAILED: no result"
   done
-  printf '%s\n' "" "${summary[@]}" "" "Total: $((SECONDS / 60)) min $((SECONDS % 60)) s"
-  echo "steps: $((${#summary[@]} - ${#failed[@]})) passed, ${#failed[@]} failed"
+  while IFS=$'\t' read -r _ name _ _ result; do
+    case $result in
+      passed*) passed=$((passed + 1)) ;;
+      deferred*) deferred+=("$name") ;;
+      *) failed+=("$name") ;;
+    esac
+  done <"$run_record"
+  echo
+  awk -F '\t' '{ printf "%-42s %5d s %5d s CPU  %s\n", $2, $3, $4, $5 }' "$run_record"
+  printf '%s\n' "" "Total: $((SECONDS / 60)) min $((SECONDS % 60)) s. The times are in $run_record"
+  ((budget == 0 || SECONDS <= budget * 60)) || echo "The run has exceeded the budget of $budget min."
+  ((${#deferred[@]} == 0)) || echo "Run the deferred steps with: ${SEED:+SEED=$SEED }$script ${deferred[*]}"
+  echo "steps: $passed passed, ${#failed[@]} failed${deferred[0]:+, ${#deferred[@]} deferred}"
   if ((${#failed[@]} > 0)); then
     echo "Repeat with: ${SEED:+SEED=$SEED }$script ${failed[*]}"
     exit 1
   fi
+}
+
+# Runs the named steps one after another, or else the script's own. It reads these variables:
+#   suite      The name of the declared steps in times.tsv.
+#   selection  The values of `when` that the script's own steps have.
+#   budget     The minutes that a run should take, or 0. A rotating step that is expected to end later is deferred.
+#   passes     A directory with a file for each step that has passed and need not run again, or empty.
+run_steps() {
+  local chosen=() name seconds planned script=.ci/${0##*/}
+  local -A expected
+  parse_arguments "$@"
+  if (($# == 0)); then
+    planned=$(plan select)
+    while read -r name seconds; do
+      [ "${kinds[$name]}" = needed ] || chosen+=("$name")
+      expected[$name]=$seconds
+    done <<<"$planned"
+  fi
+  [ -z "$passes" ] || prepare_passes
+  mkdir -p target/ci
+  run_record=target/ci/${0##*/}-$(date -u +%Y%m%dT%H%M%S)-$$.tsv
+  : >"$run_record"
+  clock=$(mktemp)
+  trap 'rm -f "$clock" "$clock-background"' EXIT
+  trap interrupt HUP INT TERM
+  [ -z "${SEED:-}" ] || echo "SEED=$SEED"
+  for name in "${chosen[@]}"; do
+    if [ -n "${results[$name]:-}" ]; then
+      continue
+    elif [[ -n $passes && -e $passes/$name && " ${prerequisites[*]} " != *" $name "* ]]; then
+      # An earlier pass does not count for a prerequisite, since its files may be gone, or be those of another commit.
+      record "$name" 0 0 "passed earlier"
+    elif (($# == 0)) && [ "${kinds[$name]}" = background ]; then
+      [ -n "$background_pid" ] || start_background
+    elif (($# == 0 && budget > 0)) && [ "${kinds[$name]}" = rotating ] && ((SECONDS + $(pending_seconds "$name") > budget * 60)); then
+      record "$name" 0 0 "deferred: no time is left"
+    else
+      run_step "$name"
+    fi
+  done
+  [ -z "$background_pid" ] || join_background
+  summarize
 }

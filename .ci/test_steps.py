@@ -1,0 +1,147 @@
+"""Tests copies of the scripts in a temporary repository, mostly with fake steps."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from times import read_rows
+
+CI = Path(__file__).resolve().parent
+ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "SEED" and not name.startswith("GIT_")}
+# A fake step notes that it has run, and then runs the commands that a test has given it.
+FAKE_STEPS = """
+fake() { echo "$1" >>target/ran; if [ -e "target/$1.sh" ]; then source "target/$1.sh"; fi; true; }
+when=needed step build 60 fake build
+step crash 10 fake crash
+for name in a b c; do when=rotating needs=build step "$name" 30 fake "$name"; done
+when=release step package 1 fake package
+"""
+FAKE_RUN = """#!/usr/bin/env bash
+set -euo pipefail
+source .ci/steps.sh
+source .ci/slow.sh
+when=background step lint 1 fake lint
+step tests 1 fake tests
+suite=quick selection="always background" budget=35 run_steps "$@"
+"""
+RELEASE = ["build", "a", "b", "c", "package"]
+
+
+class Driver(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.root)
+        shutil.copytree(CI, self.root / ".ci")
+        self.write(".ci/slow.sh", FAKE_STEPS)
+        self.write(".ci/run", FAKE_RUN)
+        self.write(".ci/times.tsv", "")
+        self.write(".gitignore", "/target\n")
+        self.shell("mkdir target && mkfifo target/pipe && git init && git add .")
+        self.commit()
+
+    def write(self, path: str, text: str) -> None:
+        (self.root / path).write_text(text)
+
+    def shell(self, line: str, status: int = 0) -> str:
+        done = subprocess.run(["bash", "-c", line], cwd=self.root, env=ENVIRONMENT, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout
+
+    def commit(self) -> None:
+        self.shell("git -c user.name=test -c user.email=test@example.com commit --no-gpg-sign --allow-empty -m test")
+
+    def ran(self, line: str, status: int = 0) -> list[str]:
+        self.write("target/ran", "")
+        self.shell(line, status)
+        return (self.root / "target/ran").read_text().split()
+
+    def test_a_release_resumes_with_the_failed_step_and_its_build(self) -> None:
+        self.write("target/b.sh", "false")
+        self.assertEqual(self.ran(".ci/release", 1), RELEASE)
+        self.write("target/b.sh", "")
+        self.assertEqual(self.ran(".ci/release"), ["build", "b"])
+        self.assertEqual(self.ran(".ci/release"), [])
+
+    def test_a_pass_counts_only_for_its_commit_and_seed(self) -> None:
+        self.assertEqual(self.ran("SEED=1 .ci/release"), RELEASE)
+        self.assertEqual(self.ran("SEED=2 .ci/release"), RELEASE)
+        self.commit()
+        self.assertEqual(self.ran("SEED=2 .ci/release"), RELEASE)
+
+    def test_an_earlier_build_is_not_trusted(self) -> None:
+        self.shell(".ci/release a")
+        self.write("target/build.sh", "false")
+        self.assertEqual(self.ran(".ci/release build b", 1), ["build"])
+
+    def test_a_release_refuses_uncommitted_changes(self) -> None:
+        self.shell(".ci/release")
+        self.shell("touch new && .ci/release", 2)
+        self.shell("rm new && echo >>.gitignore && .ci/release", 2)
+
+    def test_an_edit_during_a_step_fails_it_even_if_it_is_undone(self) -> None:
+        self.write("target/b.sh", "echo >>.gitignore; git checkout .gitignore; touch -d 2001-01-01 .gitignore")
+        self.assertEqual(self.ran(".ci/release", 1), ["build", "a", "b"])
+        self.write("target/b.sh", "")
+        self.assertEqual(self.ran(".ci/release"), ["build", "b", "c", "package"])
+
+    def test_consecutive_seeds_cover_the_rotation_and_count_its_builds(self) -> None:
+        self.assertEqual(self.ran("SEED=2 .ci/long"), ["crash", "build", "a", "b"])
+        self.assertEqual(self.ran("SEED=3 .ci/long"), ["crash", "build", "c"])
+        self.assertEqual(self.ran("SEED=3 .ci/long a package"), ["build", "a", "package"])
+
+    def test_a_late_run_defers_only_rotating_steps(self) -> None:
+        late = "SEED=3 bash -c 'SECONDS=9000; source .ci/long' long"
+        self.assertEqual(self.ran(late), ["crash"])
+        self.assertIn("1 passed, 0 failed, 1 deferred", self.shell(late))
+
+    def test_background_steps_overlap_the_later_ones(self) -> None:
+        self.write("target/lint.sh", "echo met >target/pipe")
+        self.write("target/tests.sh", "grep met target/pipe")
+        self.assertIn("3 passed, 0 failed", self.shell(".ci/run"))
+
+    def test_a_background_step_fails_the_run(self) -> None:
+        self.write("target/lint.sh", "echo finding; false")
+        self.assertRegex(self.shell(".ci/run", 1), "(?s)finding.*Repeat with: .ci/run lint\n")
+
+    def test_an_interrupt_ends_a_background_step(self) -> None:
+        self.write("target/lint.sh", "exec tail -f .gitignore >target/pipe")
+        run = subprocess.Popen([".ci/run"], cwd=self.root, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True)
+        with run, (self.root / "target/pipe").open() as pipe:
+            pipe.readline()
+            run.send_signal(signal.SIGTERM)
+            self.assertRegex(run.communicate()[0], "lint .*FAILED: interrupted")
+            self.assertEqual((pipe.read(), run.returncode), ("", 1))
+
+    def test_only_passed_steps_are_recorded_with_their_longest_time(self) -> None:
+        self.write(".ci/times.tsv", "slow\tbuild\t7\t-\t-\n")
+        self.write("target/b.sh", "false")
+        self.shell(".ci/long a b", 1)
+        self.write("target/first.tsv", "slow\tbuild\t4000\t5000\tpassed\nslow\tc\t0\t0\tpassed earlier\n")
+        self.shell(".ci/times.py record target/first.tsv target/ci/long-*.tsv")
+        a, build = read_rows(self.root / ".ci/times.tsv")
+        self.assertEqual((a[:3], build), (["slow", "a", "-"], ["slow", "build", "7", "4000", "5000"]))
+        self.assertRegex(self.shell(".ci/long --plan"), "build +4000 s +measured")
+
+    def test_the_real_steps_have_budgets_that_add_up(self) -> None:
+        shutil.copytree(CI, self.root / ".ci", dirs_exist_ok=True)
+        for name in ("interop", "fuzz"):
+            (self.root / name).symlink_to(CI.parent / name)
+        budgets = [row[:3] for row in read_rows(CI / "times.tsv") if row[2] != "-"]
+        self.write(".ci/times.tsv", "".join("\t".join(row) + "\t-\t-\n" for row in budgets))
+        suites = {"run": "quick", "long": "slow", "release": "slow"}
+        listed = {(suite, name) for script, suite in suites.items() for name in self.shell(f".ci/{script} --list").split()}
+        self.assertEqual(listed, {(suite, name) for suite, name, _ in budgets}, "each step needs a budget in .ci/times.tsv")
+        for script, budget in (("run", 35), ("long", 150)):
+            minutes = re.findall(r"([\d.]+) min", self.shell(f".ci/{script} --plan"))
+            self.assertLessEqual(max(map(float, minutes)), budget)
+
+
+if __name__ == "__main__":
+    unittest.main()
