@@ -22,6 +22,8 @@ mod testing;
 
 use std::fmt::Display;
 
+use ottla_types::text::utc;
+
 pub use archive::BackupId;
 pub use job::{Job, ListedTopic, Outcome, OutcomeMark};
 
@@ -45,12 +47,6 @@ impl<T, E: Display> Context<T> for Result<T, E> {
     fn context(self, action: impl Display) -> Result<T, Error> {
         self.map_err(|error| Error(format!("Cannot {action}: {error}")))
     }
-}
-
-/// A time for messages, in UTC.
-fn utc(millis: i64) -> String {
-    jiff::Timestamp::from_millisecond(millis)
-        .map_or_else(|_| millis.to_string(), |it| it.to_string())
 }
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `backup`.

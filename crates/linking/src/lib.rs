@@ -37,18 +37,14 @@ pub use self::{
 };
 
 use ottla_client::relay::exact::{Context, Failure};
-use ottla_types::text::joined;
+use ottla_types::text::abridged;
 
 /// The most names in one sentence.
 const SHOWN_NAMES: usize = 10;
 
 /// The first of the names, and the number of the others.
 fn listed<T: std::fmt::Display>(names: &[T]) -> String {
-    let shown = joined(names.iter().take(SHOWN_NAMES));
-    match names.len().saturating_sub(SHOWN_NAMES) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
+    abridged(names, SHOWN_NAMES)
 }
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `linking`.

@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::text::joined;
+use ottla_types::text::{counted, joined};
 
 use super::{
     choice::Request,
     series::{Point, Series, Unreadable},
-    text::count,
 };
 use crate::{
     Context, Error,
@@ -117,7 +116,7 @@ async fn namesakes(
                 "The topic {} was deleted and created again, and this plan has the new one. The deleted one had {} at {}. To \
                  restore it, {}",
                 topic.name,
-                count(topic.offsets, "offset"),
+                counted(topic.offsets, "offset"),
                 utc(time),
                 remedy(series, request, &topic.name, time)
             ));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use ottla_records::{AnyBatch, Decompressor, any_batches};
 use ottla_tiering::StoreError;
-use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::joined};
+use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::abridged};
 
 pub(super) use self::registry::Registry;
 use self::registry::{Fault, Version};
@@ -282,9 +282,5 @@ fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
 }
 
 fn listed(ids: &BTreeSet<i32>) -> String {
-    let shown = joined(ids.iter().take(SHOWN_IDS));
-    match ids.len().saturating_sub(SHOWN_IDS) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
+    abridged(ids, SHOWN_IDS)
 }

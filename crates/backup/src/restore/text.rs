@@ -2,7 +2,7 @@
 
 use std::{fmt, ops::Range};
 
-use ottla_types::text::{Escaped, joined};
+use ottla_types::text::{Escaped, counted, joined};
 
 use super::{Plan, Summary, plan::TopicPlan};
 use crate::utc;
@@ -23,15 +23,8 @@ pub(super) fn backup_option(name: impl fmt::Display) -> String {
     format!("--backup {name}")
 }
 
-pub(super) fn count(number: impl Into<i128>, noun: &str) -> String {
-    match number.into() {
-        1 => format!("1 {noun}"),
-        number => format!("{number} {noun}s"),
-    }
-}
-
 pub(super) fn length<T>(items: &[T], noun: &str) -> String {
-    count(items.len() as u64, noun)
+    counted(items.len(), noun)
 }
 
 /// A size, in the form that the progress has too.
@@ -58,13 +51,13 @@ impl Plan {
         let unreadable: usize = partitions.map(|it| it.unreadable.len()).sum();
         let mut sentences = Vec::new();
         if missing > 0 {
-            sentences.push(format!("Missing: {}.", count(missing, "offset")));
+            sentences.push(format!("Missing: {}.", counted(missing, "offset")));
         }
         if unreadable > 0 {
-            sentences.push(format!("Damaged: {}.", count(unreadable as u64, "segment")));
+            sentences.push(format!("Damaged: {}.", counted(unreadable, "segment")));
         }
         if unknown > 0 {
-            let partitions = count(unknown, "partition");
+            let partitions = counted(unknown, "partition");
             sentences.push(format!(
                 "An unknown number of records may be missing in {partitions}."
             ));
@@ -221,10 +214,10 @@ impl fmt::Display for Summary {
             f,
             "Restored {}, {}, {}, and the offsets of {}. Wrote {}.",
             length(&self.topics, "topic"),
-            count(self.acls as u64, "ACL"),
-            count(self.quotas as u64, "quota"),
-            count(self.groups as u64, "group"),
-            count(self.aborted_transactions, "abort marker"),
+            counted(self.acls, "ACL"),
+            counted(self.quotas, "quota"),
+            counted(self.groups, "group"),
+            counted(self.aborted_transactions, "abort marker"),
         )?;
         if !self.topics.is_empty() {
             writeln!(f, "{}", self.loss)?;

@@ -8,6 +8,7 @@ use std::{
 };
 
 use ottla_client::{Notice, Notices};
+use ottla_types::{Saturate, text::date_time};
 
 use crate::{
     io::Sink,
@@ -43,7 +44,7 @@ pub(crate) fn log(err: &Sink, level: Level, text: impl fmt::Display, logger: &st
     }
     err.line(format_args!(
         "[{}] {level} {text} ({logger})",
-        Timestamp::now()
+        timestamp(now_ms())
     ));
 }
 
@@ -86,58 +87,19 @@ pub(crate) fn notices(err: &Sink) -> Notices {
     })
 }
 
-/// Wall-clock time as log lines show it, in UTC.
-struct Timestamp {
-    seconds: u64,
-    millis: u32,
+#[expect(
+    clippy::disallowed_methods,
+    reason = "log lines carry the time; nothing is decided by it"
+)]
+fn now_ms() -> i64 {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH);
+    elapsed.unwrap_or_default().as_millis().saturate()
 }
 
-impl Timestamp {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "log lines carry the time; nothing is decided by it"
-    )]
-    fn now() -> Self {
-        let elapsed = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        Self {
-            seconds: elapsed.as_secs(),
-            millis: elapsed.subsec_millis(),
-        }
-    }
-}
-
-impl fmt::Display for Timestamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (days, second) = (self.seconds / 86_400, self.seconds % 86_400);
-        let (year, month, day) = civil(days);
-        let (hour, minute) = (second / 3600, second / 60 % 60);
-        let (second, millis) = (second % 60, self.millis);
-        write!(
-            f,
-            "{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02},{millis:03}"
-        )
-    }
-}
-
-/// Year, month and day of a count of days since 1970 (the days-to-civil algorithm of H. Hinnant,
-/// without the years before).
-const fn civil(days: u64) -> (u64, u64, u64) {
-    let days = days + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 {
-        shifted + 3
-    } else {
-        shifted - 9
-    };
-    let year = year_of_era + era * 400;
-    (if month <= 2 { year + 1 } else { year }, month, day)
+/// A time as log lines show it, in UTC.
+fn timestamp(epoch_ms: i64) -> String {
+    let time = date_time(epoch_ms, ' ').unwrap_or_default();
+    format!("{time},{:03}", epoch_ms % 1000)
 }
 
 #[cfg(test)]
@@ -145,8 +107,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn utc_times_equal_those_of_jiff() {
+        use jiff::Timestamp;
+        use ottla_types::text;
+
+        let [min, max] = [Timestamp::MIN, Timestamp::MAX].map(|it| it.as_millisecond());
+        let edges = [i64::MIN, min - 1, -1, 0, 10_000, max, max + 1, i64::MAX];
+        for ms in (min..max).step_by(31_000_000_007).chain(edges) {
+            let expected = match Timestamp::from_millisecond(ms) {
+                Ok(time) => [time.to_string(), format!("{time:.3}")],
+                Err(_) => [ms.to_string(), ms.to_string()],
+            };
+            assert_eq!([text::utc(ms), text::utc_millis(ms)], expected);
+        }
+    }
+
+    #[test]
     fn times_print_as_log4j_does() {
-        let at = |seconds, millis| Timestamp { seconds, millis }.to_string();
+        let at = |seconds: i64, millis: i64| timestamp(seconds * 1000 + millis);
         assert_eq!(at(0, 0), "1970-01-01 00:00:00,000");
         assert_eq!(at(951_827_696, 7), "2000-02-29 12:34:56,007");
         assert_eq!(at(1_798_761_599, 999), "2026-12-31 23:59:59,999");

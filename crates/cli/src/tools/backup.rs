@@ -120,11 +120,6 @@ fn failure(error: impl std::error::Error) -> Exception {
     Exception::kafka(error.to_string())
 }
 
-/// `count` with `noun`, which has a regular plural.
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 impl Options {
     /// Fails for a location that no cluster has used, so that a wrong prefix does not look like an empty backup.
     async fn open(&self, is_writable: bool, io: &Io) -> Result<OpenBucket, Exception> {

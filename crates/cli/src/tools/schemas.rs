@@ -121,8 +121,3 @@ async fn perform(action: &Action, text: &str, session: &Session<'_>) -> Result<i
     }
     Ok(DONE)
 }
-
-/// A count with its noun, such as `1 version` or `2 versions`.
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::text::joined;
+use ottla_types::text::{abridged, plural};
 
 use super::topic::Bounds;
 
@@ -37,15 +37,8 @@ impl Problems {
 
     pub(super) fn sentences(&self) -> Vec<String> {
         let sentences = self.reasons.iter().map(|(reason, partitions)| {
-            let named = joined(partitions.iter().take(MAX_NAMED));
-            match partitions.len() {
-                1 => format!("Partition {named}: {reason}"),
-                ..=MAX_NAMED => format!("Partitions {named}: {reason}"),
-                count => format!(
-                    "Partitions {named} and {} more: {reason}",
-                    count - MAX_NAMED
-                ),
-            }
+            let named = abridged(partitions, MAX_NAMED);
+            format!("Partition{} {named}: {reason}", plural(partitions.len()))
         });
         let more = self.has_more.then(|| "There are more problems.".to_owned());
         sentences.chain(more).collect()

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::counted};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reason {
@@ -59,8 +59,8 @@ impl Unexamined {
     /// A sentence for each reason.
     pub fn sentences(&self) -> Vec<String> {
         let sentence = |(reason, count)| {
-            let ending = if count == 1 { "" } else { "s" };
-            format!("{count} record{ending} could not be examined: {reason}.")
+            let records = counted(count, "record");
+            format!("{records} could not be examined: {reason}.")
         };
         self.counts().into_iter().map(sentence).collect()
     }

@@ -151,9 +151,5 @@ impl Report {
 
 /// The first names, and the number of the others.
 pub(super) fn some_of(names: &[impl AsRef<str>]) -> String {
-    let first: Vec<&str> = names.iter().take(MAX_NAMES).map(AsRef::as_ref).collect();
-    match names.len() - first.len() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
+    ottla_types::text::abridged(names.iter().map(AsRef::as_ref), MAX_NAMES)
 }

@@ -2,10 +2,10 @@
 
 use jiff::Timestamp;
 use ottla_backup::points::{Erasure, ErasureStep};
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, counted};
 use serde_json::{Value, json};
 
-use super::{INCOMPLETE, Options, counted, failure};
+use super::{INCOMPLETE, Options, failure};
 use crate::{
     io::{Io, Sink},
     java::exception::Exception,

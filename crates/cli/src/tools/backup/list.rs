@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use indicatif::HumanBytes;
-use jiff::Timestamp;
 use ottla_backup::points::{self, PointMark, RestorePoint};
-use ottla_types::text::{Escaped, joined};
+use ottla_types::text::{Escaped, counted, joined, utc_millis};
 use serde_json::{Value, json};
 
-use super::{FAILED, Options, counted, failure};
+use super::{FAILED, Options, failure};
 use crate::{
     io::{Io, Sink},
     java::exception::Exception,
@@ -58,10 +57,6 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
     Ok(if is_read { 0 } else { FAILED })
 }
 
-pub(super) fn utc(millis: i64) -> String {
-    Timestamp::from_millisecond(millis).map_or_else(|_| millis.to_string(), |it| format!("{it:.3}"))
-}
-
 /// Writes the restore points of one backup. A mark is explained below the first of the consecutive restore points that have it.
 fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
     let (heading, width) = if is_of_topic {
@@ -95,7 +90,7 @@ fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
             .map_or_else(|| point.topics.to_string(), |it| it.to_string());
         row([
             &point.time.to_string(),
-            &utc(point.time),
+            &utc_millis(point.time),
             &known(topics, 1),
             &known(point.offsets.to_string(), 1),
             &known(HumanBytes(point.bytes).to_string(), 2),

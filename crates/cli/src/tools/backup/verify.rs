@@ -2,10 +2,10 @@
 
 use indicatif::HumanBytes;
 use ottla_backup::points::Verification;
-use ottla_types::text::{Escaped, joined};
+use ottla_types::text::{Escaped, counted, joined, utc_millis};
 use serde_json::json;
 
-use super::{FAILED, INCOMPLETE, Options, counted, failure, list};
+use super::{FAILED, INCOMPLETE, Options, failure, list};
 use crate::{
     io::{Io, Sink},
     java::exception::Exception,
@@ -89,7 +89,7 @@ fn write_findings(out: &Sink, found: &Verification) {
     out.line(format_args!(
         "Restore point: {}, of {}",
         point.name(),
-        list::utc(point.time)
+        utc_millis(point.time)
     ));
     for line in &found.damaged {
         out.line(format_args!("DAMAGED: {line}"));

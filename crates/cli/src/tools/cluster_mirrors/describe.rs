@@ -3,7 +3,7 @@
 use ottla_client::Admin;
 use ottla_config::patterns::Patterns;
 use ottla_linking::{LinkStatus, State, TopicStatus};
-use ottla_types::text::{Escaped, joined};
+use ottla_types::text::{Escaped, abridged, joined};
 
 use crate::{
     io::{Io, Sink},
@@ -171,12 +171,8 @@ fn show_findings(link: &LinkStatus, out: &Sink) {
             .for_each(|it| problems.entry(&it.text).or_default().push(&topic.name));
     }
     for (text, topics) in problems {
-        let others = (topics.len() > 3).then(|| format!(" and {} more", topics.len() - 3));
-        out.line(Escaped(format_args!(
-            "Problem: {}{}: {text}",
-            joined(topics.iter().take(3)),
-            others.unwrap_or_default()
-        )));
+        let topics = abridged(topics, 3);
+        out.line(Escaped(format_args!("Problem: {topics}: {text}")));
     }
     for topic in &link.topics {
         for (index, (start, end)) in topic

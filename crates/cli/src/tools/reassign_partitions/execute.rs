@@ -6,13 +6,13 @@ use ottla_client::{
     Admin, ErrorCode, TopicPartition,
     admin::partitions::{OngoingReassignment, PartitionResults, Replica},
 };
-use ottla_types::Saturate;
+use ottla_types::{Saturate, text::plural};
 use tokio::time::{Instant, sleep};
 
 use super::{
     assignment::{Assignment, Checks, describe, unknown},
     options::PLAN_FILE,
-    status::{clear_throttles, plural},
+    status::clear_throttles,
 };
 use crate::{
     args::options::Parsed,

@@ -9,6 +9,7 @@ use ottla_client::{
     Admin, ClientError, ErrorCode, TopicPartition,
     admin::partitions::{LogDir, Replica, ReplicaLocation},
 };
+use ottla_types::text::plural;
 use serde_json::json;
 
 use super::{
@@ -59,10 +60,6 @@ type PartitionStatus<'a> = (&'a TopicPartition, State, Vec<i32>, &'a [i32]);
 
 /// A replica with its state, its present directories and its target.
 type ReplicaStatus<'a> = (&'a Replica, State, ReplicaLocation, &'a str);
-
-pub(super) const fn plural(count: usize) -> &'static str {
-    if count == 1 { "" } else { "s" }
-}
 
 pub(super) async fn list(admin: &Admin, format: Format, out: &Sink) -> Result<(), ToolError> {
     let ongoing = admin.list_partition_reassignments().await?;

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use ottla_operations::schemas::{Entry, ImportPlan, Snapshot, qualified};
-use ottla_types::{Saturate, text::Escaped};
+use ottla_types::{
+    Saturate,
+    text::{Escaped, counted},
+};
 use serde_json::{Value, json};
 
-use super::{DONE, REFUSED, Session, counted, options::Import};
+use super::{DONE, REFUSED, Session, options::Import};
 use crate::{
     java::exception::Exception,
     print::progress,

@@ -16,14 +16,14 @@ use ottla_objects::{
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, StoreError, StoreErrorKind};
 use ottla_types::{
     Uuid,
-    text::{Escaped, Quoted},
+    text::{Escaped, Quoted, counted},
 };
 use serde_json::json;
 
 use super::{
     catalogue::View,
     gaps::{Coverage, Covered},
-    report::{Cause, Check, Item, Report, counted, sentence},
+    report::{Cause, Check, Item, Report, sentence},
     topics::Topics,
 };
 use crate::shared::segments::{Checks, is_fault};

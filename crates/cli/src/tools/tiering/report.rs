@@ -4,7 +4,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 use ottla_client::admin::health::Status;
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, counted};
 use serde_json::{Value, json};
 
 /// The most items that a finding lists as text, and as JSON.
@@ -70,11 +70,6 @@ pub(super) struct Report {
 /// The text of `error` as a sentence on one line.
 pub(super) fn sentence(error: &impl fmt::Display) -> String {
     format!("{}.", Escaped(error.to_string().trim_end_matches('.')))
-}
-
-/// `count` with `noun`, which has a regular plural.
-pub(super) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 impl Finding {

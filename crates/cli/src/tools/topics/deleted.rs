@@ -5,7 +5,7 @@ use ottla_client::{Admin, ClientError};
 use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
 use ottla_types::{
     WallMs,
-    text::{Escaped, Quoted, joined, shell_word},
+    text::{Escaped, Quoted, date_time, joined, shell_word},
 };
 use serde_json::{Value, json};
 
@@ -293,8 +293,7 @@ fn acls(plan: &Plan) -> Vec<String> {
 }
 
 fn utc(time: WallMs) -> String {
-    jiff::Timestamp::from_millisecond(time.0)
-        .map_or_else(|_| "never".to_owned(), |it| format!("{it:.0}"))
+    date_time(time.0, 'T').map_or_else(|| "never".to_owned(), |it| it + "Z")
 }
 
 fn topic_document(topic: &DeletedTopic) -> Value {

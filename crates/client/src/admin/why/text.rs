@@ -2,23 +2,15 @@
 
 use std::fmt::Display;
 
+pub(crate) use ottla_types::text::counted;
+use ottla_types::text::{abridged, plural};
+
 /// The most items that a list names.
 const LIST_LIMIT: usize = 5;
 
-/// `count` with `noun`, which has a regular plural.
-pub(crate) fn counted<N: Display + PartialEq + From<u8>>(count: N, noun: &str) -> String {
-    let ending = if count == N::from(1) { "" } else { "s" };
-    format!("{count} {noun}{ending}")
-}
-
 /// The first of `items`, and the number of the others.
 pub(crate) fn listed(items: impl IntoIterator<Item: Display>) -> String {
-    let mut items = items.into_iter();
-    let named = Vec::from_iter(items.by_ref().take(LIST_LIMIT).map(|it| it.to_string()));
-    match items.count() {
-        0 => named.join(", "),
-        more => format!("{} and {more} more", named.join(", ")),
-    }
+    abridged(items, LIST_LIMIT)
 }
 
 /// Like [`listed`], with "and" before the last item.
@@ -34,8 +26,7 @@ pub(crate) fn enumerated(items: impl IntoIterator<Item: Display>) -> String {
 
 /// `broker 1`, or `brokers 1 and 2`.
 pub(crate) fn named(noun: &str, ids: &[i32]) -> String {
-    let ending = if ids.len() == 1 { "" } else { "s" };
-    format!("{noun}{ending} {}", enumerated(ids))
+    format!("{noun}{} {}", plural(ids.len()), enumerated(ids))
 }
 
 /// `text` as the start of a sentence.

@@ -4,6 +4,7 @@ use ottla_operations::{
     records::Record,
     schemas::{Decoding, Reading},
 };
+use ottla_types::text::utc_millis;
 use serde_json::{Value, json};
 
 use super::syntax::input;
@@ -82,10 +83,9 @@ impl Format {
 
 /// A time in RFC 3339; empty if the record has none, and the number itself if it is out of range.
 pub(super) fn iso_time(millis: i64) -> String {
-    match jiff::Timestamp::from_millisecond(millis) {
-        _ if millis == -1 => String::new(),
-        Ok(time) => format!("{time:.3}"),
-        Err(_) => millis.to_string(),
+    match millis {
+        -1 => String::new(),
+        _ => utc_millis(millis),
     }
 }
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ottla_storage::directory::PartitionDirectory;
-use ottla_types::{LeaderEpoch, PartitionIndex, TopicId, Uuid};
+use ottla_types::{LeaderEpoch, PartitionIndex, TopicId, Uuid, text::abridged};
 
 /// A partition directory.
 #[derive(Clone, Debug)]
@@ -77,14 +77,10 @@ fn missing(name: &str, partitions: &BTreeMap<PartitionIndex, FoundPartition>) ->
         .filter(is_missing)
         .map(|index| format!("{name}-{index}"))
         .collect();
-    let named = missing.get(..NAMED_MAX).unwrap_or(&missing).join(", ");
-    let more = match missing.len().saturating_sub(NAMED_MAX) {
-        0 => String::new(),
-        count => format!(" and {count} more"),
-    };
+    let named = abridged(&missing, NAMED_MAX);
     (!missing.is_empty()).then(|| {
         format!(
-            "{name}-{last} is here, but not {named}{more}: look in the log directories of the other brokers, \
+            "{name}-{last} is here, but not {named}: look in the log directories of the other brokers, \
              and on disks that are not mounted"
         )
     })
