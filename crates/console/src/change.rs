@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! async fn delete(visit: Visit, Name(topic): Name, form: Fields) -> Result<Response> {
-//!     Change::new(Section::Topics, "Delete topic", links::topic(&topic))
+//!     Change::new(Section::Topics, "Delete topic", urls::topic(&topic))
 //!         .fact("Topic", &topic)
 //!         .command(visit.command("topics").arg("--delete").option("--topic", &topic))
 //!         .destructive("All records of the topic are deleted.")
@@ -35,9 +35,9 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    links,
     session::Receipt,
     ui::{Frame, Section, render},
+    urls,
     visit::Visit,
 };
 
@@ -234,7 +234,7 @@ impl Change {
         let Done { message, next } = result?;
         let commands = self.commands.clone();
         let id = visit.session.keep(Receipt { message, commands })?;
-        Ok(Redirect::to(&links::with_query(&next, [("done", &*id)])).into_response())
+        Ok(Redirect::to(&urls::with_query(&next, [("done", &*id)])).into_response())
     }
 
     fn preview(&self, visit: &Visit, form: &Fields, error: Option<Error>) -> Result<Response> {

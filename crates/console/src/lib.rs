@@ -30,7 +30,6 @@ mod guard;
 mod history;
 mod lag;
 mod linking;
-mod links;
 mod mirrors;
 mod node_identity;
 mod outcomes;
@@ -43,6 +42,7 @@ mod settings;
 mod snapshot;
 mod time_lag;
 mod ui;
+mod urls;
 mod verdicts;
 mod visit;
 

@@ -4,7 +4,7 @@
 //!
 //! 1. Give the area's module a `pub(super) fn routes() -> Router`, and merge it in [`routes`]. Take `get` and `post`
 //!    from [`routing`](crate::routing).
-//! 2. A handler takes a [`Visit`](crate::visit::Visit), a [`Name`](crate::links::Name) if the path has one, and
+//! 2. A handler takes a [`Visit`](crate::visit::Visit), a [`Name`](crate::urls::Name) if the path has one, and
 //!    [`Fields`](crate::form::Fields) for a posted form. It talks to the cluster only through `visit.admin()`,
 //!    and returns `Result<Response>`; `?` turns a `ClientError` into the error page.
 //! 3. Its template extends `layout.html`, fills the block `content` (and `head`, for a script or stylesheet that is
@@ -19,7 +19,7 @@
 //! URL and [`only_reads`] lists it. A handler has 60 seconds to return; a streamed body may go on, until `visit.ended()`.
 //!
 //! Tables use [`Listing`](crate::ui::Listing), charts [`Chart`](crate::ui::Chart) with `visit.history()`, links
-//! [`links`](crate::links), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
+//! [`urls`](crate::urls), and numbers [`format`](crate::format). `assets/components.css` shows the markup of each
 //! component. An element with an id and `data-live` is reloaded every five seconds.
 //!
 //! The `Visit` of a GET request has the health verdict, which the layout shows if there is a problem. A page never

@@ -23,10 +23,10 @@ use super::{
 use crate::{
     error::{Error, Result},
     form::Fields,
-    links,
     session::{logged_user, random_token},
     settings::Settings,
     ui::render,
+    urls,
 };
 
 /// The largest login form. Tokens with many claims have several KiB.
@@ -144,7 +144,7 @@ pub(super) async fn log_out(
 pub(super) fn url_for(request: &Request) -> String {
     let target = request.uri().path_and_query().map(PathAndQuery::as_str);
     let target = target.filter(|it| request.method() == Method::GET && *it != "/");
-    links::with_query("/login", target.map(|it| ("next", it)))
+    urls::with_query("/login", target.map(|it| ("next", it)))
 }
 
 /// `url` if a browser takes it as a path on this site, or else `/`.

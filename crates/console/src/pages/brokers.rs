@@ -12,10 +12,10 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     format,
-    links::Name,
     routing::{get, post},
     snapshot::{Broker, Snapshot},
     ui::{DiskUse, Frame, Listing, Section, SortKey, broker_label, broker_tone, render},
+    urls::Name,
     visit::Visit,
 };
 

@@ -7,10 +7,10 @@ use crate::{
     error::{Error, Result},
     format,
     linking::{Links, SHOWN},
-    links,
     mirrors::{Mirrors, Traces},
     routing::get,
     ui::{Frame, Section, render},
+    urls,
     visit::Visit,
 };
 

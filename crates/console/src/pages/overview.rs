@@ -14,12 +14,12 @@ use crate::{
     history::Series,
     lag::Lag,
     linking::Links,
-    links,
     mirrors::Mirrors,
     routing::get,
     snapshot::{Group, Snapshot, Topic},
     time_lag::TimeLag,
     ui::{Chart, Frame, Section, StateBadge, Unit, Verdict, render},
+    urls,
     visit::Visit,
 };
 

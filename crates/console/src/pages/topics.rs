@@ -18,10 +18,10 @@ use axum::{Router, response::Redirect};
 
 use crate::routing::{get, post};
 
-use crate::links::{self, Name};
+use crate::urls::{self, Name};
 
 pub(super) fn routes() -> Router {
-    let open = async |Name(name): Name| Redirect::to(&(links::topic(name) + "/records"));
+    let open = async |Name(name): Name| Redirect::to(&(urls::topic(name) + "/records"));
     // The first routes are not below `/topics`, where any word may be the name of a topic.
     Router::new()
         .route(

@@ -18,9 +18,9 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     format,
-    links::{self, Name},
     routing::{get, post},
     ui::{Frame, Listing, Section, SortKey, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -35,7 +35,7 @@ pub(super) fn routes() -> Router {
 
 /// The path of a transactional id.
 fn path_of(id: &str) -> String {
-    format!("/transactions/ids/{}", links::segment(id))
+    format!("/transactions/ids/{}", urls::segment(id))
 }
 
 const fn is_open(state: TransactionState) -> bool {

@@ -7,7 +7,7 @@ use askama::{Template, filters::HtmlSafe};
 use crate::{
     form::Fields,
     format::{self, Number},
-    links,
+    urls,
     visit::Visit,
 };
 
@@ -151,7 +151,7 @@ impl Listing {
     /// The URL of the first page with the field `name` replaced, or removed if `value` is empty.
     pub(crate) fn link(&self, name: &str, value: &str) -> String {
         let field = (!value.is_empty()).then_some((name, value));
-        links::with_query(&self.path, self.fields_without(name).chain(field))
+        urls::with_query(&self.path, self.fields_without(name).chain(field))
     }
 
     /// The `<th>` of a column of text.

@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::links;
+use crate::urls;
 
 /// A tab of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    links,
+    urls,
     visit::Visit,
 };
 
@@ -41,7 +41,7 @@ pub(crate) async fn change(
         None => (AlterConfig::delete(name), format!("Reset {name}.")),
     };
     let (label, back) = match resource.kind {
-        ConfigResource::TOPIC => ("Topic", links::topic(&resource.name) + "/settings"),
+        ConfigResource::TOPIC => ("Topic", urls::topic(&resource.name) + "/settings"),
         _ => ("Broker", format!("/brokers/{}", resource.name)),
     };
     let new = value.as_deref().or_else(|| row.inherited());

@@ -9,9 +9,9 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     format,
-    links::{self, Name},
     outcomes::require_all,
     ui::Section,
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -27,7 +27,7 @@ fn change(title: &str, found: &GroupLag) -> Change {
             format::count(it.lag),
         ]
     });
-    Change::new(Section::Groups, title, links::group(&found.group.id))
+    Change::new(Section::Groups, title, urls::group(&found.group.id))
         .fact("Group", &found.group.id)
         .table(&["Partition", "Offset", "Lag"], rows)
         .destructive(CONSEQUENCE)

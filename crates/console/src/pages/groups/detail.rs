@@ -20,9 +20,9 @@ use crate::{
     format,
     history::Series,
     lag::Lag,
-    links::{self, Name},
     time_lag::{Backlog, TimeLag},
     ui::{Chart, Explanation, Frame, Listing, Section, SortKey, Unit, render, with_operands},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -64,7 +64,7 @@ struct MemberRow<'a> {
 
 impl Page<'_> {
     fn member_link(&self, member: &GroupMember) -> String {
-        links::with_query(&self.path, [("view", "members"), ("q", &member.id)])
+        urls::with_query(&self.path, [("view", "members"), ("q", &member.id)])
     }
 
     /// The reset that skips the next record of `row`, if there is one.
@@ -83,17 +83,14 @@ impl PartitionRow<'_> {
     }
 
     fn record_link(&self) -> Option<String> {
-        let path = format!(
-            "{}/records?from=offset",
-            links::topic(&self.partition.topic)
-        );
+        let path = format!("{}/records?from=offset", urls::topic(&self.partition.topic));
         Some(self.link(&path, self.next_record()?, false))
     }
 
     fn link(&self, path: &str, offset: i64, names_topic: bool) -> String {
         let (index, offset) = (self.partition.partition.to_string(), offset.to_string());
         let topic = names_topic.then_some(("topic", &*self.partition.topic));
-        links::with_query(
+        urls::with_query(
             path,
             topic
                 .into_iter()
@@ -183,7 +180,7 @@ pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
     render(&Page {
         frame: visit.frame(Section::Groups, &id),
         group: &found.group,
-        path: links::group(&id),
+        path: urls::group(&id),
         tone: tone(found.group.state),
         lag: Lag::of_group(&found),
         time_lag: times.pop().unwrap_or_default(),

@@ -11,9 +11,9 @@ use crate::{
     format,
     history::Series,
     lag::Lag,
-    links,
     time_lag::{Backlog, TimeLag},
     ui::{Frame, Listing, Options, Section, SortKey, render},
+    urls,
     verdicts::missing_groups,
     visit::Visit,
 };

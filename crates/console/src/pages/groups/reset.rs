@@ -22,9 +22,9 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     format,
-    links::{self, Name},
     outcomes::require_all,
     ui::{Frame, Section, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -120,7 +120,7 @@ pub(super) async fn apply(visit: Visit, Name(id): Name, form: Fields) -> Result<
             "Reset the offsets of {}.",
             format::plural(count, "partition")
         );
-        Ok(Done::new(message, links::group(&id)))
+        Ok(Done::new(message, urls::group(&id)))
     };
     change.run(&visit, &form, action).await
 }
@@ -202,7 +202,7 @@ fn describe(plan: &ResetPlan) -> Change {
             offsets(repeated)
         ),
     };
-    Change::new(Section::Groups, "Reset offsets", links::group(&plan.group))
+    Change::new(Section::Groups, "Reset offsets", urls::group(&plan.group))
         .fact("Group", &plan.group)
         .table(&["Partition", "Offset now", "New offset", "Effect"], rows)
         .destructive(consequence)

@@ -28,8 +28,9 @@ use super::{
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    format, links,
+    format,
     ui::{Frame, Listing, Section, SortKey, broker_label, broker_tone, render},
+    urls,
     verdicts::partition_state,
     visit::Visit,
 };

@@ -22,8 +22,9 @@ use super::{
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    format, linking, links,
+    format, linking,
     ui::{Frame, TopicHeader, render},
+    urls,
 };
 
 const MAX_BYTES: u64 = 256 << 20;
@@ -77,7 +78,7 @@ async fn show(context: &Context, is_live: bool) -> Result<Response> {
             let fields = selection.fields();
             let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
             Ok(List {
-                source: Some(links::with_query(&context.path("search"), fields)),
+                source: Some(urls::with_query(&context.path("search"), fields)),
                 commands: commands::search(context, selection).into_iter().collect(),
                 ..List::default()
             })
@@ -271,7 +272,7 @@ impl Page<'_> {
     }
 
     fn send_back_link(&self) -> String {
-        links::with_query(&self.link("/resend"), [("to", "origin"), ("strip", "yes")])
+        urls::with_query(&self.link("/resend"), [("to", "origin"), ("strip", "yes")])
     }
 
     fn is_invalid(error: &Error) -> bool {

@@ -15,8 +15,8 @@ use tokio::{
 use super::dead_letter::is_topic_name;
 use crate::{
     error::{Error, Result},
-    links::{self, Name},
     ui::{Frame, Section, TopicHeader, TopicTab},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -120,5 +120,5 @@ pub(super) async fn open(visit: &Visit, name: &str) -> Result<Topic> {
 
 /// The path of a topic's Records tab.
 pub(super) fn tab(topic: &str) -> String {
-    format!("{}/records", links::topic(topic))
+    format!("{}/records", urls::topic(topic))
 }

@@ -2,7 +2,7 @@
 
 use ottla_operations::records::Content;
 
-use crate::links;
+use crate::urls;
 
 /// The header names of one framework.
 struct Dialect {
@@ -104,7 +104,7 @@ impl Origin {
 
     /// The link to the record, or to its topic.
     pub(super) fn link(&self) -> String {
-        let tab = format!("{}/records", links::topic(&self.topic));
+        let tab = format!("{}/records", urls::topic(&self.topic));
         match self.partition.zip(self.offset) {
             Some((partition, offset)) => format!("{tab}/{partition}/{offset}"),
             None => tab,

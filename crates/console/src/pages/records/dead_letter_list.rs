@@ -16,8 +16,9 @@ use super::{
 };
 use crate::{
     error::Result,
-    format, links,
+    format,
     ui::{Frame, TopicHeader, render},
+    urls,
 };
 
 const MAX_READ_BYTES: u64 = 256 << 20;
@@ -83,6 +84,6 @@ impl Page<'_> {
         };
         let fields = Selection::single(record.partition, record.offset).fields();
         let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
-        links::with_query(&path, fields.chain(choices))
+        urls::with_query(&path, fields.chain(choices))
     }
 }

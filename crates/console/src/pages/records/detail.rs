@@ -27,8 +27,9 @@ use super::{
 use crate::{
     command::CommandLine,
     error::{Error, Result},
-    format, links,
+    format,
     ui::{Frame, TopicHeader, render},
+    urls,
 };
 
 const BUDGET: Budget = Budget::new(1, 128 << 20, Duration::from_secs(15));
@@ -226,7 +227,7 @@ impl Detail {
             parts: [Part::Key, Part::Value].map(section),
             headers: headers.collect(),
             origin: Origin::of(content),
-            resend: links::with_query(&context.path("resend"), fields),
+            resend: urls::with_query(&context.path("resend"), fields),
             command: commands::at(follow, record.partition, record.offset, 1),
             record,
         }
@@ -296,7 +297,7 @@ pub(super) async fn skip(context: Context, place: Place) -> Result<Response> {
                     .find(|it| it.0 == wanted)
                     .map(|it| it.1.offset);
                 if let Some(committed) = committed.filter(|it| (0..=place.offset).contains(it)) {
-                    let link = links::with_query(&format!("{}/reset", links::group(&id)), fields);
+                    let link = urls::with_query(&format!("{}/reset", urls::group(&id)), fields);
                     groups.push((id, committed, link));
                 }
             }

@@ -17,8 +17,9 @@ use super::{
 };
 use crate::{
     error::Result,
-    format, links,
+    format,
     ui::{Frame, TopicHeader, render},
+    urls,
 };
 
 const FORMATS: [(&str, &str); 2] = [("jsonl", "JSON lines"), ("csv", "CSV")];
@@ -67,7 +68,7 @@ pub(super) async fn file(context: Context) -> Result<Response> {
         ("format", format.extension()),
         ("count", &records.to_string()),
     ];
-    let path = links::with_query(&context.path("export/file"), options);
+    let path = urls::with_query(&context.path("export/file"), options);
     let body = stream::body(slot, context.visit.ended(), |sink| async move {
         let next = |cursor: &Cursor| selection.continuation(&path, cursor);
         write(scan, format, &name, next, sink).await

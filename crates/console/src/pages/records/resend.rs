@@ -36,8 +36,9 @@ use crate::{
     change::{Change, Done},
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     ui::{Frame, Section, TopicHeader, render},
+    urls,
 };
 
 const TARGETS: [(&str, &str); 2] = [("topic", "A topic"), ("origin", "Their original topics")];
@@ -250,7 +251,7 @@ fn form_link(context: &Context, form: &Fields, selection: &Selection) -> String 
     let fields = selection.fields();
     let fields = fields.iter().map(|(name, value)| (*name, value.as_str()));
     let choices = ["to", "topic", "strip"].map(|name| (name, form.text(name)));
-    links::with_query(&context.path("resend"), fields.chain(choices))
+    urls::with_query(&context.path("resend"), fields.chain(choices))
 }
 
 /// The partition for a copy of `record`: the one that it came from if that is in the same topic, or

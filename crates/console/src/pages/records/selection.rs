@@ -16,7 +16,7 @@ use super::{
 use crate::{
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format, urls,
 };
 
 /// The places at which a list starts: the value in links, and the label.
@@ -219,7 +219,7 @@ impl Selection {
             .map(|(name, value)| (*name, value.as_str()));
         let kept = kept.filter(|(name, _)| more.iter().all(|(other, _)| name != other));
         let pairs = kept.chain(more.iter().copied().filter(|(_, value)| !value.is_empty()));
-        links::with_query(path, pairs)
+        urls::with_query(path, pairs)
     }
 
     /// A link to `path` that goes on reading from `cursor`, in the direction of this selection.

@@ -6,7 +6,7 @@ use ottla_types::text::Escaped;
 use serde::Serialize;
 
 use super::{context::Context, selection::choice};
-use crate::{error::Result, form::Fields, links, pages::schemas::format_label};
+use crate::{error::Result, form::Fields, pages::schemas::format_label, urls};
 
 /// The views of a value: the value in links, and the label. All but `json` have the name of their [`Reading`].
 pub(super) const VIEWS: [(&str, &str); 12] = [
@@ -83,7 +83,7 @@ impl Views {
     /// `path` with the fields that differ from their defaults.
     pub(super) fn link(self, path: &str) -> String {
         let value = (self.value != "auto").then_some(("view", self.value));
-        links::with_query(
+        urls::with_query(
             path,
             value.into_iter().chain(self.key.map(|it| ("keys", it))),
         )
@@ -132,7 +132,7 @@ impl Note {
             let (format, subject) = (format_label(schema.format.name()), part.subject(topic));
             Self {
                 text: format!("{}{format} · {id}", Escaped(name.unwrap_or_default())),
-                link: links::with_query(&links::schema(schema.id), [("subject", &*subject)]),
+                link: urls::with_query(&urls::schema(schema.id), [("subject", &*subject)]),
             }
         })
     }

@@ -15,9 +15,9 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    links,
     registry::{Registry, Right, optional},
     ui::{Frame, Section, render},
+    urls,
     visit::Visit,
 };
 
@@ -88,7 +88,7 @@ pub(super) async fn register(visit: Visit, form: Fields) -> Result<Response> {
         let client = &registry.client;
         let id = (client.register(subject, &definition, draft.normalizes)).await?;
         let message = format!("Registered schema {id} under {subject}.");
-        Ok(Done::new(message, links::subject(subject)))
+        Ok(Done::new(message, urls::subject(subject)))
     };
     change.run(&visit, &form, action).await
 }
@@ -197,7 +197,7 @@ impl Draft {
     fn change(&self, visit: &Visit, definition: &Definition, verdict: &Verdict) -> Change {
         let (back, changes) = match &verdict.latest {
             Some((version, diff)) => (
-                links::subject(&self.subject),
+                urls::subject(&self.subject),
                 format!("{}, compared with version {version}", diff.summary()),
             ),
             None => ("/schemas".to_owned(), "A new subject".to_owned()),

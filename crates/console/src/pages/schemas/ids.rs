@@ -8,9 +8,9 @@ use super::{format_label, text};
 use crate::{
     error::{Error, Result},
     format,
-    links::{self, Name},
     registry::{Registry, Right},
     ui::{Frame, Listing, Section, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -38,7 +38,7 @@ pub(super) async fn page(visit: Visit, Name(id): Name) -> Result<Response> {
     let versions = versions_with(&registry, id, subject).await?;
     let named = versions.iter().rfind(|it| Some(&*it.subject) == subject);
     if let Some(it) = named.or_else(|| versions.first().filter(|_| versions.len() == 1)) {
-        return Ok(Redirect::to(&links::version(&it.subject, it.version)).into_response());
+        return Ok(Redirect::to(&urls::version(&it.subject, it.version)).into_response());
     }
     if versions.is_empty() && registry.rights.are_checked() {
         let message = format!("No subject that you may see has the schema {id}.");

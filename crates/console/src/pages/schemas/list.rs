@@ -8,9 +8,10 @@ use ottla_operations::schemas::{Entry, RegistryClient, Version};
 use super::{CONCURRENT_CALLS, format_label};
 use crate::{
     error::Result,
-    format, links,
+    format,
     registry::Right,
     ui::{Frame, Listing, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 

@@ -8,10 +8,10 @@ use super::{diff::Diff, format_label, text};
 use crate::{
     error::{Error, Result},
     format,
-    links::{self, Name},
     pages::records::Shown,
     registry::{Registry, Right},
     ui::{Frame, Options, Section, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -42,7 +42,7 @@ impl askama::filters::HtmlSafe for Header {}
 
 impl Header {
     fn draft_link(&self) -> String {
-        links::with_query("/schemas/draft", [("subject", &*self.name)])
+        urls::with_query("/schemas/draft", [("subject", &*self.name)])
     }
 }
 
@@ -147,11 +147,11 @@ impl Page {
             "" => context_prefix(&self.entry.subject),
             _ => "",
         };
-        links::version(format!("{context}{}", reference.subject), reference.version)
+        urls::version(format!("{context}{}", reference.subject), reference.version)
     }
 
     fn referrer_link(&self, id: &i32) -> String {
-        links::with_query(&links::schema(id), [("subject", &*self.entry.subject)])
+        urls::with_query(&urls::schema(id), [("subject", &*self.entry.subject)])
     }
 
     fn extras(&self) -> Vec<(&'static str, Shown)> {

@@ -9,10 +9,11 @@ use ottla_operations::schemas::{Entry, Part, SchemaId, SubjectVersion, Version};
 use super::{CONCURRENT_CALLS, format_label, versions_with};
 use crate::{
     error::Result,
-    format, links,
+    format,
     pages::records::{Context, LATEST_RECORDS, LatestIds},
     registry::{Registry, Right, optional},
     ui::{Frame, TopicHeader, TopicTab, render},
+    urls,
 };
 
 const PARTS: [Part; 2] = [Part::Key, Part::Value];
@@ -152,7 +153,7 @@ impl Found {
             part,
             id,
             count,
-            link: links::with_query(&links::schema(id), [("subject", &*subject)]),
+            link: urls::with_query(&urls::schema(id), [("subject", &*subject)]),
             versions,
         }
     }

@@ -20,9 +20,9 @@ use super::{
 use crate::{
     error::{Error, Result},
     format,
-    links::{self, Name},
     pages::records::{LATEST_RECORDS, LatestIds, Slots},
     ui::{Frame, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -159,7 +159,7 @@ impl Search {
             last = topic;
             next = timeout_at(deadline, reads.next()).await.unwrap_or(None);
         }
-        let link = links::with_query(&visit.path, [("after", &*last)]);
+        let link = urls::with_query(&visit.path, [("after", &*last)]);
         search.rest = Some((left(&last).len(), link)).filter(|(count, _)| *count > 0);
         search
     }

@@ -10,7 +10,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    links,
+    urls,
 };
 
 /// A type of resource.
@@ -270,7 +270,7 @@ pub(super) fn link(path: &str, acl: &Acl) -> String {
         ("principal", &*acl.principal),
         ("host", &*acl.host),
     ];
-    links::with_query(path, codes.chain(texts))
+    urls::with_query(path, codes.chain(texts))
 }
 
 /// The ACL of a [`link`]. It has no wildcard code, so its filter matches no other ACL.

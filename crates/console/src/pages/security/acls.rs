@@ -16,9 +16,10 @@ use crate::{
     change::{Change, Done},
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     outcomes::require_all,
     ui::{Frame, Listing, Options, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -45,12 +46,12 @@ struct ListPage<'a> {
 impl ListPage<'_> {
     fn grant_link(&self) -> String {
         let principal = self.query.get("principal").map(|it| ("principal", it));
-        links::with_query("/security/acls/grant", principal)
+        urls::with_query("/security/acls/grant", principal)
     }
 }
 
 fn principal_link(principal: &str) -> String {
-    links::with_query(PATH, [("principal", principal)])
+    urls::with_query(PATH, [("principal", principal)])
 }
 
 /// The resources of `acl` in words, such as `Topic: names that begin with orders`.

@@ -6,7 +6,7 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format, urls,
 };
 
 /// A quota that can be set.
@@ -96,7 +96,7 @@ pub(super) fn link(path: &str, entity: &QuotaEntity) -> String {
             Some(name) => (kind.name().to_owned(), name),
         });
     let fields: Vec<_> = fields.collect();
-    links::with_query(path, fields.iter().map(|(name, value)| (&**name, *value)))
+    urls::with_query(path, fields.iter().map(|(name, value)| (&**name, *value)))
 }
 
 /// `entity` in words, such as `User alice, default client id`.

@@ -11,9 +11,10 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     outcomes::require_all,
     ui::{Frame, Listing, Options, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -48,11 +49,11 @@ struct Row {
 
 impl Row {
     fn link(&self, action: &str) -> String {
-        links::with_query(&format!("{PATH}/{action}"), [("user", &*self.name)])
+        urls::with_query(&format!("{PATH}/{action}"), [("user", &*self.name)])
     }
 
     fn acls_link(&self) -> String {
-        links::with_query(
+        urls::with_query(
             "/security",
             [("principal", &*format!("User:{}", self.name))],
         )

@@ -14,9 +14,9 @@ use crate::{
     error::{Error, Result},
     format,
     lag::Lag,
-    links::{self, Name},
     snapshot::Group,
     ui::{Frame, Listing, SortKey, StateBadge, TopicHeader, TopicTab, render},
+    urls::{self, Name},
     visit::Visit,
 };
 

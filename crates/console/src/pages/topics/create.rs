@@ -15,9 +15,9 @@ use crate::{
     change::{Change, Done, settle},
     error::{Error, Result},
     form::Fields,
-    links,
     pages::configs::{hazards::Proposal, units},
     ui::{Frame, Section, render},
+    urls,
     visit::Visit,
 };
 
@@ -168,7 +168,7 @@ pub(super) async fn create(visit: Visit, form: Fields) -> Result<Response> {
         settle(|| async { Described::load(admin, &name).await.is_ok() }).await;
         Ok(Done::new(
             format!("Created the topic {name}."),
-            links::topic(&name) + "/partitions",
+            urls::topic(&name) + "/partitions",
         ))
     };
     change.command(command).run(&visit, &form, action).await

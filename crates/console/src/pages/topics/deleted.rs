@@ -11,8 +11,9 @@ use crate::{
     command::CommandLine,
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     ui::{Frame, Listing, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -121,7 +122,7 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
         }
         Ok(Done::new(
             sentences.join(" "),
-            links::topic(&plan.name) + "/partitions",
+            urls::topic(&plan.name) + "/partitions",
         ))
     };
     preview(&visit, &plan)

@@ -6,9 +6,10 @@ use axum::response::Response;
 use super::{contents::Contents, tiers::Tiers};
 use crate::{
     error::Result,
-    format, links,
+    format,
     snapshot::{Snapshot, Topic},
     ui::{Frame, Listing, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 

@@ -18,9 +18,9 @@ use crate::{
     error::{Error, Result},
     form::Fields,
     format, linking,
-    links::{self, Name},
     snapshot::total,
     ui::{Frame, Section, TopicHeader, TopicTab, render},
+    urls::{self, Name},
     visit::Visit,
 };
 
@@ -52,7 +52,7 @@ pub(super) async fn page(visit: Visit, Name(name): Name) -> Result<Response> {
     render(&Page {
         frame,
         header,
-        path: links::topic(&name),
+        path: urls::topic(&name),
         protection,
         deletion_refusal: policy.and_then(|it| it.refusal(&name)),
         mirror_state: linking::state_of(visit.admin(), &name).await,
@@ -88,13 +88,9 @@ async fn target(admin: &Admin, name: &str, form: &Fields) -> Result<Described> {
 }
 
 fn change_of(topic: &Described, title: &str) -> Change {
-    let change = Change::new(
-        Section::Topics,
-        title,
-        links::topic(&topic.name) + "/manage",
-    )
-    .fact("Topic", &topic.name)
-    .pin("topic_id", topic.id);
+    let change = Change::new(Section::Topics, title, urls::topic(&topic.name) + "/manage")
+        .fact("Topic", &topic.name)
+        .pin("topic_id", topic.id);
     if topic.is_internal {
         return change.warning("The brokers keep their own state in this topic. Changing it can lose offsets or transactions.");
     }
@@ -134,7 +130,7 @@ pub(super) async fn add_partitions(
         .await;
         Ok(Done::new(
             format!("{name} has {total} partitions now."),
-            links::topic(&name) + "/partitions",
+            urls::topic(&name) + "/partitions",
         ))
     };
     change_of(&topic, "Add partitions")
@@ -234,7 +230,7 @@ pub(super) async fn purge(visit: Visit, Name(name): Name, form: Fields) -> Resul
             return Err(error);
         }
         let message = format!("Purged {} from {name}.", format::plural(records, "record"));
-        Ok(Done::new(message, links::topic(&name) + "/partitions"))
+        Ok(Done::new(message, urls::topic(&name) + "/partitions"))
     };
     change_of(&topic, "Purge records")
         .table(

@@ -15,9 +15,9 @@ use crate::{
     error::{Error, Result},
     format,
     history::Series,
-    links::Name,
     snapshot::{Topic, total},
     ui::{Chart, Frame, Listing, SortKey, TopicHeader, TopicTab, Unit, render},
+    urls::Name,
     verdicts::partition_state,
     visit::Visit,
 };

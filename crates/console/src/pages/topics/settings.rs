@@ -8,9 +8,9 @@ use super::describe::Described;
 use crate::{
     error::Result,
     form::Fields,
-    links::Name,
     pages::configs::{self, ConfigTable},
     ui::{Frame, TopicHeader, TopicTab, render},
+    urls::Name,
     visit::Visit,
 };
 

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     error::{Error, Result},
     format, linking,
-    links::Name,
+    urls::Name,
     visit::Visit,
 };
 

@@ -11,9 +11,10 @@ use ottla_client::{Admin, ClientError, ErrorCode, Isolation, TopicPartition, adm
 use super::delete_unused::listed;
 use crate::{
     error::{Error, Result},
-    format, links,
+    format,
     snapshot::{Group, Snapshot, Topic},
     ui::{Frame, Listing, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 

@@ -12,8 +12,9 @@ use crate::{
     change::{Change, Done},
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     ui::{Frame, Listing, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -95,7 +96,7 @@ pub(super) async fn abort(visit: Visit, form: Fields) -> Result<Response> {
         .option("--topic", &partition.topic)
         .option("--partition", partition.partition)
         .option("--start-offset", offset);
-    let back = links::with_query(PATH, form.get("minutes").map(|it| ("minutes", it)));
+    let back = urls::with_query(PATH, form.get("minutes").map(|it| ("minutes", it)));
     let change = Change::new(Section::Transactions, "Abort transaction", &back)
         .fact("Partition", &partition)
         .fact("Producer id", producer_id)
