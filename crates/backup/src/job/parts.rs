@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::{ClientError, ConfigEntry, ConfigResource, ErrorCode, admin::acls::AclFilter};
+use ottla_client::{ClientError, ConfigEntry, ConfigResource, admin::acls::AclFilter};
 
 use super::{ListedTopic, Round, marks::Marks};
 use crate::{
@@ -15,12 +15,9 @@ const SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor";
 impl Round<'_> {
     /// Reads the ACLs, the quotas, the settings of groups, and the lowest unused schema id that a restore has set.
     pub(super) async fn read_cluster_settings(&self, state: &mut State, marks: &mut Marks<'_>) {
-        let acls = match self.admin.describe_acls(&AclFilter::default()).await {
-            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(Vec::new()),
-            result => result.context("read the ACLs"),
-        };
-        if let Some(acls) = self.succeeded(acls) {
-            state.acls = Some(self.part(acls));
+        let acls = self.admin.enforced_acls(&AclFilter::default()).await;
+        if let Some(acls) = self.succeeded(acls.context("read the ACLs")) {
+            state.acls = Some(self.part(acls.unwrap_or_default()));
         }
         if let Some(quotas) = self.succeeded(crate::restore::quotas_of(self.admin).await) {
             state.quotas = Some(self.part(quotas));

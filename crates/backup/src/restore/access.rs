@@ -66,11 +66,10 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
     if stored.is_empty() && earlier.is_empty() && inputs.options.new_name.is_none() {
         return Ok(());
     }
-    let (existing, has_authorizer) = match inputs.admin.describe_acls(&AclFilter::default()).await {
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => (Vec::new(), false),
-        result => (result.context("read the ACLs")?, true),
-    };
-    let existing = BTreeSet::from_iter(existing);
+    let existing = inputs.admin.enforced_acls(&AclFilter::default()).await;
+    let existing = existing.context("read the ACLs")?;
+    let has_authorizer = existing.is_some();
+    let existing = BTreeSet::from_iter(existing.unwrap_or_default());
     let receipts = Receipts::among(&existing);
     let is_removed = |acl: &Acl| receipts.has(acl) && !existing.contains(acl);
     let mut removed = BTreeSet::from_iter(stored.iter().filter(|it| is_removed(it)).cloned());

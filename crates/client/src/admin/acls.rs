@@ -27,7 +27,7 @@ pub use ottla_security::acl::{
 };
 
 use super::{Admin, configs::unless_controller_changed};
-use crate::ClientError;
+use crate::{ClientError, ErrorCode};
 
 /// The operations that apply to a type of resource, beginning with `ALL`.
 #[must_use]
@@ -67,6 +67,12 @@ pub const fn supported_operations(resource_type: ResourceType) -> &'static [AclO
         ResourceType::DELEGATION_TOKEN => &[Op::ALL, Op::DESCRIBE],
         _ => &[Op::ALL, Op::CREATE_TOKENS, Op::DESCRIBE_TOKENS],
     }
+}
+
+/// Whether an ACL request has failed because the cluster has no authorizer that stores ACLs.
+#[doc(hidden)]
+pub fn lacks_authorizer(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::SECURITY_DISABLED)
 }
 
 impl Admin {
@@ -109,6 +115,15 @@ impl Admin {
             Ok(acls)
         })
         .await
+    }
+
+    /// Like [`describe_acls`](Self::describe_acls), but `None` if the cluster has no authorizer.
+    #[doc(hidden)]
+    pub async fn enforced_acls(&self, filter: &AclFilter) -> Result<Option<Vec<Acl>>, ClientError> {
+        match self.describe_acls(filter).await {
+            Err(error) if lacks_authorizer(&error) => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// Creates ACLs, and returns the result of each. An ACL that exists already is no error.

@@ -5,7 +5,7 @@ mod plan;
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{
-    Admin, ErrorCode,
+    Admin,
     admin::acls::{Acl, AclFilter, Permission, ResourceType},
 };
 use ottla_types::{
@@ -28,9 +28,8 @@ const ACLS_PER_REQUEST: usize = 1000;
 
 /// All ACLs; `None` if the cluster has no authorizer.
 async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
-    match admin.describe_acls(&AclFilter::default()).await {
-        Ok(acls) => Ok(Some(acls.into_iter().collect())),
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
+    match admin.enforced_acls(&AclFilter::default()).await {
+        Ok(acls) => Ok(acls.map(BTreeSet::from_iter)),
         Err(error) => Err(Failure(format!(
             "Cannot list the ACLs of the {side}, so no new topic is copied: {} An empty acls.include copies topics without ACLs.",
             explain(&error, "Describe on the cluster")

@@ -79,11 +79,9 @@ impl Tool<'_> {
             }
             result => drop(result.context(format_args!("create {saved}"))?),
         }
-        let existing = match self.target.describe_acls(&AclFilter::default()).await {
-            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Vec::new(),
-            result => result.context("list the ACLs")?,
-        };
-        let existing = BTreeSet::from_iter(existing);
+        let existing = self.target.enforced_acls(&AclFilter::default()).await;
+        let existing = existing.context("list the ACLs")?;
+        let existing = BTreeSet::from_iter(existing.unwrap_or_default());
         // A prefix that covers both topics now may be narrowed later.
         let denials = existing
             .iter()

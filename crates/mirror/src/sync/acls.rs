@@ -124,11 +124,8 @@ async fn list(admin: &Admin, alias: &str) -> Result<Option<Vec<Acl>>, String> {
     let mut filter = AclFilter::default();
     filter.resource_type = ResourceType::TOPIC;
     filter.pattern_type = PatternType::LITERAL;
-    match admin.describe_acls(&filter).await {
-        Ok(acls) => Ok(Some(acls)),
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
-        Err(error) => Err(refusal(alias, &error)),
-    }
+    let acls = admin.enforced_acls(&filter).await;
+    acls.map_err(|error| refusal(alias, &error))
 }
 
 fn refusal(alias: &str, error: &ClientError) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_client::{
     Admin, ClientError, ErrorCode,
-    admin::acls::{Acl, AclFilter, AclOperation, renaming},
+    admin::acls::{Acl, AclFilter, AclOperation, lacks_authorizer, renaming},
 };
 use ottla_protocol::{
     deleted_topics::{Action, PartitionPlan, Undelete},
@@ -273,7 +273,7 @@ impl Plan {
     async fn add_acls(&mut self, admin: &Admin) -> Result<()> {
         let old_name = &self.topic.kept.name;
         let existing = match admin.describe_acls(&AclFilter::default()).await {
-            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => {
+            Err(error) if lacks_authorizer(&error) => {
                 if *old_name != self.name && !error.to_string().contains(NO_AUTHORIZER) {
                     self.obstacles.push(format!(
                         "{error} The readers of the two names cannot be compared. Check the policy for {}, and add --no-acls.",

@@ -302,9 +302,9 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
             );
         }
         self.read_mirror_states(stored, &unread, report).await;
-        match self.admin.describe_acls(&AclFilter::default()).await {
-            Ok(acls) => stored.acl_hosts = acls.into_iter().map(|it| it.host).collect(),
-            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => {}
+        match self.admin.enforced_acls(&AclFilter::default()).await {
+            Ok(Some(acls)) => stored.acl_hosts = acls.into_iter().map(|it| it.host).collect(),
+            Ok(None) => {}
             Err(error) => report.add(Kind::NotChecked, format_args!("The ACLs: {error}")),
         }
     }

@@ -12,7 +12,6 @@ use ottla_security::acl::{
     Acl, AclFilter, AclIndex, AclOperation, Action, Authorizer, CLUSTER_NAME, Client, Decision,
     PatternType, Permission, ResourceType,
 };
-use ottla_types::ErrorCode;
 
 pub use access::{Access, InvalidAccess};
 
@@ -26,13 +25,13 @@ use crate::{Admin, ClientError};
 /// # Errors
 /// The errors of [`Admin::describe_acls`]. A cluster without an authorizer is no error.
 pub async fn denied(admin: &Admin, access: &Access) -> Result<Diagnosis, ClientError> {
-    let diagnosis = match admin.describe_acls(&AclFilter::default()).await {
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Diagnosis::new(
+    let diagnosis = match admin.enforced_acls(&AclFilter::default()).await? {
+        None => Diagnosis::new(
             "The cluster has no authorizer, so it denies nothing. A client that is refused has failed to authenticate."
                 .to_owned(),
             Vec::new(),
         ),
-        acls => explain(&acls?, access),
+        Some(acls) => explain(&acls, access),
     };
     Ok(diagnosis.completed(admin, Skipped::default()))
 }

@@ -2,9 +2,8 @@
 
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
-use ottla_client::{
-    ErrorCode,
-    admin::acls::{Acl, AclFilter, PatternType, Permission, ResourceType},
+use ottla_client::admin::acls::{
+    Acl, AclFilter, PatternType, Permission, ResourceType, lacks_authorizer,
 };
 
 use super::{
@@ -83,7 +82,7 @@ pub(super) async fn list(visit: Visit) -> Result<Response> {
     let described = visit.admin().describe_acls(&AclFilter::default()).await;
     let has_acls = described.as_ref().is_ok_and(|it| !it.is_empty());
     let rows = match described {
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => None,
+        Err(error) if lacks_authorizer(&error) => None,
         Err(error) => Some(Err(error.into())),
         Ok(mut acls) => {
             acls.retain(|acl| {
