@@ -75,6 +75,23 @@ pub fn lacks_authorizer(error: &ClientError) -> bool {
     error.code() == Some(ErrorCode::SECURITY_DISABLED)
 }
 
+/// Splits `acls` into the parts for one request each. A controller refuses a request that writes over 10,000 records.
+#[doc(hidden)]
+pub fn per_request<T>(acls: &[T]) -> std::slice::Chunks<'_, T> {
+    acls.chunks(1000)
+}
+
+/// The filter that matches only `acl`.
+#[doc(hidden)]
+pub fn exact_filter(acl: &Acl) -> AclFilter {
+    let mut filter = AclFilter::default();
+    (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
+    (filter.operation, filter.permission) = (acl.operation, acl.permission);
+    filter.resource_name = Some(acl.resource_name.clone());
+    (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
+    filter
+}
+
 impl Admin {
     /// The ACLs that `filter` matches.
     ///

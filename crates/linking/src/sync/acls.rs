@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{
     Admin,
-    admin::acls::{Acl, AclFilter, Permission, ResourceType},
+    admin::acls::{Acl, AclFilter, Permission, ResourceType, exact_filter, per_request},
 };
 use ottla_types::{
     system_topics::SystemTopic,
@@ -22,9 +22,6 @@ use crate::{
     settings::original_of_saved,
     store::{AclOwner, Key, Value},
 };
-
-/// A controller refuses a request that writes over 10,000 metadata records.
-const ACLS_PER_REQUEST: usize = 1000;
 
 /// All ACLs; `None` if the cluster has no authorizer.
 async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
@@ -180,7 +177,7 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
 /// Creates ACLs, each DENY before any ALLOW.
 pub(crate) async fn create(target: &Admin, mut acls: Vec<Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission != Permission::DENY);
-    for batch in acls.chunks(ACLS_PER_REQUEST) {
+    for batch in per_request(&acls) {
         let results = target.create_acls(batch).await.context("create ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
             result.context(format_args!("create the ACL {acl}"))?;
@@ -191,15 +188,8 @@ pub(crate) async fn create(target: &Admin, mut acls: Vec<Acl>) -> Result<(), Fai
 
 async fn delete(target: &Admin, mut acls: Vec<&Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission == Permission::DENY);
-    for batch in acls.chunks(ACLS_PER_REQUEST) {
-        let filters = Vec::from_iter(batch.iter().map(|acl| {
-            let mut filter = AclFilter::default();
-            (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
-            (filter.operation, filter.permission) = (acl.operation, acl.permission);
-            filter.resource_name = Some(acl.resource_name.clone());
-            (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
-            filter
-        }));
+    for batch in per_request(&acls) {
+        let filters = Vec::from_iter(batch.iter().copied().map(exact_filter));
         let results = target.delete_acls(&filters).await.context("delete ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
             result.context(format_args!("delete the ACL {acl}"))?;

@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 
 use ottla_client::{
     Admin, ClientError, ErrorCode,
-    admin::acls::{Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType},
+    admin::acls::{
+        Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType, per_request,
+    },
 };
 
 use super::{
@@ -16,9 +18,6 @@ use super::{
     loops,
     schedule::Schedule,
 };
-
-/// A controller refuses a request that writes over 10,000 metadata records.
-const ACLS_PER_REQUEST: usize = 1000;
 
 /// The result of a round in which both clusters have responded.
 enum Outcome<'a> {
@@ -101,7 +100,7 @@ async fn copy(shared: &Shared) -> Result<Outcome<'_>, String> {
     }
     let missing: Vec<_> = wanted.into_iter().collect();
     let mut created = 0;
-    for batch in missing.chunks(ACLS_PER_REQUEST) {
+    for batch in per_request(&missing) {
         let results = shared.target.create_acls(batch).await;
         let results = results.map_err(|error| refusal(&flow.target.name, &error))?;
         for (acl, result) in batch.iter().zip(results) {

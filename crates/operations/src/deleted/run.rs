@@ -3,7 +3,7 @@
 use ottla_client::{
     Admin, ClientError, ErrorCode,
     admin::{
-        acls::{Acl, AclFilter},
+        acls::{exact_filter, per_request},
         transactions::TransactionOutcome,
     },
 };
@@ -15,8 +15,6 @@ use ottla_types::{
 
 use super::{Plan, Result, brokers, groups::SavedGroups, refusal, retention};
 
-/// The most ACLs in one request, since a controller limits the records that a request writes.
-const ACLS_PER_REQUEST: usize = 1000;
 /// The errors with which the controller refuses an undelete. After any other error, it may have taken place.
 const REFUSALS: [ErrorCode; 5] = [
     ErrorCode::TOPIC_ALREADY_EXISTS,
@@ -51,7 +49,7 @@ impl Plan {
         }
         SavedGroups::load(admin, self.topic.kept.id, Some(self.name.clone())).await?;
         // The ACLs precede the topic, since a closed topic can be read.
-        for acls in self.acls.chunks(ACLS_PER_REQUEST) {
+        for acls in per_request(&self.acls) {
             admin
                 .create_acls(acls)
                 .await?
@@ -85,8 +83,8 @@ impl Plan {
 
     /// Deletes the ACLs of a refused undelete, which would otherwise apply to another topic of that name.
     async fn delete_acls(&self, admin: &Admin) -> Result<()> {
-        for acls in self.acls.chunks(ACLS_PER_REQUEST) {
-            let filters = Vec::from_iter(acls.iter().map(filter_of));
+        for acls in per_request(&self.acls) {
+            let filters = Vec::from_iter(acls.iter().map(exact_filter));
             admin
                 .delete_acls(&filters)
                 .await?
@@ -171,14 +169,4 @@ impl Plan {
         }
         Ok(())
     }
-}
-
-/// The filter that matches only `acl`.
-fn filter_of(acl: &Acl) -> AclFilter {
-    let mut filter = AclFilter::default();
-    (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
-    (filter.operation, filter.permission) = (acl.operation, acl.permission);
-    filter.resource_name = Some(acl.resource_name.clone());
-    (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
-    filter
 }

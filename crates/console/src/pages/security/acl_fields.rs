@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use ottla_client::admin::acls::{
-    Acl, AclFilter, AclOperation as Op, CLUSTER_NAME, PatternType, Permission, ResourceType,
+    Acl, AclOperation as Op, CLUSTER_NAME, PatternType, Permission, ResourceType,
 };
 
 use crate::{
@@ -287,19 +287,6 @@ pub(super) fn linked(query: &Fields) -> Result<Acl> {
     );
     acl.validate().map_err(Error::invalid)?;
     Ok(acl)
-}
-
-/// The filter that matches only `acl`.
-pub(super) fn filter_for(acl: &Acl) -> AclFilter {
-    let mut filter = AclFilter::default();
-    filter.resource_type = acl.resource_type;
-    filter.resource_name = Some(acl.resource_name.clone());
-    filter.pattern_type = acl.pattern_type;
-    filter.principal = Some(acl.principal.clone());
-    filter.host = Some(acl.host.clone());
-    filter.operation = acl.operation;
-    filter.permission = acl.permission;
-    filter
 }
 
 /// `start` completed for each resource in `acls`, which have one principal, host and permission.

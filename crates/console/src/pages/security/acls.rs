@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
 use ottla_client::admin::acls::{
-    Acl, AclFilter, PatternType, Permission, ResourceType, lacks_authorizer,
+    Acl, AclFilter, PatternType, Permission, ResourceType, exact_filter, lacks_authorizer,
 };
 
 use super::{
@@ -217,10 +217,7 @@ pub(super) async fn remove(visit: Visit, form: Fields) -> Result<Response> {
     );
     let change = lockout::check_acls(&visit, change, &[], std::slice::from_ref(&acl)).await;
     let action = async {
-        let results = visit
-            .admin()
-            .delete_acls(&[acl_fields::filter_for(&acl)])
-            .await?;
+        let results = visit.admin().delete_acls(&[exact_filter(&acl)]).await?;
         if results
             .into_iter()
             .next()
