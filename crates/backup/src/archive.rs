@@ -20,6 +20,7 @@ mod load;
 use std::{collections::BTreeSet, fmt, ops::Range};
 
 use bytes::Bytes;
+use ottla_client::relay::Endpoint;
 use ottla_objects::{
     Bucket,
     holds::{BACKUPS, Holds, Note, cluster_folder},
@@ -208,7 +209,18 @@ pub(crate) struct Archive {
     pub(crate) id: BackupId,
 }
 
+impl From<&Archive> for Endpoint {
+    fn from(archive: &Archive) -> Self {
+        crate::endpoint_of(&archive.bucket)
+    }
+}
+
 impl Archive {
+    /// A failure of the bucket that has its own wording.
+    pub(crate) fn failure(&self, cause: &StoreError, text: String) -> crate::Error {
+        crate::Error::of(cause.clone()).at(self).reworded(text)
+    }
+
     pub(crate) fn holds(&self) -> Holds {
         Holds::new(self.bucket.clone(), &self.id.cluster, self.id.incarnation)
     }

@@ -168,7 +168,7 @@ impl Job {
     /// When the states cannot be listed.
     pub async fn has_other_writer(&mut self) -> Result<bool, Error> {
         let times = self.archive.state_times().await;
-        let newest = times.context("list the backups")?.pop();
+        let newest = times.context_at(&self.archive, "list the backups")?.pop();
         Ok(std::mem::replace(&mut self.newest_seen, newest) < newest)
     }
 
@@ -186,7 +186,7 @@ impl Job {
     ) -> Result<Outcome, Error> {
         let (listed_at, mut problems) = (clock().0, Vec::new());
         let times = self.archive.state_times().await;
-        let mut times = times.context("list the backups")?;
+        let mut times = times.context_at(&self.archive, "list the backups")?;
         if let Some(state) = self
             .pruner
             .resume(&self.archive, &times, &mut problems)
@@ -218,7 +218,7 @@ impl Job {
             problems: Vec::new().into(),
         };
         if round.is_clock_behind() {
-            problems.push(Error(format!(
+            problems.push(Error::new(format!(
                 "The newest backup is dated {}, later than this broker's clock. Until a clock is corrected or that time has \
                  come, backups get wrong times, and none are pruned.",
                 utc(times.last().copied().unwrap_or_default())
@@ -360,7 +360,7 @@ mod tests {
         let outcome = outcome.unwrap();
         assert!(
             outcome.problems[0]
-                .0
+                .to_string()
                 .contains("later than this broker's clock")
         );
         assert_eq!(outcome.complete_at, None);

@@ -20,33 +20,15 @@ mod state;
 #[cfg(test)]
 mod testing;
 
-use std::fmt::Display;
-
+use ottla_client::relay::{Context, Endpoint};
 use ottla_types::text::utc;
 
 pub use archive::BackupId;
 pub use job::{Job, ListedTopic, Outcome, OutcomeMark};
+pub use ottla_client::relay::Failure as Error;
 
-/// A failed backup or restore. The text is a sentence for the user.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Error(String);
-
-impl From<ottla_client::relay::exact::Failure> for Error {
-    fn from(failure: ottla_client::relay::exact::Failure) -> Self {
-        Self(failure.0)
-    }
-}
-
-/// Adds what was being done to an error.
-trait Context<T> {
-    fn context(self, action: impl Display) -> Result<T, Error>;
-}
-
-impl<T, E: Display> Context<T> for Result<T, E> {
-    fn context(self, action: impl Display) -> Result<T, Error> {
-        self.map_err(|error| Error(format!("Cannot {action}: {error}")))
-    }
+fn endpoint_of(bucket: &ottla_objects::Bucket) -> Endpoint {
+    Endpoint::Bucket(bucket.location())
 }
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `backup`.
@@ -54,4 +36,23 @@ impl<T, E: Display> Context<T> for Result<T, E> {
 pub fn fuzz(bytes: &[u8]) {
     format::fuzz(bytes);
     restore::fuzz(bytes);
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_tiering::{StoreCause, StoreError};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failure_of_the_store_keeps_its_cause_and_its_bucket() {
+        let (_directory, archive) = testing::archive("cluster", 1);
+        let read = archive.bucket.get("absent").await;
+        let error = read.context_at(&archive, "read it").unwrap_err();
+        let cause = error.cause_as::<StoreError>().unwrap();
+        assert_eq!(cause.reason(), StoreCause::Missing);
+        assert_eq!(error.to_string(), format!("Cannot read it: {cause}"));
+        let bucket = Endpoint::Bucket(archive.bucket.location());
+        assert_eq!(error.endpoint(), Some(&bucket));
+    }
 }

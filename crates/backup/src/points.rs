@@ -20,7 +20,7 @@ pub use self::{
 use crate::{
     BackupId, Context, Error,
     archive::{self, Archive, CONCURRENT_REQUESTS, Root, TopicEntry, is_unreadable},
-    utc,
+    endpoint_of, utc,
 };
 
 /// The kind of mark of a restore point whose root cannot be read.
@@ -125,7 +125,7 @@ impl Filter {
         {
             Some((backup, time)) => match time.parse() {
                 Ok(time) => Ok((Some(backup), Some(time))),
-                Err(_) => Err(Error(format!(
+                Err(_) => Err(Error::new(format!(
                     "{} is not the time of a restore point.",
                     Quoted(time)
                 ))),
@@ -139,11 +139,14 @@ impl Filter {
         let (name, _) = self.split()?;
         let mut all = archive::archives(bucket)
             .await
-            .context("list the backups")?;
+            .context_at(endpoint_of(bucket), "list the backups")?;
         if let Some(name) = name {
             all.retain(|it| format!("{}/", it.id).starts_with(&format!("{name}/")));
             if all.is_empty() {
-                return Err(Error(format!("The bucket has no backup {}.", Quoted(name))));
+                return Err(Error::new(format!(
+                    "The bucket has no backup {}.",
+                    Quoted(name)
+                )));
             }
         }
         Ok(all)
@@ -252,13 +255,19 @@ pub(crate) async fn check_not_erased(bucket: &Bucket, name: Option<&str>) -> Res
         bucket: bucket.clone(),
         id: BackupId::new(cluster, incarnation),
     };
-    let index = archive.index().await.context("list the backups")?;
+    let index = archive
+        .index()
+        .await
+        .context_at(&archive, "list the backups")?;
     let is_erased = match words.next() {
         Some(time) => time.parse().is_ok_and(|it| index.is_erased(it)),
         None => index.states.is_empty() && index.is_erased(0),
     };
     match is_erased {
-        true => Err(Error(format!("The backup {} was erased.", Escaped(name)))),
+        true => Err(Error::new(format!(
+            "The backup {} was erased.",
+            Escaped(name)
+        ))),
         false => Ok(()),
     }
 }
@@ -272,7 +281,11 @@ pub async fn list(bucket: &Bucket, filter: &Filter) -> Result<Vec<RestorePoint>,
     let mut points = Vec::new();
     for archive in filter.archives(bucket).await? {
         let own = list_of(&archive, filter, filter.split()?.1).await;
-        points.extend(own.context("list the restore points")?.into_iter().rev());
+        points.extend(
+            own.context_at(&archive, "list the restore points")?
+                .into_iter()
+                .rev(),
+        );
     }
     Ok(points)
 }
@@ -298,7 +311,7 @@ pub async fn newest(
     };
     list_of(&archive, &filter, None)
         .await
-        .context("list the restore points")
+        .context_at(&archive, "list the restore points")
 }
 
 /// The restore points of one backup, with the newest first.

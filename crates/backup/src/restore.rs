@@ -36,6 +36,7 @@ mod topic;
 mod transactions;
 mod until;
 
+use ottla_client::relay::Endpoint;
 use ottla_objects::{Bucket, Segments};
 use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::Uuid;
@@ -68,6 +69,12 @@ const fn is_of_object(error: &StoreError) -> bool {
 pub struct Source {
     bucket: Bucket,
     segments: Segments,
+}
+
+impl From<&Source> for Endpoint {
+    fn from(source: &Source) -> Self {
+        crate::endpoint_of(&source.bucket)
+    }
 }
 
 impl Source {

@@ -10,6 +10,7 @@
 
 #[doc(hidden)]
 pub mod exact;
+mod failure;
 #[doc(hidden)]
 pub mod joiner;
 #[doc(hidden)]
@@ -17,6 +18,9 @@ pub mod producer_floor;
 #[doc(hidden)]
 pub mod writer;
 
+pub use self::failure::Failure;
+#[doc(hidden)]
+pub use self::failure::{Context, Endpoint};
 #[doc(hidden)]
 pub use crate::record_requests::{fetch_once, produce_once};
 pub use crate::{

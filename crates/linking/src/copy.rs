@@ -526,7 +526,7 @@ pub(crate) async fn abort_when_stopping(host: &dyn Host) {
                 let Some(at) = at.filter(|it| it.state == topic.state && !open.is_empty()) else {
                     continue;
                 };
-                let markers = batches::aborts(&open, at.end).map_err(|it| it.0);
+                let markers = batches::aborts(&open, at.end).map_err(|it| it.to_string());
                 if let Err(reason) =
                     markers.and_then(|it| replica.append(at, AppendKind::Aborts, it))
                 {

@@ -36,7 +36,7 @@ pub use self::{
     tool::{Switch, Tool},
 };
 
-use ottla_client::relay::exact::{Context, Failure};
+use ottla_client::relay::{Context, Failure};
 use ottla_types::text::abridged;
 
 /// The most names in one sentence.

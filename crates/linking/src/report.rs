@@ -212,7 +212,10 @@ impl Report {
 
 /// The report of each unfenced broker, or the reason why it has given none.
 pub(crate) async fn collect(admin: &Admin) -> Result<Vec<Result<Report, Problem>>, Failure> {
-    let brokers = admin.brokers().await.context("list the brokers")?;
+    let brokers = admin
+        .brokers()
+        .await
+        .context_at(admin, "list the brokers")?;
     let ask = async |id: i32| {
         let failed = |cause, reason: &dyn Display| {
             Problem::new(cause, format!("Cannot ask broker {id}: {reason}"))

@@ -114,7 +114,7 @@ impl Service {
             *self.records.read() = Records::default();
             return;
         }
-        self.set_problem(store.refresh().await.err().map(|it| it.0));
+        self.set_problem(store.refresh().await.err().map(|it| it.to_string()));
     }
 
     /// Sets or clears the reason why this broker cannot run its links.

@@ -95,7 +95,7 @@ impl Unread {
 }
 
 fn invalid(key: &str, reason: &str) -> Failure {
-    Failure(format!("{} is invalid: {reason}.", Quoted(key)))
+    Failure::new(format!("{} is invalid: {reason}.", Quoted(key)))
 }
 
 impl Settings {
@@ -110,7 +110,9 @@ impl Settings {
 
     pub(crate) fn parse(given: BTreeMap<String, String>) -> Result<Self, Failure> {
         if given.iter().map(|(k, v)| k.len() + v.len()).sum::<usize>() > MAX_BYTES {
-            return Err(Failure(format!("The settings exceed {MAX_BYTES} bytes.")));
+            return Err(Failure::new(format!(
+                "The settings exceed {MAX_BYTES} bytes."
+            )));
         }
         for (key, value) in &given {
             references::check(key, value).map_err(|reason| invalid(key, reason))?;
@@ -133,7 +135,7 @@ impl Settings {
             principals: rest.patterns("acls.include", ".*")?,
             excluded_configs: [
                 rest.patterns("config.properties.exclude", "")?,
-                Patterns::parse(EXCLUDED_CONFIGS).map_err(Failure)?,
+                Patterns::parse(EXCLUDED_CONFIGS).map_err(Failure::new)?,
             ],
             follows_start: match rest
                 .0
@@ -155,7 +157,7 @@ impl Settings {
                 key,
                 "a link uses the config providers in the target brokers' own configuration",
             )),
-            Some(key) => Err(Failure(format!(
+            Some(key) => Err(Failure::new(format!(
                 "{} is not a setting of a link.",
                 Quoted(key)
             ))),
@@ -246,7 +248,7 @@ pub(crate) mod tests {
             "ssl.keystore.key=hunter2",
             "sasl.mechanism=${file:/a:hunter2}",
         ] {
-            let error = parse(bad).unwrap_err().0;
+            let error = parse(bad).unwrap_err().to_string();
             assert!(!error.contains("hunter2"), "{error}");
         }
     }
@@ -266,7 +268,7 @@ pub(crate) mod tests {
             "bootstrap.servers=source",
         ] {
             let key = line.split('=').next().unwrap();
-            assert!(parse(line).unwrap_err().0.contains(key), "{line}");
+            assert!(parse(line).unwrap_err().to_string().contains(key), "{line}");
         }
     }
 

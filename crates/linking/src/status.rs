@@ -335,7 +335,9 @@ pub async fn describe(admin: &Admin) -> Result<Status, Failure> {
         }
     }
     if reports.is_empty() {
-        return Err(Failure(failures.into_iter().next().unwrap_or_default()));
+        return Err(Failure::new(
+            failures.into_iter().next().unwrap_or_default(),
+        ));
     }
     let mut status = Status::of(&reports);
     status.omissions.extend(failures);

@@ -68,7 +68,7 @@ impl Store {
     pub(crate) async fn refresh(&self) -> Result<(), Failure> {
         let _turn = self.reading.lock().await;
         let outcome = self.retry(async || self.read_to_end().await).await;
-        outcome.context(format_args!("read {STATE_TOPIC}"))
+        outcome.context_at(&self.admin, format_args!("read {STATE_TOPIC}"))
     }
 
     /// Writes the changes in order, and reads them back.
@@ -84,7 +84,8 @@ impl Store {
             if size >= BATCH_BYTES || index + 1 == changes.len() {
                 let bytes = std::mem::replace(&mut batch, new_batch()).build();
                 let bytes = bytes.context(&action)?;
-                (self.retry(async || self.produce(&bytes).await).await).context(&action)?;
+                (self.retry(async || self.produce(&bytes).await).await)
+                    .context_at(&self.admin, &action)?;
                 size = 0;
             }
         }

@@ -107,14 +107,14 @@ async fn step(
     }
     let (topics, remarks) = (&mut Topics::of(context, view), &mut round.remarks);
     if let Some(id) = view.foreign_broker {
-        return Err(Failure(foreign_broker(id)));
+        return Err(Failure::new(foreign_broker(id)));
     }
     let source = match &memory.source {
         Some(source) => source,
-        None => (memory.source).insert(Admin::new(context.connect().await.map_err(Failure)?)),
+        None => (memory.source).insert(Admin::new(context.connect().await.map_err(Failure::new)?)),
     };
     let metadata = source.describe_all_partitions().await;
-    let metadata = match metadata.context("reach the source") {
+    let metadata = match metadata.context_at(&*source, "reach the source") {
         // The source of a finished migration may be gone.
         Err(failure) if topics.are_all_stopped() => {
             remarks.push(Remark::note(Subject::Link, failure));
@@ -124,12 +124,12 @@ async fn step(
         metadata => metadata?,
     };
     let found = metadata.cluster_id.clone();
-    let found = found.ok_or_else(|| Failure("The source names no cluster id.".to_owned()))?;
+    let found = found.ok_or_else(|| Failure::new("The source names no cluster id."))?;
     round.cluster = Some(found.clone());
     match &context.link.cluster {
         None => return Ok(Next::Later),
         Some(expected) if *expected != found => {
-            return Err(Failure(other_cluster(&found, expected)));
+            return Err(Failure::new(other_cluster(&found, expected)));
         }
         Some(_) => {}
     }

@@ -58,7 +58,7 @@ impl Switch {
             Patterns::parse(item).is_ok_and(|it| !names.iter().any(|name| it.matches(name)))
         };
         match items.find(is_unused) {
-            Some(item) => Err(Failure(format!(
+            Some(item) => Err(Failure::new(format!(
                 "The link {link} has no topic that matches {}. --describe shows its topics and problems.",
                 Quoted(item)
             ))),
@@ -140,7 +140,7 @@ impl<'a> Tool<'a> {
     }
 
     fn unknown(&self) -> Failure {
-        Failure(format!(
+        Failure::new(format!(
             "This cluster has no link {}. --list shows its links.",
             self.name
         ))
@@ -162,7 +162,10 @@ impl<'a> Tool<'a> {
         topics.retain(|it| options.selects(&it.name));
         options.check_matches(&self.name, &names_of(&topics))?;
         if topics.is_empty() {
-            return Err(Failure(format!("The link {} has no topic.", self.name)));
+            return Err(Failure::new(format!(
+                "The link {} has no topic.",
+                self.name
+            )));
         }
         Ok(topics)
     }
@@ -189,10 +192,10 @@ impl<'a> Tool<'a> {
                 .any(|it| references::has_reference(it)) =>
             {
                 let text = "Only the brokers have the link's secrets. Give --source-config, a client's properties file for the source.";
-                return Err(Failure(text.to_owned()));
+                return Err(Failure::new(text));
             }
             None => (settings.connector(&self.name, &settings.security)).map_err(|reason| {
-                Failure(format!(
+                Failure::new(format!(
                     "Cannot use the link's settings here; give --source-config: {reason}"
                 ))
             })?,
@@ -206,16 +209,16 @@ impl<'a> Tool<'a> {
         let metadata = source
             .describe_all_partitions()
             .await
-            .context("reach the source")?;
+            .context_at(&source, "reach the source")?;
         let expected = link.cluster.ok_or_else(|| {
-            Failure(format!(
+            Failure::new(format!(
                 "The link {} is not set up. Repeat its --create.",
                 self.name
             ))
         })?;
         match metadata.cluster_id.as_deref().unwrap_or("without an id") {
             found if found == expected => Ok((source, metadata)),
-            found => Err(Failure(other_cluster(found, &expected))),
+            found => Err(Failure::new(other_cluster(found, &expected))),
         }
     }
 }
@@ -223,7 +226,7 @@ impl<'a> Tool<'a> {
 /// Reads the state of the links of `cluster` into `store`.
 async fn load(cluster: &Admin, store: &Store) -> Result<(), Failure> {
     let metadata = cluster.describe_partitions(&[STATE_TOPIC.into()]).await;
-    let metadata = metadata.context("reach the cluster")?;
+    let metadata = metadata.context_at(cluster, "reach the cluster")?;
     match metadata.topics.get(STATE_TOPIC).map(|it| it.error) {
         Some(ottla_client::ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Ok(()),
         _ => store.refresh().await,
@@ -239,7 +242,7 @@ async fn alter<'t>(
         .into_iter()
         .map(|(topic, changes)| (ConfigResource::topic(topic), changes));
     for (topic, result) in sync::settings::alter(admin, changes.collect()).await {
-        result.context(format_args!("change the settings of {}", topic.name))?;
+        result.context_at(admin, format_args!("change the settings of {}", topic.name))?;
     }
     Ok(())
 }
@@ -257,7 +260,7 @@ async fn states_of<'t>(
             }) {
                 states.insert(
                     topic,
-                    state.context(format_args!("read the settings of {topic}"))?,
+                    state.context_at(cluster, format_args!("read the settings of {topic}"))?,
                 );
             }
         }
@@ -282,7 +285,7 @@ fn names_of<'t>(topics: impl IntoIterator<Item = &'t TopicStatus>) -> Vec<&'t st
 fn refuse(action: &str, obstacles: &[String]) -> Result<(), Failure> {
     match obstacles {
         [] => Ok(()),
-        _ => Err(Failure(format!(
+        _ => Err(Failure::new(format!(
             "Nothing was {action}.\n{}",
             obstacles.join("\n")
         ))),

@@ -261,7 +261,8 @@ impl Bucket {
     }
 
     /// The store and the key prefix, for messages.
-    pub(crate) fn location(&self) -> String {
+    #[doc(hidden)]
+    pub fn location(&self) -> String {
         let prefix = if self.is_prefix_masked {
             "<prefix>/"
         } else {

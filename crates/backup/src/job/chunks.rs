@@ -8,11 +8,9 @@ use std::{collections::BTreeSet, ops::Range};
 use ottla_records::any_batches;
 use ottla_tiering::StoreError;
 
-use super::{
-    log::{BatchSummary, FETCH_BYTES, Fetched, Log},
-    partition::Failure,
-};
+use super::log::{BatchSummary, FETCH_BYTES, Fetched, Log};
 use crate::{
+    Context, Error,
     archive::is_unreadable,
     state::{Anchor, Bounds, Chunk, ChunkSet, NamedSegment},
 };
@@ -173,7 +171,7 @@ pub(super) struct Copier<'a> {
 
 impl Copier<'_> {
     /// Copies `gaps`. One that cannot be read does not hold up the later ones.
-    pub(super) async fn fill(&mut self, gaps: Vec<Range<i64>>) -> Result<Progress, Failure> {
+    pub(super) async fn fill(&mut self, gaps: Vec<Range<i64>>) -> Result<Progress, Error> {
         let mut result = Ok(());
         for gap in gaps {
             match self.copy(gap).await {
@@ -190,7 +188,7 @@ impl Copier<'_> {
         Ok(Progress::ReachedEnd)
     }
 
-    async fn copy(&mut self, gap: Range<i64>) -> Result<Progress, Failure> {
+    async fn copy(&mut self, gap: Range<i64>) -> Result<Progress, Error> {
         let (round, keep_ms) = (self.log.round, self.delete_retention_ms);
         let is_first = self.set.is_in_first_pass();
         if is_first && round.wall() > self.deadline {
@@ -199,7 +197,11 @@ impl Copier<'_> {
         let limit_ms = keep_ms.max(if is_first { MIN_FIRST_PASS_MS } else { 0 });
         let mut increment = Increment::at(gap.start);
         loop {
-            let fetched = self.log.read(increment.offsets.end, FETCH_BYTES).await?;
+            let fetched = self
+                .log
+                .read(increment.offsets.end, FETCH_BYTES)
+                .await
+                .at(round.admin)?;
             increment.add(&fetched, gap.end);
             if self
                 .set
@@ -215,7 +217,7 @@ impl Copier<'_> {
             let is_done = increment.offsets.end >= gap.end;
             let is_late = round.wall() >= self.deadline;
             if is_done || is_late || increment.bytes.len() as u64 >= CHUNK_BYTES {
-                if !self.store(&increment).await? {
+                if !self.store(&increment).await.at(round.archive)? {
                     return Ok(Progress::Broken);
                 }
                 increment = Increment::at(increment.offsets.end);
@@ -292,7 +294,7 @@ impl Log<'_> {
                         "A chunk of {} is unreadable, and is copied again: {error}",
                         self.name
                     );
-                    self.round.report(crate::Error(text));
+                    self.round.report(archive.failure(&error, text));
                     chunks.remove(position);
                     return Ok(false);
                 }

@@ -71,7 +71,7 @@ pub(super) async fn take(
         ended_at: now(),
         ..Cut::default()
     };
-    let mut read = match read.context("read the offsets of groups and partitions") {
+    let mut read = match read.context_at(admin, "read the offsets of groups and partitions") {
         Ok(read) => read,
         Err(error) => {
             problems.push(error);
@@ -83,9 +83,9 @@ pub(super) async fn take(
             return cut;
         }
     };
-    update_groups(state, &request, &mut read, cut.ended_at, problems);
+    update_groups(admin, state, &request, &mut read, cut.ended_at, problems);
     for (partition, bounds) in read.bounds {
-        match bounds.context(format_args!("read the offsets of {partition}")) {
+        match bounds.context_at(admin, format_args!("read the offsets of {partition}")) {
             Ok(it) => {
                 let bounds = Bounds {
                     start: it.start,
@@ -141,6 +141,7 @@ fn key_of(request: &CutRequest, partition: &TopicPartition) -> Option<Key> {
 }
 
 fn update_groups(
+    admin: &Admin,
     state: &mut State,
     request: &CutRequest,
     read: &mut ClusterCut,
@@ -151,12 +152,12 @@ fn update_groups(
     let mut groups = BTreeMap::from_iter(known.map(|it| ((it.is_share, it.id), it.offsets)));
     let listed = read.listing_error.take().map_or(Ok(()), Err);
     let mut is_complete = listed.is_ok();
-    problems.extend(listed.context("list the groups").err());
+    problems.extend(listed.context_at(admin, "list the groups").err());
     for (key, offsets) in std::mem::take(&mut read.groups) {
-        match offsets.context(format_args!(
-            "read the offsets of the group {}",
-            Quoted(&key.1)
-        )) {
+        match offsets.context_at(
+            admin,
+            format_args!("read the offsets of the group {}", Quoted(&key.1)),
+        ) {
             Ok(mut offsets) => {
                 // An unchanged group must have the same bytes in every backup.
                 offsets.sort();
@@ -231,7 +232,7 @@ pub(super) async fn uploads(
             ),
             is_supported: it.is_supported,
         });
-        let uploads = uploads.context(format_args!("list the remote segments of {name}"));
+        let uploads = uploads.context_at(admin, format_args!("list the remote segments of {name}"));
         Some(((question.topic, name.partition.0), uploads))
     });
     results.collect()

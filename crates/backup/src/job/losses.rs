@@ -26,7 +26,7 @@ impl Round<'_> {
     /// Whether the controller answers. A broker that is cut off from the controller also has old metadata.
     async fn reaches_controller(&self) -> bool {
         let controller = self.admin.active_controller().await;
-        self.succeeded(controller.context("confirm that the metadata is current"))
+        self.succeeded(controller.context_at(self.admin, "confirm that the metadata is current"))
             .is_some()
     }
 
@@ -96,7 +96,7 @@ impl Round<'_> {
             let key = key_of(log);
             let result = advance(log, unchecked.get(&key).copied()).await;
             if let Some((is_lost, anchor)) =
-                self.succeeded(result.context(format_args!("check {}", log.name)))
+                self.succeeded(result.context_at(self.admin, format_args!("check {}", log.name)))
             {
                 lost.extend(unchecked.remove_entry(&key).filter(|_| is_lost));
                 state.coordinator_anchors.extend(anchor.map(|it| (key, it)));
@@ -148,7 +148,7 @@ impl Round<'_> {
             let mut offset = answers.iter_mut().map(|answers| {
                 let answer = answers
                     .remove(&name)?
-                    .context(format_args!("read the offsets of {name}"));
+                    .context_at(self.admin, format_args!("read the offsets of {name}"));
                 Some(self.succeeded(answer)??.offset)
             });
             let bounds = Bounds {

@@ -17,7 +17,7 @@ use super::{
     log::{BatchSummary, Log},
 };
 use crate::{
-    Context,
+    Context, Error,
     archive::is_unreadable,
     state::{Anchor, ChunkSet, NamedSegment, Partition, State, Topic},
 };
@@ -26,14 +26,6 @@ use crate::{
 const IDLE_CHECK_BYTES: usize = 4 << 10;
 /// The rounds between two checks of an unchanged log whose anchor may have to be read from remote storage.
 const REMOTE_CHECK_ROUNDS: usize = 3000;
-
-#[derive(Debug, thiserror::Error)]
-pub(super) enum Failure {
-    #[error(transparent)]
-    Cluster(#[from] ClientError),
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
 
 /// The settings of a topic that decide how it is copied.
 #[derive(Clone, Copy, Debug)]
@@ -83,7 +75,7 @@ pub(super) struct Task<'a> {
     pub(super) status: Status,
     /// The description of the loss, if the log has lost records of the previous backup.
     pub(super) loss: Option<String>,
-    pub(super) failure: Option<Failure>,
+    pub(super) failure: Option<Error>,
 }
 
 impl Task<'_> {
@@ -117,15 +109,15 @@ impl Task<'_> {
             ErrorCode::UNKNOWN_TOPIC_ID,
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ];
-        match &self.failure {
-            Some(Failure::Cluster(ClientError::Disconnected)) => true,
-            Some(Failure::Cluster(error)) => error.code().is_some_and(|it| OUTDATED.contains(&it)),
+        match self.failure.as_ref().and_then(Error::cause_as) {
+            Some(ClientError::Disconnected) => true,
+            Some(error) => error.code().is_some_and(|it| OUTDATED.contains(&it)),
             _ => self.status == Status::MayLackValues,
         }
     }
 
     /// Checks the history, names the new segments, and copies the rest if it was prefetched. `state` has the topic's name.
-    pub(super) async fn begin(&mut self, state: &State) -> Result<(), Failure> {
+    pub(super) async fn begin(&mut self, state: &State) -> Result<(), Error> {
         let (round, bounds) = (self.log.round, self.log.bounds);
         let history = self.check_history().await?;
         if history == History::Lost || history == History::Unproved && !self.has_same_leader() {
@@ -154,7 +146,7 @@ impl Task<'_> {
         {
             match self.log.last_batch().await {
                 Ok(last) => *anchor = last.or(*anchor),
-                Err(error) => self.failure = Some(error.into()),
+                Err(error) => self.failure = Some(Error::of(error).at(round.admin)),
             }
         }
         let gaps = self.gaps(self.partition.set.as_ref());
@@ -168,7 +160,7 @@ impl Task<'_> {
     }
 
     /// Copies what the set lacks. If the set cannot be continued, works on its successor instead.
-    pub(super) async fn copy(&mut self, deadline: i64) -> Result<(), Failure> {
+    pub(super) async fn copy(&mut self, deadline: i64) -> Result<(), Error> {
         if self.status == Status::Partial && self.fill(false, deadline).await? == Progress::Broken {
             self.fill(true, deadline).await?;
         }
@@ -176,7 +168,7 @@ impl Task<'_> {
     }
 
     /// Does the work that this backup can do without: rewrites chunks, and sheds the records that compaction has removed.
-    pub(super) async fn maintain(&mut self, deadline: i64) -> Result<(), Failure> {
+    pub(super) async fn maintain(&mut self, deadline: i64) -> Result<(), Error> {
         if self.status == Status::Unread {
             return Ok(());
         }
@@ -193,7 +185,7 @@ impl Task<'_> {
             self.status = Status::Partial;
             self.copy(deadline).await?;
         }
-        rewritten?;
+        rewritten.at(self.log.round.archive)?;
         let set = self
             .partition
             .set
@@ -251,19 +243,25 @@ impl Task<'_> {
             && (!self.knows_uploads() || self.has_same_segment(end - 1) != Some(false))
     }
 
-    async fn check_history(&mut self) -> Result<History, Failure> {
+    async fn check_history(&mut self) -> Result<History, Error> {
         if self.skips_check() {
             self.next_check = self.next_check.map(|it| it - 1);
             return Ok(History::Continued);
         }
         let (before, end) = (self.partition.bounds.as_ref(), self.log.bounds.end);
         let has_shrunk = before.is_some_and(|it| it.value.end > end);
-        let (history, size) = match self.anchor().await? {
+        let (history, size) = match self.anchor().await.at(self.log.round.archive)? {
             _ if has_shrunk => (History::Lost, 0),
             None => (History::Continued, 0),
             Some(anchor) => match self.log.history(anchor).await {
                 Ok(found) => found,
-                Err(error) => (self.remote_history(anchor).await.ok_or(error)?, 0),
+                Err(error) => (
+                    self.remote_history(anchor)
+                        .await
+                        .ok_or(error)
+                        .at(self.log.round.admin)?,
+                    0,
+                ),
             },
         };
         let is_uploaded = self.spans().last().is_some_and(|it| it.1.end >= end);
@@ -357,9 +355,10 @@ impl Task<'_> {
                 end,
             };
             let checked = self.is_of_this_history(&named, &mut local_start).await;
-            match round
-                .succeeded(checked.context(format_args!("check a segment of {}", self.log.name)))
-            {
+            match round.succeeded(checked.context_at(
+                round.admin,
+                format_args!("check a segment of {}", self.log.name),
+            )) {
                 Some(true) => self.partition.segments.push(named),
                 Some(false) => {}
                 None => break,
@@ -405,7 +404,7 @@ impl Task<'_> {
     }
 
     /// Copies to the set, or to its successor, which replaces it when that makes the backup no worse (P3).
-    async fn fill(&mut self, is_successor: bool, deadline: i64) -> Result<Progress, Failure> {
+    async fn fill(&mut self, is_successor: bool, deadline: i64) -> Result<Progress, Error> {
         let slot = if is_successor {
             &mut self.partition.next_set
         } else {

@@ -16,18 +16,22 @@ impl Round<'_> {
     /// Reads the ACLs, the quotas, the settings of groups, and the lowest unused schema id that a restore has set.
     pub(super) async fn read_cluster_settings(&self, state: &mut State, marks: &mut Marks<'_>) {
         let acls = self.admin.enforced_acls(&AclFilter::default()).await;
-        if let Some(acls) = self.succeeded(acls.context("read the ACLs")) {
+        if let Some(acls) = self.succeeded(acls.context_at(self.admin, "read the ACLs")) {
             state.acls = Some(self.part(acls.unwrap_or_default()));
         }
         if let Some(quotas) = self.succeeded(crate::restore::quotas_of(self.admin).await) {
             state.quotas = Some(self.part(quotas));
         }
         let settings = self.group_settings(state).await;
-        if let Some(settings) = self.succeeded(settings.context("read the settings of groups")) {
+        if let Some(settings) =
+            self.succeeded(settings.context_at(self.admin, "read the settings of groups"))
+        {
             state.group_settings = Some(self.part(settings));
         }
         let floor = self.schema_id_floor().await;
-        if let Some(floor) = self.succeeded(floor.context(format_args!("read {SCHEMA_ID_FLOOR}"))) {
+        if let Some(floor) =
+            self.succeeded(floor.context_at(self.admin, format_args!("read {SCHEMA_ID_FLOOR}")))
+        {
             state.schema_id_floor = floor;
         } else {
             marks.add(
@@ -86,7 +90,10 @@ impl Round<'_> {
         let resources = Vec::from_iter(listed.iter().map(|it| ConfigResource::topic(&it.name)));
         let results = self.admin.describe_each_config(&resources, false).await;
         for ((topic, listed), result) in state.topics.iter_mut().zip(listed).zip(results) {
-            let result = result.context(format_args!("read the settings of {}", topic.name));
+            let result = result.context_at(
+                self.admin,
+                format_args!("read the settings of {}", topic.name),
+            );
             let Some(settings) = self.succeeded(result).map(settings_of) else {
                 continue;
             };

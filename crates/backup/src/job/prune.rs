@@ -103,7 +103,7 @@ impl Pruner {
             if result != Ok(false) {
                 self.finished_at = now;
             }
-            self.failure = result.err().or_else(|| self.named.take_problem());
+            self.failure = result.err().or_else(|| self.named.take_problem(archive));
         }
         if is_due(self.scrubbed_at, now, interval) {
             self.scrubbed_at = now;
@@ -112,13 +112,16 @@ impl Pruner {
         }
         let damage = self.scrub.finding.take();
         let problem = damage.or_else(|| self.failure.clone());
-        problem.or_else(|| self.sweep.take_refusal(now))
+        problem.or_else(|| self.sweep.take_refusal(archive, now))
     }
 
     /// Deletes expired states and one page of unused objects. Returns whether the next pass can wait.
     async fn pass(&mut self, archive: &Archive, newest: &State) -> Result<bool, Error> {
         let added = std::mem::take(&mut self.added);
-        let mut index = archive.index().await.context("list the backups")?;
+        let mut index = archive
+            .index()
+            .await
+            .context_at(archive, "list the backups")?;
         if !self.named.read_roots(archive, &index).await? {
             return Ok(false);
         }
@@ -128,7 +131,10 @@ impl Pruner {
         self.sweep.retire(archive, batch).await?;
         self.lease = self.sweep.tidy(archive, &index).await?;
         // Another job may have removed a state during the first listing, so this one is needed in any case (P2).
-        index = archive.index().await.context("list the backups")?;
+        index = archive
+            .index()
+            .await
+            .context_at(archive, "list the backups")?;
         if !self.named.read_roots(archive, &index).await? {
             return Ok(false);
         }

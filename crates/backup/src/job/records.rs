@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{ClusterMetadata, TopicPartition};
+use ottla_tiering::StoreError;
 
 use super::{
     Key, Round, cut,
     log::{Log, prefetch},
-    partition::{Failure, Policy, Status, Task},
+    partition::{Policy, Status, Task},
 };
 use crate::{
     Error,
@@ -76,7 +77,7 @@ impl Round<'_> {
                 .next_checks
                 .extend(task.next_check.map(|it| (key, it)));
             if let Some(failure) = task.failure.filter(|_| !copied.wants_new_cut) {
-                self.report(Error(format!("Cannot copy {}: {failure}", task.log.name)));
+                self.report(failure.reworded(format!("Cannot copy {}: {failure}", task.log.name)));
             }
         }
         copied
@@ -171,12 +172,13 @@ impl Round<'_> {
 async fn run<'a>(
     tasks: &mut [Task<'a>],
     concurrency: usize,
-    step: impl AsyncFn(&mut Task<'a>) -> Result<(), Failure>,
+    step: impl AsyncFn(&mut Task<'a>) -> Result<(), Error>,
 ) {
     let step = &step;
+    let is_of_store = |it: &Error| it.cause_as::<StoreError>().is_some();
     let tasks = tasks
         .iter_mut()
-        .filter(|it| !matches!(it.failure, Some(Failure::Store(_))));
+        .filter(|it| !it.failure.as_ref().is_some_and(is_of_store));
     let steps = stream::iter(tasks).for_each_concurrent(concurrency, |task| async move {
         if let Err(failure) = step(task).await {
             task.failure = Some(failure);

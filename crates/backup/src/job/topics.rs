@@ -127,13 +127,20 @@ fn replication_factor(topic: &TopicMetadata) -> i16 {
 impl Round<'_> {
     /// The metadata of all topics. Those of `scope` are asked for by name, so that a missing one has an error that says why.
     pub(super) async fn metadata(&self, scope: &Scope) -> Result<Arc<ClusterMetadata>, Error> {
-        let listed = self.admin.list_topics().await.context("list the topics")?;
+        let listed = self
+            .admin
+            .list_topics()
+            .await
+            .context_at(self.admin, "list the topics")?;
         let names = listed.iter().map(|it| &*it.name);
         let names = names.chain(scope.topics.iter().map(|it| &*it.name));
         let names = BTreeSet::from_iter(names.chain(super::losses::OFFSET_TOPICS));
         let names = Vec::from_iter(names.into_iter().map(Arc::from));
         // Each fetcher learns the addresses of the brokers from its own request.
         let both = try_join(self.fetcher.metadata(&names), self.prefetcher.metadata(&[]));
-        Ok(both.await.context("find the leaders of the topics")?.0)
+        Ok(both
+            .await
+            .context_at(self.admin, "find the leaders of the topics")?
+            .0)
     }
 }

@@ -128,27 +128,32 @@ impl Erasure {
         let (archives, (name, time)) = (filter.archives(bucket).await?, filter.split()?);
         if name.is_some_and(|it| !it.contains('/')) || name.is_none() && filter.topic.is_none() {
             let names = joined(archives.iter().map(|it| &it.id));
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "An erasure needs the full name of a backup: {names}"
             )));
         }
         let mut plan = Self::default();
         for archive in &archives {
-            let index = archive.index().await.context("list the backups")?;
+            let index = archive
+                .index()
+                .await
+                .context_at(archive, "list the backups")?;
             let is_active = is_active(&index, now);
             match (&filter.topic, time) {
                 (Some(_), Some(_)) => {
-                    return Err(Error("A topic is erased from all restore points of a backup. Leave out the time.".to_owned()));
+                    return Err(Error::new(
+                        "A topic is erased from all restore points of a backup. Leave out the time.",
+                    ));
                 }
                 (Some(_), None) => {
                     let added = plan
                         .add_topics(archive, &index, filter, existing, is_active)
                         .await;
-                    added.context("read the backups")?;
+                    added.context_at(archive, "read the backups")?;
                 }
                 (None, Some(time)) => plan.add_point(archive, &index, time)?,
                 (None, None) if is_active => {
-                    return Err(Error(format!(
+                    return Err(Error::new(format!(
                         "The backup {} is still being written. Turn off ottla.backup.enable in its cluster, and wait for four \
                          of its intervals.",
                         archive.id
@@ -157,12 +162,12 @@ impl Erasure {
                 (None, None) => plan
                     .add_backup(archive, &index)
                     .await
-                    .context("list the backup")?,
+                    .context_at(archive, "list the backup")?,
             }
         }
         if plan.steps.is_empty() {
             let reasons = [plan.notes, plan.remaining].concat();
-            return Err(Error(match reasons.is_empty() {
+            return Err(Error::new(match reasons.is_empty() {
                 true => format!(
                     "No backup has the topic {}.",
                     Quoted(filter.topic.as_deref().unwrap_or_default())
@@ -176,7 +181,9 @@ impl Erasure {
     fn add_point(&mut self, archive: &Archive, index: &Index, time: i64) -> Result<(), Error> {
         let backup = format!("{}/{time}", archive.id);
         if !index.states.contains_key(&time) && !index.is_erased(time) {
-            return Err(Error(format!("The bucket has no restore point {backup}.")));
+            return Err(Error::new(format!(
+                "The bucket has no restore point {backup}."
+            )));
         }
         let step = ErasureStep::new(
             archive,
@@ -367,7 +374,7 @@ impl Erasure {
                 archive
                     .put_marker(time, marker)
                     .await
-                    .context("mark the erasure")?;
+                    .context_at(archive, "mark the erasure")?;
             }
             let deletions = stream::iter(keys).map(|key| archive.delete(key));
             let mut results = deletions.buffer_unordered(CONCURRENT_REQUESTS);
@@ -376,7 +383,7 @@ impl Erasure {
                     Err(error) if error.reason() == StoreCause::Refused => {
                         (refused, refusal) = (refused + 1, Some(error))
                     }
-                    result => result.context("finish the erasure")?,
+                    result => result.context_at(archive, "finish the erasure")?,
                 }
             }
         }

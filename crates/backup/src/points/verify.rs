@@ -68,7 +68,7 @@ impl Verification {
         found
             .read(&archive, filter)
             .await
-            .context("read the restore point")?;
+            .context_at(&archive, "read the restore point")?;
         if filter.topic.is_some() && !found.unprotected.is_empty() {
             let detail = "the records of the topic are not backed up";
             found
@@ -98,9 +98,9 @@ impl Verification {
                 .archive
                 .state_times()
                 .await
-                .context("list the backups")?;
+                .context_at(&self.archive, "list the backups")?;
             if !times.contains(&self.point.time) {
-                return Err(Error(format!(
+                return Err(Error::new(format!(
                     "The restore point {} was removed while it was read. The first one of an hour stays for longer.",
                     self.point.name()
                 )));
@@ -216,26 +216,23 @@ async fn choose(
         points.retain(|it| Some(&it.backup) == own);
     } else if let Some(own) = own.filter(|_| filter.backup.is_none() && !points.is_empty()) {
         let names = joined(points.iter().map(|it| &it.backup));
-        return Err(Error(format!(
+        return Err(Error::new(format!(
             "The backup {own} of this cluster has no such restore point. To verify another cluster's, choose it with \
              --backup: {names}"
         )));
     }
     if points.len() > 1 {
         let names = joined(points.iter().map(|it| &it.backup));
-        return Err(Error(format!(
+        return Err(Error::new(format!(
             "The bucket has several backups. Choose one with --backup: {names}"
         )));
     }
     match points.pop() {
         Some(point) if point.topic_id.is_some() && point.topics == 0 => {
-            Err(Error("The topic was erased from the backups.".to_owned()))
+            Err(Error::new("The topic was erased from the backups."))
         }
         point => point.ok_or_else(|| {
-            Error(
-                "The bucket has no such restore point. `ottla backup list` shows them all."
-                    .to_owned(),
-            )
+            Error::new("The bucket has no such restore point. `ottla backup list` shows them all.")
         }),
     }
 }

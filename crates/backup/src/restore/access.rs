@@ -67,7 +67,7 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
         return Ok(());
     }
     let existing = inputs.admin.enforced_acls(&AclFilter::default()).await;
-    let existing = existing.context("read the ACLs")?;
+    let existing = existing.context_at(inputs.admin, "read the ACLs")?;
     let has_authorizer = existing.is_some();
     let existing = BTreeSet::from_iter(existing.unwrap_or_default());
     let receipts = Receipts::among(&existing);
@@ -321,13 +321,12 @@ pub(super) async fn require_super_user(admin: &Admin) -> Result<(), Error> {
     let denial = Acl::new(resource, ("User:*", "*"), operation, permission);
     let is_denied = is_denied_by(admin, &denial).await;
     let deleted = delete_temporary(admin, Some(denial.principal)).await;
-    let is_denied = is_denied.context("create an ACL")?;
+    let is_denied = is_denied.context_at(admin, "create an ACL")?;
     deleted?;
     match is_denied {
         false => Ok(()),
-        true => Err(Error(
-            "The restored ACLs could lock this user out, so nothing was changed. Run the restore as one of super.users."
-                .to_owned(),
+        true => Err(Error::new(
+            "The restored ACLs could lock this user out, so nothing was changed. Run the restore as one of super.users.",
         )),
     }
 }

@@ -219,7 +219,7 @@ impl Backup {
                 .archive
                 .erased(next.time)
                 .await
-                .context("list the backups")?;
+                .context_at(&series.archive, "list the backups")?;
             let ids = request.topics(next).into_iter().map(|it| it.id);
             match series
                 .state(next.time, &ids.filter(|it| !erased.contains(it)).collect())
@@ -228,7 +228,7 @@ impl Backup {
                 Ok(state) => return Ok(Some(state)),
                 Err(error) => {
                     let (time, option) = (utc(next.time), series.option(point.time));
-                    return Err(Error(format!(
+                    return Err(series.archive.failure(&error, format!(
                         "Cannot read the backup of {time}, which has the last records before the point in time: {error}. To \
                          restore without them, add {option}"
                     )));
@@ -251,7 +251,7 @@ async fn load_base(
     let erased = archive
         .erased(point.time)
         .await
-        .context("list the backups")?;
+        .context_at(archive, "list the backups")?;
     let mut ids = BTreeSet::new();
     for topic in request.topics(point) {
         let text = || {
@@ -263,7 +263,7 @@ async fn load_base(
         match erased.contains(&topic.id) {
             false => ids.extend([topic.id]),
             true if options.topics.is_empty() => notes.push(text()),
-            true => return Err(Error(text())),
+            true => return Err(Error::new(text())),
         }
     }
     let failure = |error| series.failure(point.time, &error);
@@ -290,7 +290,7 @@ async fn load_base(
         || "--no-groups".to_owned(),
         |it| format!("--exclude={}", Escaped(&it.name)),
     );
-    Err(Error(format!(
+    Err(Error::new(format!(
         "The backup lacks {}; {option} restores the rest. {}",
         part.what,
         failure(part.error)

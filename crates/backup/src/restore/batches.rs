@@ -71,7 +71,7 @@ impl Piece {
             None => format!("{repair}."),
         };
         let name = self.name();
-        Error(format!("Cannot read the {name}: {error}.{remedy}"))
+        Error::of(error.clone()).reworded(format!("Cannot read the {name}: {error}.{remedy}"))
     }
 
     pub(super) fn name(&self) -> String {

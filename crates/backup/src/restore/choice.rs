@@ -135,7 +135,7 @@ impl Cluster<'_> {
         let point = self.with_all(&listed, limit).await?;
         point.map(Some).ok_or_else(|| {
             let lines = lines.join("\n  ");
-            Error(format!(
+            Error::new(format!(
                 "No backup has all these topics. Restore them separately:\n  {lines}"
             ))
         })
@@ -225,7 +225,7 @@ impl<'a> Chooser<'a> {
             Some("none") => Vec::new(),
             _ => archive::backups(&source.bucket)
                 .await
-                .context("list the backups")?,
+                .context_at(source, "list the backups")?,
         };
         let mut clusters = Vec::new();
         for id in ids {
@@ -306,7 +306,7 @@ impl<'a> Chooser<'a> {
             return Ok(());
         }
         let (name, lines) = (Escaped(topic.name), lines.join("\n  "));
-        Err(Error(format!(
+        Err(Error::new(format!(
             "The topic {name} was deleted, or did not exist at that time. To restore it, use --topic={name} with:\n  {lines}"
         )))
     }
@@ -347,8 +347,8 @@ impl<'a> Chooser<'a> {
         });
         match (found.next(), found.next()) {
             (Some(only), None) => Ok(only),
-            _ if self.is_empty() => Err(Error("The bucket has no backup.".to_owned())),
-            _ => Err(Error(format!(
+            _ if self.is_empty() => Err(Error::new("The bucket has no backup.")),
+            _ => Err(Error::new(format!(
                 "--backup {} does not name one backup. The bucket has {}. `ottla backup list` shows their times.",
                 Escaped(name),
                 joined(self.ids())
@@ -404,7 +404,7 @@ impl<'a> Chooser<'a> {
         }
         if lines.len() > 1 {
             let lines = lines.join("\n  ");
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "The bucket has backups of several clusters. Choose one:\n  {lines}"
             )));
         }

@@ -31,11 +31,14 @@ const RETENTION: [(&str, i64); 3] = [
 
 /// The settings of each active broker; none if the user may not read them.
 pub(super) async fn of_brokers(admin: &Admin) -> Result<Vec<Map>, Error> {
-    let brokers = admin.brokers().await.context("list the brokers")?;
+    let brokers = admin
+        .brokers()
+        .await
+        .context_at(admin, "list the brokers")?;
     let brokers = Vec::from_iter(brokers.iter().map(|it| ConfigResource::broker(it.id)));
     let described = match admin.describe_configs(&brokers).await {
         Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => Vec::new(),
-        result => result.context("read the settings of the brokers")?,
+        result => result.context_at(admin, "read the settings of the brokers")?,
     };
     let settings = described.into_iter().map(|(_, entries)| {
         Map::from_iter(

@@ -110,7 +110,7 @@ async fn namesakes(
             .archive
             .erased(time)
             .await
-            .context("list the backups")?;
+            .context_at(&series.archive, "list the backups")?;
         if !erased.contains(&topic.id) {
             notes.push(format!(
                 "The topic {} was deleted and created again, and this plan has the new one. The deleted one had {} at {}. To \
@@ -151,7 +151,7 @@ async fn before_removal(
     while let Some(time) = rest.get(middle).copied() {
         let state = match series.state(time, &BTreeSet::from([topic.id])).await {
             Err(error) if super::is_of_object(&error) => State::default(),
-            result => result.context("read an earlier backup")?,
+            result => result.context_at(&series.archive, "read an earlier backup")?,
         };
         rest = match state.topic(topic.id) {
             Some(old) if !is_removed_early((old, time), (topic, now)) => &rest[..middle],

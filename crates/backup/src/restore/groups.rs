@@ -75,17 +75,17 @@ impl ExistingGroups {
             let metadata = admin
                 .describe_all_partitions()
                 .await
-                .context("list the groups")?;
+                .context_at(admin, "list the groups")?;
             let all_run = metadata.check_group_coordinators();
             all_run
-                .map_err(|it| format!("{it} {advice}"))
-                .context("list the groups")?;
+                .map_err(|it| Error::of(it.clone()).reworded(format!("{it} {advice}")))
+                .context_at(admin, "list the groups")?;
         }
         let (mut shares, mut others) = (Vec::new(), Vec::new());
         for group in admin
             .list_groups(&GroupFilter::default())
             .await
-            .context("list the groups")?
+            .context_at(admin, "list the groups")?
         {
             let ids = if group.kind == GroupKind::Share {
                 &mut shares
@@ -100,13 +100,13 @@ impl ExistingGroups {
         let action = |id: &str| format!("read the offsets of the group {}", Quoted(id));
         for (id, offsets) in admin.group_offsets(&others).await {
             let offsets = offsets
-                .context(action(&id))?
+                .context_at(admin, action(&id))?
                 .into_iter()
                 .map(|(of, it)| (of, it.offset));
             groups.entry(id).or_default().offsets = offsets.filter(|it| it.1 >= 0).collect();
         }
         for (id, offsets) in admin.share_group_offsets(&shares).await {
-            let offsets = offsets.context(action(&id))?.into_iter();
+            let offsets = offsets.context_at(admin, action(&id))?.into_iter();
             groups.entry(id).or_default().offsets = offsets
                 .filter_map(|(of, it)| Some((of, it.start_offset?)))
                 .collect();
@@ -268,10 +268,10 @@ impl GroupPlan {
             results.into_values().collect::<Result<(), ClientError>>()
         };
         let committed = ottla_client::relay::writer::retry(attempt).await;
-        committed.context(format_args!(
-            "set the offsets of the group {}",
-            Quoted(&self.id)
-        ))?;
+        committed.context_at(
+            admin,
+            format_args!("set the offsets of the group {}", Quoted(&self.id)),
+        )?;
         Ok(offsets.len())
     }
 }

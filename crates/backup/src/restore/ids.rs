@@ -28,7 +28,7 @@ async fn earlier_schema_floor(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<i3
     let mut floor = inputs.backup.map_or(0, |it| it.base.schema_id_floor);
     let ids = archive::backups(&plan.source.bucket)
         .await
-        .context("list the backups")?;
+        .context_at(&plan.source, "list the backups")?;
     for id in ids
         .into_iter()
         .filter(|it| inputs.target.backup_id.as_ref() != Some(it))
@@ -110,7 +110,7 @@ impl Floors {
             return Ok(());
         };
         let altered = admin.alter_configs(&all_brokers(), &self.changes()).await;
-        altered.context("raise the producer ids and schema ids")?;
+        altered.context_at(admin, "raise the producer ids and schema ids")?;
         Ok(wait_for_floor(admin, floor, "restored").await?)
     }
 }

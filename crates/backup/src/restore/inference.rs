@@ -25,7 +25,7 @@ use super::{
     until,
 };
 use crate::{
-    Error,
+    Context, Error,
     state::{ChunkSet, Partition},
     utc,
 };
@@ -107,12 +107,13 @@ async fn trace(
         .segments
         .iter()
         .partition(|it| it.started_at.0 <= history.time);
-    let mut lineage = Lineage::read(&source.segments, early).await?;
+    let mut lineage = Lineage::read(&source.segments, early).await.at(source)?;
     let mut start = facts.bounds().map(|it| it.start).max(lineage.log_start);
     if facts.bounds().is_none() && !late.is_empty() {
         // Records that the cluster has deleted since are restored if they are there, and are not missing otherwise.
         let deleted = Lineage::read(&source.segments, late.clone())
-            .await?
+            .await
+            .at(source)?
             .log_start;
         start = start.max(deleted.map(|it| it.min(first)));
     }
@@ -185,7 +186,7 @@ async fn add_segments(
         .flat_map(|gap| cover(&faulty, gap))
     {
         if let Some(segment) = piece.segment_id().and_then(|it| unusable.get(&it)) {
-            plan.report_repairable(&piece, &segment.error)?;
+            plan.report_repairable(&piece, &segment.error).at(source)?;
         }
         plan.pieces.push(piece);
     }

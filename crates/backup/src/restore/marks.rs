@@ -162,5 +162,5 @@ pub(super) async fn settle(
             utc(time)
         ));
     }
-    Err(Error(lines.join("\n")))
+    Err(Error::new(lines.join("\n")))
 }

@@ -14,7 +14,7 @@ use super::{
     until,
 };
 use crate::{
-    Error,
+    Context, Error,
     archive::Archive,
     state::{Bounds, Partition},
     utc,
@@ -247,7 +247,7 @@ impl PartitionPlan {
                 continue;
             };
             if !is_lost(&piece, &error) {
-                self.report_repairable(&piece, &error)?;
+                self.report_repairable(&piece, &error).at(source)?;
                 self.pieces.push(piece);
                 continue;
             }
@@ -278,7 +278,7 @@ impl PartitionPlan {
             }
             _ if super::is_of_object(error) => self
                 .blocked
-                .insert(piece.offsets.start, piece.unreadable(error).0),
+                .insert(piece.offsets.start, piece.unreadable(error).to_string()),
             _ => return Err(piece.unreadable(error)),
         };
         Ok(())

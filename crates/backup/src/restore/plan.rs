@@ -280,14 +280,13 @@ fn nothing_to_restore(
         Some(time) => format!("backup, of {}", utc(time)),
         None if has_own_segments => "segments".to_owned(),
         None if stored.is_empty() && chooser.is_empty() => {
-            return Error(
-                "The bucket has no segments and no backup. Check the URL and its prefix."
-                    .to_owned(),
+            return Error::new(
+                "The bucket has no segments and no backup. Check the URL and its prefix.",
             );
         }
-        None => return Error("The bucket has no topic to restore.".to_owned()),
+        None => return Error::new("The bucket has no topic to restore."),
     };
-    Error(format!(
+    Error::new(format!(
         "The bucket has only this cluster's own {contents}. Restore one topic with --topic NAME --as NEW_NAME, or all of them \
          into an empty cluster."
     ))

@@ -18,7 +18,7 @@ pub(crate) async fn quotas_of(admin: &Admin) -> Result<Vec<Quota>, Error> {
     let all = admin
         .describe_quotas(&[])
         .await
-        .context("read the quotas")?;
+        .context_at(admin, "read the quotas")?;
     let quotas = all.into_iter().map(|quotas| {
         let names = quotas.entity.names.into_iter();
         Quota {
@@ -97,7 +97,7 @@ async fn set_quota(admin: &Admin, quota: &Quota) -> Result<(), Error> {
         let kinds = [EntityType::User, EntityType::ClientId, EntityType::Ip];
         let known = kinds.into_iter().find(|it| it.name() == kind);
         let known = known
-            .ok_or(kind)
+            .ok_or(kind.as_str())
             .context("set a quota of an unknown type")?;
         entity = entity.and(known, name.clone());
     }
@@ -110,5 +110,5 @@ async fn set_quota(admin: &Admin, quota: &Quota) -> Result<(), Error> {
     admin
         .alter_quotas(&entity, &changes)
         .await
-        .context("set a quota")
+        .context_at(admin, "set a quota")
 }

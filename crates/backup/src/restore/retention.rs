@@ -57,7 +57,7 @@ impl RetentionPlan {
     pub async fn make(admin: &Admin, options: &Options) -> Result<Self, Error> {
         let target = Target::read(admin).await?;
         if let Some((name, _)) = target.interrupted().find(|it| options.covers(it.0)) {
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "The restore of {name} has not finished. Run it again, or leave the topic out with --exclude."
             )));
         }
@@ -69,7 +69,7 @@ impl RetentionPlan {
         let mut named = options.topics.iter();
         if let Some(name) = named.find(|name| topics.iter().all(|it| it.0 != **name)) {
             let name = Escaped(name);
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "{name} is not a restored topic whose retention is off."
             )));
         }

@@ -81,9 +81,7 @@ impl Plan {
     /// No records are written then.
     pub async fn run(&self, admin: &Admin, report: &dyn Fn(Event<'_>)) -> Result<Summary, Error> {
         if self.has_obstacles() {
-            return Err(Error(
-                "The plan has obstacles. Nothing was changed.".to_owned(),
-            ));
+            return Err(Error::new("The plan has obstacles. Nothing was changed."));
         }
         self.effects.prepare(admin).await?;
         for topic in &self.topics {
@@ -164,7 +162,9 @@ impl Plan {
                 }
                 Err(error) => {
                     copied.remove(&*name.topic);
-                    summary.failures.push(Error(format!("{name}: {error}")));
+                    summary
+                        .failures
+                        .push(error.reworded(format!("{name}: {error}")));
                 }
             }
         }
@@ -187,7 +187,7 @@ async fn create(admin: &Admin, topic: &TopicPlan) -> Result<(), Error> {
     }
     let created = admin.create_topics(&[topic.new_topic()]).await;
     let created = created.and_then(|all| all.into_iter().try_for_each(|it| it.result));
-    created.context(format_args!("create the topic {}", topic.name))
+    created.context_at(admin, format_args!("create the topic {}", topic.name))
 }
 
 /// Opens a topic that has its records, and returns true. If one of the `failed` groups has offsets in it, it stays closed,
@@ -226,7 +226,7 @@ pub(super) async fn alter(
     let altered = admin
         .alter_configs(&ConfigResource::topic(topic), changes)
         .await;
-    altered.context(format_args!("change the settings of {topic}"))
+    altered.context_at(admin, format_args!("change the settings of {topic}"))
 }
 
 impl PartitionCopy<'_> {
@@ -244,7 +244,7 @@ impl PartitionCopy<'_> {
                 .segment_id()
                 .and_then(|it| partition.unreadable.get(&it));
             if let Some(reason) = reason.filter(|_| self.writer.end() < piece.offsets.end) {
-                return Err(piece.unreadable(&corrupt(reason)));
+                return Err(piece.unreadable(&corrupt(reason)).at(&self.plan.source));
             }
             let done = self.copy(piece).await?;
             (self.report)(Event::Copied(piece.size().saturating_sub(done)));
@@ -262,7 +262,7 @@ impl PartitionCopy<'_> {
         if piece.offsets.end <= self.writer.end() {
             return Ok(0);
         }
-        let unreadable = |error| piece.unreadable(&error);
+        let unreadable = |error| piece.unreadable(&error).at(&self.plan.source);
         let mut reader = BlockReader::new(&self.plan.source, piece);
         let (mut decompressor, mut done) = (Decompressor::new(), 0);
         while let Some(block) = next_block(&mut reader, self.report)

@@ -108,7 +108,10 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
             "Restore the source's schemas with --topic {source_name} --as NEW_NAME, and give the consumers an \
              `ottla schema-registry` on that topic."
         );
-        (present.context(format_args!("read {name}"))?, remedy)
+        (
+            present.context_at(inputs.admin, format_args!("read {name}"))?,
+            remedy,
+        )
     } else {
         let new_name = if name == source_name {
             String::new()
@@ -147,7 +150,7 @@ async fn read_source(
         return Ok(None);
     };
     let action = "read the schemas in the backup";
-    let root = archive.root(base.time).await.context(action)?;
+    let root = archive.root(base.time).await.context_at(archive, action)?;
     let entry = root.topics.iter().find(|it| it.is_registry);
     let Some(entry) = entry.or_else(|| {
         root.topics
@@ -161,12 +164,16 @@ async fn read_source(
         None => archive
             .load(&root, |it| it.id == entry.id)
             .await
-            .context(action)?
+            .context_at(archive, action)?
             .topics
             .pop(),
     };
-    let topic = topic.ok_or("their topic is missing").context(action)?;
-    let registry = Registry::of_backup(archive, &topic).await.context(action)?;
+    let topic = topic
+        .ok_or("their topic is missing")
+        .context_at(archive, action)?;
+    let registry = Registry::of_backup(archive, &topic)
+        .await
+        .context_at(archive, action)?;
     Ok(Some((topic.id, topic.name, registry)))
 }
 
@@ -275,7 +282,7 @@ fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
         format!(
             "It is unknown whether the topic {} uses schemas that this cluster's registry does not have. {}.",
             user.name,
-            error.0.trim_end_matches('.')
+            error.to_string().trim_end_matches('.')
         )
     });
     sentences.chain(unknown).collect()

@@ -63,11 +63,11 @@ pub(super) fn has_name(options: &Options, name: &str) -> bool {
 /// Fails if the options cannot select any topics.
 pub(super) fn check(options: &Options) -> Result<(), Error> {
     if options.new_name.is_some() && options.topics.len() != 1 {
-        return Err(Error("--as needs exactly one --topic.".to_owned()));
+        return Err(Error::new("--as needs exactly one --topic."));
     }
     let mut ids = BTreeMap::new();
     match wanted(options).find(|it| ids.insert(it.name, it.id).is_some_and(|id| id != it.id)) {
-        Some(topic) => Err(Error(format!(
+        Some(topic) => Err(Error::new(format!(
             "The topic {} is named twice.",
             Escaped(topic.name)
         ))),
@@ -153,11 +153,11 @@ fn unlisted<'b>(topic: Wanted<'_>, stored: &[&(String, TopicId)]) -> Result<Sele
             listed: None,
             is_new: false,
         }),
-        [] => Err(Error(format!(
+        [] => Err(Error::new(format!(
             "The bucket has no topic {}.",
             Escaped(topic.name)
         ))),
-        _ => Err(Error(format!(
+        _ => Err(Error::new(format!(
             "The bucket has several topics of one name. Choose one of {}, or use --exclude.",
             Escaped(joined(
                 found

@@ -57,7 +57,10 @@ pub(super) struct Series<'a> {
 impl<'a> Series<'a> {
     pub(super) async fn open(archive: Archive, options: &'a Options) -> Result<Self, Error> {
         Ok(Self {
-            times: archive.state_times().await.context("list the backups")?,
+            times: archive
+                .state_times()
+                .await
+                .context_at(&archive, "list the backups")?,
             archive,
             options,
             points: BTreeMap::new(),
@@ -129,7 +132,8 @@ impl<'a> Series<'a> {
             )
         });
         let (key, remedy) = (self.archive.id.state_key(time), remedy.unwrap_or_default());
-        Error(format!("Cannot read {key}: {error}.{remedy}"))
+        self.archive
+            .failure(error, format!("Cannot read {key}: {error}.{remedy}"))
     }
 
     async fn find(

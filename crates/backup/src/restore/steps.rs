@@ -36,7 +36,7 @@ impl Steps {
     pub(super) async fn read(admin: &Admin, backup: Option<&BackupId>) -> Result<Self, Error> {
         let described = admin.describe_configs(&[all_brokers()]).await;
         let entries = described
-            .context("read the settings of the cluster")?
+            .context_at(admin, "read the settings of the cluster")?
             .into_iter()
             .flat_map(|it| it.1);
         Ok(Self {
@@ -122,6 +122,6 @@ impl Steps {
             return Ok(());
         }
         let altered = admin.alter_configs(&all_brokers(), changes).await;
-        altered.context("record the progress of the restore")
+        altered.context_at(admin, "record the progress of the restore")
     }
 }

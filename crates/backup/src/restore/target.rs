@@ -43,7 +43,8 @@ impl Target {
         let probe = NewTopic::new(PROBE).partitions(1).replication_factor(1);
         let with_flag = probe.clone().config(IN_PROGRESS, "true");
         let validated = admin.validate_topic(&with_flag).await;
-        let validated = validated.context("create topics for a restore in this cluster")?;
+        let validated =
+            validated.context_at(admin, "create topics for a restore in this cluster")?;
         let mut defaults = validated.map(|it| it.configs).unwrap_or_default();
         let brokers = defaults::of_brokers(admin).await?;
         defaults::correct(&mut defaults, &brokers);
@@ -52,10 +53,12 @@ impl Target {
             .config("cleanup.policy", "delete");
         let has_tiering = match admin.validate_topic(&tiered).await {
             Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) => false,
-            result => result.context("check the cluster").map(|_| true)?,
+            result => result
+                .context_at(admin, "check the cluster")
+                .map(|_| true)?,
         };
         let metadata = admin.describe_all_partitions().await;
-        let metadata = metadata.context("list the topics")?;
+        let metadata = metadata.context_at(admin, "list the topics")?;
         let own = metadata.cluster_id.as_deref();
         let own = own.zip(metadata.topics.get(METADATA_TOPIC));
         let names = metadata.topics.keys();
@@ -67,7 +70,7 @@ impl Target {
             let entries = match entries {
                 // The topic then counts as one that no restore has created.
                 Err(error) if is_hidden(&error) => Vec::new(),
-                result => result.context(format_args!("read the settings of {name}"))?,
+                result => result.context_at(admin, format_args!("read the settings of {name}"))?,
             };
             let value = |key| entries.iter().find(|it| it.name == key)?.value.as_deref();
             let existing = ExistingTopic {
@@ -135,7 +138,7 @@ pub(super) async fn own_settings(
 ) -> Result<BTreeMap<String, String>, Error> {
     let (resources, mut settings) = ([ConfigResource::topic(name)], BTreeMap::new());
     for entries in admin.describe_each_config(&resources, false).await {
-        let entries = entries.context(format_args!("read the settings of {name}"))?;
+        let entries = entries.context_at(admin, format_args!("read the settings of {name}"))?;
         let own = entries.into_iter().filter(|it| it.is_set_on(&resources[0]));
         settings.extend(own.filter_map(|it| Some((it.name, it.value?))));
     }

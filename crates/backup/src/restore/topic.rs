@@ -58,13 +58,13 @@ impl SourceTopic<'_> {
             .map(|it| it.saturating_add(1));
         let count = listed.max(next).or(least).max(uploaded).unwrap_or(1);
         if count > MAX_PARTITIONS {
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "The topic {name} would have {count} partitions. The limit is {MAX_PARTITIONS}."
             )));
         }
         let plans = stream::iter(0..count).map(async |index| {
             let plan = Box::pin(self.partition(index, stored.contains(&index))).await;
-            plan.map_err(|error| Error(format!("{name}-{index}: {error}")))
+            plan.map_err(|error| error.reworded(format!("{name}-{index}: {error}")))
         });
         let mut plans: Vec<_> = plans.buffered(CONCURRENT_PARTITIONS).try_collect().await?;
         // Only a record proves that the partitions which the next backup adds existed at the point in time.

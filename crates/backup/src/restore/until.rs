@@ -80,15 +80,15 @@ pub(super) async fn extend(
         }
         match walk.read(source, &piece).await {
             Err(error) if piece.segment_id().is_none() && is_of_object(&error) => {
-                let (error, time) = (piece.unreadable(&error), facts.time);
+                let (error, time) = (piece.unreadable(&error).at(source), facts.time);
                 let name =
                     String::from_iter(facts.archive.iter().map(|it| format!("{}/{time}", it.id)));
-                return Err(Error(format!(
+                return Err(error.reworded(format!(
                     "{error} To stop at the backup before it, add {}",
                     super::text::backup_option(name)
                 )));
             }
-            result => result.map_err(|error| piece.unreadable(&error))?,
+            result => result.map_err(|error| piece.unreadable(&error).at(source))?,
         }
         piece.offsets.end = walk.end;
         plan.pieces
@@ -188,7 +188,7 @@ pub(super) async fn cut(
             Err(error) if search.cut.is_some() && is_of_object(&error) => {
                 search.bytes = SEARCH_BYTES
             }
-            result => result.map_err(|error| piece.unreadable(&error))?,
+            result => result.map_err(|error| piece.unreadable(&error).at(source))?,
         }
         if search.bytes >= SEARCH_BYTES {
             break;
@@ -272,7 +272,7 @@ impl Search {
                     Ok(Some(block)) => block,
                     Ok(None) => break,
                     Err(error) if is_of_object(&error) => return Ok(false),
-                    Err(error) => return Err(piece.unreadable(&error)),
+                    Err(error) => return Err(piece.unreadable(&error).at(source)),
                 };
                 tracker.read(&block, &piece.offsets, None);
                 bytes += block.len();

@@ -190,7 +190,7 @@ impl Arguments {
             Action { verify: true, .. } => Box::pin(tool.verify(&options)).await,
             Action { pause, .. } => Box::pin(tool.set_paused(&options, *pause)).await,
         };
-        Ok(outcome.map_err(|failure| failure.0))
+        Ok(outcome.map_err(|failure| failure.to_string()))
     }
 
     /// The file of `--mirror-config`, with its references unresolved.

@@ -16,6 +16,7 @@ use crate::{
     cluster::{Abandon, Role, Topics},
     coordinator::millis,
     record_requests::{LAST_BY_NAME, add_fetch, version_for},
+    relay::Endpoint,
 };
 
 /// The first version in which the leader checks the epoch of the last fetched record.
@@ -103,6 +104,12 @@ impl BatchFetcher {
         let deadline = clock::after(self.cluster.config().request_timeout);
         let topics = Topics::Named(topics);
         self.cluster.refresh(topics, false, deadline).await
+    }
+
+    /// The cluster, as the endpoint of a failure.
+    #[doc(hidden)]
+    pub fn endpoint(&self) -> Endpoint {
+        Endpoint::Cluster(self.cluster.config().bootstrap.clone())
     }
 
     /// The identity of the connection to `broker`. The broker has not restarted while it stays the same.

@@ -1,6 +1,6 @@
 //! Batches that keep their offsets in another cluster: those of a restore, and of a link between clusters.
 
-use std::{fmt::Display, ops::Range};
+use std::ops::Range;
 
 use ottla_records::{
     AnyBatch, BatchBuilder, Decompressor, HEADER_LEN, LeaderEpoch, Offset, ProducerEpoch,
@@ -8,31 +8,9 @@ use ottla_records::{
 };
 use ottla_types::system_topics::{FIRST_RESTORED_PRODUCER, RESTORE_GENERATION};
 
+use super::Failure;
+
 const PRODUCER_ID_AT: usize = 43;
-
-/// A failure, as a text for the user.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Failure(pub String);
-
-/// Adds the attempted action to an error.
-pub trait Context<T> {
-    /// `action` follows "Cannot".
-    ///
-    /// # Errors
-    /// When `self` is an error.
-    fn context(self, action: impl Display) -> Result<T, Failure>;
-}
-
-impl<T, E: Display> Context<T> for Result<T, E> {
-    fn context(self, action: impl Display) -> Result<T, Failure> {
-        self.map_err(|error| Failure(format!("Cannot {action}: {error}")))
-    }
-}
-
-fn corrupt(reason: impl Display) -> Failure {
-    Failure(reason.to_string())
-}
 
 /// The id of a producer in the target. Each cluster counts its producers from 0, so an id from an earlier restore moves on to
 /// the next generation, and stays apart from those that the source has assigned.
@@ -55,7 +33,7 @@ pub fn prepare(
     offsets: &Range<i64>,
     decompressor: &mut Decompressor,
 ) -> Result<Option<Vec<u8>>, Failure> {
-    let base = batch.base_offset(decompressor).map_err(corrupt)?.0;
+    let base = batch.base_offset(decompressor).map_err(Failure::of)?.0;
     let next = batch.header().last_offset().next().0;
     let kept = base.max(offsets.start)..next.min(offsets.end);
     let mut bytes = match batch {
@@ -83,7 +61,7 @@ pub(super) fn rebuild(
     let header = batch.header();
     let mut builder = BatchBuilder::new()
         .base_offset(Offset(kept.start))
-        .compression(header.compression().map_err(corrupt)?);
+        .compression(header.compression().map_err(Failure::of)?);
     if header.timestamp_type() == Some(TimestampType::LogAppendTime) {
         builder = builder.log_append_time(header.max_timestamp());
     }
@@ -97,21 +75,21 @@ pub(super) fn rebuild(
             builder = builder.control();
         }
     }
-    for record in batch.records(decompressor).map_err(corrupt)? {
-        let record = record.map_err(corrupt)?;
+    for record in batch.records(decompressor).map_err(Failure::of)? {
+        let record = record.map_err(Failure::of)?;
         if kept.contains(&record.offset.0) {
             builder.append_view(&record);
         }
     }
     builder.keep_last_offset(Offset(kept.end - 1));
-    builder.build().map_err(corrupt)
+    builder.build().map_err(Failure::of)
 }
 
 /// A batch without records that covers `offsets`.
 pub(super) fn filler(offsets: Range<i64>) -> Result<Vec<u8>, Failure> {
     let mut builder = BatchBuilder::new().base_offset(Offset(offsets.start));
     builder.keep_last_offset(Offset(offsets.end - 1));
-    builder.build().map_err(corrupt)
+    builder.build().map_err(Failure::of)
 }
 
 /// The marker at `offset` that aborts the transaction of a producer, given by its id and epoch.
@@ -128,7 +106,7 @@ pub fn abort_marker(
         coordinator_epoch: 0,
     };
     let batch = marker.batch(ProducerId(id), ProducerEpoch(epoch), timestamp);
-    let mut batch = batch.map_err(corrupt)?;
+    let mut batch = batch.map_err(Failure::of)?;
     if let Some(header) = batch.first_chunk_mut() {
         stamp(header, Offset(offset), LeaderEpoch::NONE);
     }

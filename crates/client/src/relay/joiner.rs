@@ -15,7 +15,10 @@ use std::ops::Range;
 
 use ottla_records::{AnyBatch, BatchHeader, Decompressor, LeaderEpoch, Offset, stamp};
 
-use super::exact::{Context as _, Failure, abort_marker, filler, rebuild};
+use super::{
+    Context as _, Failure,
+    exact::{abort_marker, filler, rebuild},
+};
 
 /// The producer id of the markers that keep two empty batches apart. It has no transaction.
 pub const SEPARATOR_PRODUCER: i64 = i64::MAX;

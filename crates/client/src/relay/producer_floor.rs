@@ -6,10 +6,7 @@ use ottla_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use ottla_types::system_topics::PRODUCER_ID_FLOOR;
 use tokio::time::{Instant, sleep};
 
-use super::{
-    exact::{Context as _, Failure},
-    writer::retry,
-};
+use super::{Context as _, Endpoint, Failure, writer::retry};
 use crate::{Admin, ClientError};
 
 /// The rate at which the floor rises, which is above that at which a cluster gives out producer ids. At this rate since
@@ -42,19 +39,24 @@ pub fn producer_floor(now: i64, known: Option<(i64, i64)>) -> i64 {
 /// # Errors
 /// When a broker cannot be asked, or does not know the floor.
 pub async fn wait_for_floor(admin: &Admin, floor: i64, undone: &str) -> Result<(), Failure> {
-    for broker in admin.brokers().await.context("list the brokers")? {
+    for broker in admin
+        .brokers()
+        .await
+        .context_at(admin, "list the brokers")?
+    {
         let (id, deadline) = (broker.id, Instant::now() + FLOOR_TIMEOUT);
         let action = format!("get a producer id from broker {id}");
+        let endpoint = Endpoint::Broker(admin.cluster().config().bootstrap.clone(), id);
         while retry(async || next_producer_id(admin, id).await)
             .await
-            .context(&action)?
+            .context_at(endpoint.clone(), &action)?
             < floor
         {
             if Instant::now() >= deadline {
-                return Err(Failure(format!(
+                return Err(Failure::new(format!(
                     "Broker {id} still gives out producer ids that the source may have used, so nothing was {undone}. All \
                          brokers and controllers need a release of Ottla that has the setting {PRODUCER_ID_FLOOR}."
-                )));
+                )).at(endpoint));
             }
             sleep(FLOOR_PAUSE).await;
         }

@@ -14,7 +14,8 @@ use ottla_types::{Saturate, TopicId};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    exact::{Context, Failure, abort_marker},
+    Context as _, Failure,
+    exact::abort_marker,
     joiner::{Joiner, LastBatch, is_far},
 };
 use crate::{
@@ -172,7 +173,9 @@ impl<'a> Writer<'a> {
             }
             self.send().await
         };
-        retry(attempt).await.context("append to the log")?;
+        retry(attempt)
+            .await
+            .context_at(self.client, "append to the log")?;
         self.backlog.0.push_back((self.log_end, size));
         Ok(())
     }
@@ -253,19 +256,21 @@ impl<'a> Writer<'a> {
 
     async fn ask(&self, query: OffsetQuery, isolation: Isolation) -> Result<i64, Failure> {
         let offset = retry(async || self.offset(query, isolation).await).await;
-        offset.context("read the offsets of the log")
+        offset.context_at(self.client, "read the offsets of the log")
     }
 
     /// Aborts the open transactions, with markers before the offset `limit`. Returns their number.
     pub async fn abort_open(&mut self, limit: i64) -> Result<u64, Failure> {
         self.flush().await?;
         let producers = retry(async || self.client.producers_of(&self.partition, None).await);
-        let mut open = producers.await.context("find the open transactions")?;
+        let mut open = producers
+            .await
+            .context_at(self.client, "find the open transactions")?;
         open.retain(|it| it.transaction_start_offset.is_some());
         open.sort_by_key(|it| it.producer_id);
         for producer in &open {
             if self.end() >= limit {
-                return Err(Failure(format!(
+                return Err(Failure::new(format!(
                     "The gap before offset {limit} has no room for the markers that abort the transactions before it."
                 )));
             }
@@ -298,7 +303,7 @@ impl<'a> Writer<'a> {
         {
             // A compacted topic keeps the empty batch, which consumers skip.
             Some(Err(error)) if error.code() != Some(ErrorCode::POLICY_VIOLATION) => {
-                Err(error).context("move the log start")
+                Err(error).context_at(self.client, "move the log start")
             }
             _ => Ok(()),
         }
@@ -328,8 +333,8 @@ impl<'a> Writer<'a> {
             if uploaded > progress.0 {
                 progress = (uploaded, Instant::now());
             } else if progress.1.elapsed() > UPLOAD_STALL_TIME {
-                return Err(Failure(
-                    "The cluster has uploaded nothing of it for 15 minutes. `ottla health` shows the cause.".to_owned(),
+                return Err(Failure::new(
+                    "The cluster has uploaded nothing of it for 15 minutes. `ottla health` shows the cause.",
                 ));
             }
             if let Some(on_wait) = on_wait.take() {

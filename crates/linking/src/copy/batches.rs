@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use ottla_client::relay::{
-    exact::{Failure, abort_marker, prepare},
+    exact::{abort_marker, prepare},
     joiner::{Joiner, LastBatch, SEPARATOR_PRODUCER, is_far},
 };
 use ottla_records::{AnyBatch, BatchHeader, Decompressor, RecordView, any_batches};
 
-use crate::{Context as _, OpenTransaction};
+use crate::{Context as _, Failure, OpenTransaction};
 
 /// Batches that are ready to be appended.
 #[derive(Debug, Default)]

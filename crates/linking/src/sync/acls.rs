@@ -27,7 +27,7 @@ use crate::{
 async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
     match admin.enforced_acls(&AclFilter::default()).await {
         Ok(acls) => Ok(acls.map(BTreeSet::from_iter)),
-        Err(error) => Err(Failure(format!(
+        Err(error) => Err(Failure::of(error.clone()).at(admin).reworded(format!(
             "Cannot list the ACLs of the {side}, so no new topic is copied: {} An empty acls.include copies topics without ACLs.",
             explain(&error, "Describe on the cluster")
         ))),
@@ -46,7 +46,7 @@ pub(crate) async fn list_both(
                 An empty acls.include copies topics without ACLs.";
     let ours = list(target, "target")
         .await?
-        .ok_or_else(|| Failure(text.to_owned()))?;
+        .ok_or_else(|| Failure::new(text))?;
     Ok(Some((theirs, ours)))
 }
 
@@ -178,9 +178,12 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
 pub(crate) async fn create(target: &Admin, mut acls: Vec<Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission != Permission::DENY);
     for batch in per_request(&acls) {
-        let results = target.create_acls(batch).await.context("create ACLs")?;
+        let results = target
+            .create_acls(batch)
+            .await
+            .context_at(target, "create ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
-            result.context(format_args!("create the ACL {acl}"))?;
+            result.context_at(target, format_args!("create the ACL {acl}"))?;
         }
     }
     Ok(())
@@ -190,9 +193,12 @@ async fn delete(target: &Admin, mut acls: Vec<&Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission == Permission::DENY);
     for batch in per_request(&acls) {
         let filters = Vec::from_iter(batch.iter().copied().map(exact_filter));
-        let results = target.delete_acls(&filters).await.context("delete ACLs")?;
+        let results = target
+            .delete_acls(&filters)
+            .await
+            .context_at(target, "delete ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
-            result.context(format_args!("delete the ACL {acl}"))?;
+            result.context_at(target, format_args!("delete the ACL {acl}"))?;
         }
     }
     Ok(())

@@ -86,7 +86,10 @@ type Topics = BTreeMap<Arc<str>, Binding>;
 /// The source's groups that the link selects. Fails if an offline coordinator may have more.
 pub(crate) async fn list(source: &Admin, filter: &Filter) -> Result<Vec<GroupListing>, Failure> {
     if !filter.include.items.is_empty() {
-        source.check_group_coordinators().await.context(LISTING)?;
+        source
+            .check_group_coordinators()
+            .await
+            .context_at(source, LISTING)?;
     }
     list_available(source, filter).await
 }
@@ -94,11 +97,14 @@ pub(crate) async fn list(source: &Admin, filter: &Filter) -> Result<Vec<GroupLis
 /// All groups of the link's own cluster. Fails if an offline coordinator may have more.
 pub(crate) async fn list_own(target: &Admin) -> Result<Vec<GroupListing>, Failure> {
     let action = "list the groups";
-    target.check_group_coordinators().await.context(action)?;
+    target
+        .check_group_coordinators()
+        .await
+        .context_at(target, action)?;
     target
         .list_groups(&GroupFilter::default())
         .await
-        .context(action)
+        .context_at(target, action)
 }
 
 /// The problem of a round that copies only the groups of the source's running coordinators.
@@ -121,7 +127,7 @@ pub(super) async fn list_available(
         return Ok(Vec::new());
     }
     let groups = source.list_groups(&GroupFilter::default()).await;
-    let mut groups = groups.context(LISTING)?;
+    let mut groups = groups.context_at(source, LISTING)?;
     groups.retain(|it| filter.accepts(&it.id));
     Ok(groups)
 }
@@ -299,8 +305,8 @@ async fn ranges(
         sides.target.describe_partitions(&names)
     );
     let (at_source, at_target) = (
-        at_source.context("describe the source's topics")?,
-        at_target.context("describe the copies")?,
+        at_source.context_at(sides.source, "describe the source's topics")?,
+        at_target.context_at(sides.target, "describe the copies")?,
     );
     let is_bound = |partition: &&TopicPartition| {
         let pair = at_source

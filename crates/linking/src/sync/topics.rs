@@ -337,7 +337,7 @@ impl<'a> Topics<'a> {
             .target
             .create_topics(topics)
             .await
-            .context("create topics")?
+            .context_at(self.context.target, "create topics")?
         {
             match created.result {
                 Ok(()) => {
@@ -396,7 +396,7 @@ impl<'a> Topics<'a> {
                 .target
                 .create_partitions(batch)
                 .await
-                .context("add partitions")?
+                .context_at(self.context.target, "add partitions")?
             {
                 let error = grown.result.err();
                 remarks.extend(error.map(|it| {

@@ -50,7 +50,7 @@ impl Tool<'_> {
     pub(super) async fn confirm(&self, claimed: Claimed, topics: &[&str]) -> Result<(), Failure> {
         let mut ours = self.still_claimed(claimed, topics).await?.into_iter();
         match topics.iter().find(|it| ours.next() != Some(**it)) {
-            Some(topic) => Err(Failure(format!(
+            Some(topic) => Err(Failure::new(format!(
                 "Another command has taken over {topic}. --describe shows its state."
             ))),
             None => Ok(()),

@@ -77,7 +77,11 @@ impl<'a> Reader<'a> {
                 }
                 result => result.map(Ok),
             };
-            if let Some(batches) = retry(attempt).await.context(&action)?.context(&action)? {
+            if let Some(batches) = retry(attempt)
+                .await
+                .context_at(self.fetcher.endpoint(), &action)?
+                .context_at(self.fetcher.endpoint(), &action)?
+            {
                 return Ok(Some(batches));
             }
         }
@@ -320,7 +324,7 @@ pub(super) async fn compare(
             }
         }
         if judge.pending.len() > MAX_PENDING_KEYS {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "More than {MAX_PENDING_KEYS} keys are compacted on one side only."
             )));
         }
@@ -337,7 +341,7 @@ pub(super) async fn ranges(
         cluster
             .list_offsets(partitions, spec, Isolation::ReadCommitted)
             .await
-            .context("read the offsets")
+            .context_at(cluster, "read the offsets")
     };
     let (starts, ends) = (
         ask(OffsetSpec::Earliest).await?,
@@ -353,7 +357,10 @@ pub(super) async fn ranges(
 async fn is_compacted(cluster: &Admin, topic: &str) -> Result<bool, Failure> {
     let resource = [ottla_client::ConfigResource::topic(topic)];
     let mut results = (cluster.describe_config_keys(&resource, &["cleanup.policy"])).await;
-    let entries = results.pop().transpose().context("read its settings")?;
+    let entries = results
+        .pop()
+        .transpose()
+        .context_at(cluster, "read its settings")?;
     let mut values = entries.into_iter().flatten().filter_map(|it| it.value);
     Ok(values.any(|it| it.contains("compact")))
 }
@@ -425,7 +432,7 @@ impl Tool<'_> {
         }
         match failed {
             0 => Ok(()),
-            _ => Err(Failure(format!(
+            _ => Err(Failure::new(format!(
                 "{failed} of {} topic(s) differ, or were not compared.",
                 topics.len()
             ))),
@@ -440,12 +447,16 @@ impl Tool<'_> {
         (name, is_stopped): (&str, bool),
     ) -> Result<usize, Failure> {
         let binding = self.store.read().binding(name).cloned();
-        let binding =
-            binding.ok_or_else(|| Failure("The link has not begun to copy it.".to_owned()))?;
+        let binding = binding.ok_or_else(|| Failure::new("The link has not begun to copy it."))?;
         let names = [Arc::from(name)];
         let (theirs, ours) = tokio::try_join!(
-            source.describe_partitions(&names),
-            self.target.describe_partitions(&names)
+            async { source.describe_partitions(&names).await.at(source) },
+            async {
+                self.target
+                    .describe_partitions(&names)
+                    .await
+                    .at(&self.target)
+            }
         )
         .context("describe it")?;
         let theirs = theirs
@@ -453,7 +464,7 @@ impl Tool<'_> {
             .get(name)
             .filter(|it| it.id.to_string() == binding.source_id);
         let theirs = theirs.ok_or_else(|| {
-            Failure("The source does not have the topic that it is a copy of.".to_owned())
+            Failure::new("The source does not have the topic that it is a copy of.")
         })?;
         let fork = self.store.read().fork(&binding.run).cloned();
         let count = fork.as_ref().map_or_else(
@@ -464,7 +475,7 @@ impl Tool<'_> {
             || theirs.partitions.len() < count
             || theirs.partitions.len() > count && !is_stopped
         {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "It has {count} partition(s) here, and {} at the source.",
                 theirs.partitions.len()
             )));
@@ -481,7 +492,7 @@ impl Tool<'_> {
         );
         // A transaction whose records are deleted holds back only the source's last stable offset.
         let ends = source.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
-        let (fork, ends) = (&fork, &ends.await.context("read the offsets")?);
+        let (fork, ends) = (&fork, &ends.await.context_at(source, "read the offsets")?);
         let all = ours.into_iter().zip(theirs).enumerate().map(
             |(index, ((partition, ours), (_, theirs)))| async move {
                 let limit = fork

@@ -27,14 +27,13 @@ impl Tool<'_> {
     /// When the link exists with other settings, or the source cannot be reached. No link is left then.
     pub async fn create(&self, settings: &Settings) -> Result<(), Failure> {
         if !is_link_name(&self.name) {
-            return Err(Failure(
-                "The name of a link has 1 to 64 letters, digits, dots, dashes and underscores."
-                    .to_owned(),
+            return Err(Failure::new(
+                "The name of a link has 1 to 64 letters, digits, dots, dashes and underscores.",
             ));
         }
         self.load().await?;
         self.reports().await.map_err(|it| {
-            Failure(format!(
+            it.reworded(format!(
                 "The link was not created, since every broker of this cluster must take part in it. {it}"
             ))
         })?;
@@ -51,13 +50,15 @@ impl Tool<'_> {
                 return Ok(());
             }
             Some(_) => {
-                return Err(Failure(format!(
+                return Err(Failure::new(format!(
                     "The link {} exists. --alter changes its settings.",
                     self.name
                 )));
             }
             None if count >= MAX_LINKS => {
-                return Err(Failure(format!("A cluster has at most {MAX_LINKS} links.")));
+                return Err(Failure::new(format!(
+                    "A cluster has at most {MAX_LINKS} links."
+                )));
             }
             None => self.create_state_topic().await?,
         }
@@ -71,9 +72,7 @@ impl Tool<'_> {
             Err(failure) => {
                 let removed = self.write(&[(Key::Link(self.name.clone()), None)]).await;
                 let rest = removed.err().map(|it| format!(" {it}")).unwrap_or_default();
-                return Err(Failure(format!(
-                    "The link was not created. {failure}{rest}"
-                )));
+                return Err(failure.reworded(format!("The link was not created. {failure}{rest}")));
             }
         }
         let round = self.store_and_await_round(&link).await;
@@ -94,9 +93,9 @@ impl Tool<'_> {
             .target
             .describe_partitions(&[])
             .await
-            .context("reach the cluster")?;
+            .context_at(&self.target, "reach the cluster")?;
         if own.cluster_id.as_ref() == Some(&cluster) {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "The source has the id of this cluster, {cluster}."
             )));
         }
@@ -108,7 +107,7 @@ impl Tool<'_> {
             .target
             .describe_configs(std::slice::from_ref(&brokers))
             .await
-            .context(action)?;
+            .context_at(&self.target, action)?;
         let current = current
             .into_iter()
             .flat_map(|it| it.1)
@@ -119,7 +118,7 @@ impl Tool<'_> {
         self.target
             .alter_configs(&brokers, &change)
             .await
-            .context(action)?;
+            .context_at(&self.target, action)?;
         wait_for_floor(&self.target, floor, "linked").await?;
         Ok(cluster)
     }
@@ -133,7 +132,7 @@ impl Tool<'_> {
             .target
             .describe_cluster(true)
             .await
-            .context("list the brokers")?
+            .context_at(&self.target, "list the brokers")?
             .nodes
             .len();
         let topic = NewTopic::new(STATE_TOPIC)
@@ -142,10 +141,15 @@ impl Tool<'_> {
         // Small segments are compacted soon, which keeps a broker's start short.
         let topic = topic.config("segment.bytes", "16777216");
         let action = format!("create {STATE_TOPIC}");
-        for created in self.target.create_topics(&[topic]).await.context(&action)? {
+        for created in self
+            .target
+            .create_topics(&[topic])
+            .await
+            .context_at(&self.target, &action)?
+        {
             match created.result {
                 Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {}
-                result => result.context(&action)?,
+                result => result.context_at(&self.target, &action)?,
             }
         }
         Ok(())
@@ -195,7 +199,7 @@ impl Tool<'_> {
                 let restored = self
                     .write(&[(Key::Link(self.name.clone()), Some(Value::Link(earlier)))])
                     .await;
-                return Err(Failure(match restored {
+                return Err(cause.reworded(match restored {
                     Ok(()) => format!("The link keeps its earlier settings. {cause}"),
                     Err(second) => format!(
                         "The link may have the new settings, which have failed. {cause}\n{second}"
@@ -226,7 +230,7 @@ impl Tool<'_> {
                 .filter(|it| it.state != State::Stopped && !is_gone(it)),
         );
         if !copies.is_empty() {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "The link still has copies: {}. Open them with --promote or --stop, or delete them.",
                 listed(&copies)
             )));
@@ -239,8 +243,8 @@ impl Tool<'_> {
                 .bindings()
                 .filter(|it| it.1.link == self.name && !shown.contains(it.0));
             if hidden.any(|it| records.fork(&it.1.run).is_none()) {
-                return Err(Failure(
-                    "The link still has copies that the user may not describe.".to_owned(),
+                return Err(Failure::new(
+                    "The link still has copies that the user may not describe.",
                 ));
             }
             changes.extend(
@@ -273,7 +277,7 @@ impl Tool<'_> {
         let (mut link, _) = self.link().await?;
         let topics = match options.topics {
             Some(_) if link.is_paused && !is_paused => {
-                return Err(Failure(format!(
+                return Err(Failure::new(format!(
                     "The whole link {} is paused. Resume it without --topics.",
                     self.name
                 )));
@@ -324,7 +328,7 @@ impl Tool<'_> {
             .target
             .describe_all_partitions()
             .await
-            .context("list the topics")?;
+            .context_at(&self.target, "list the topics")?;
         let (mut started, mut empty, mut obstacles) = (Vec::new(), Vec::new(), Vec::new());
         for (name, topic) in at_source
             .topics
@@ -352,7 +356,9 @@ impl Tool<'_> {
         obstacles.extend(self.used(&empty).await?);
         refuse("started", &obstacles)?;
         if started.is_empty() {
-            return Err(Failure("No topic of the source matches --topics and needs --start. The link copies new topics by itself.".to_owned()));
+            return Err(Failure::new(
+                "No topic of the source matches --topics and needs --start. The link copies new topics by itself.",
+            ));
         }
         self.take_over(&empty, &started, (&link, &settings)).await?;
         self.say(format_args!("Started {} topic(s).", started.len()));
@@ -418,7 +424,7 @@ impl Tool<'_> {
             )
             .await;
         let used = ends
-            .context("read the ends of the topics")?
+            .context_at(&self.target, "read the ends of the topics")?
             .into_iter()
             .filter(|it| it.1 > 0);
         let used = std::collections::BTreeSet::from_iter(used.map(|it| it.0.topic));
@@ -440,7 +446,7 @@ pub(super) fn as_copy(copy_of: &CopyOf) -> Vec<AlterConfig> {
 }
 
 fn first_problem(round: &Round) -> Failure {
-    Failure(
+    Failure::new(
         round
             .remarks
             .first()

@@ -65,7 +65,7 @@ impl Tool<'_> {
         let (source, metadata) = self
             .source(options)
             .await
-            .map_err(|it| Failure(format!("{it}\nIf the source is lost, use --stop.")))?;
+            .map_err(|it| it.reworded(format!("{it}\nIf the source is lost, use --stop.")))?;
         let (link, settings) = self.link().await?;
         let mut promotion = Promotion {
             reports: self.source_reports(&source).await?,
@@ -104,9 +104,9 @@ impl Tool<'_> {
                 Ok(settled) => self
                     .store_forks(&settled, true)
                     .await
-                    .map_err(|it| Failure(format!("{it} Repeat the command.")))?,
+                    .map_err(|it| it.reworded(format!("{it} Repeat the command.")))?,
                 Err(cause) => {
-                    return Err(Failure(
+                    return Err(cause.reworded(
                         match self
                             .undo(claimed, &promotion.names, &promotion.source)
                             .await
@@ -124,7 +124,7 @@ impl Tool<'_> {
         let all = names_of(new.iter().chain(&begun).copied());
         self.finish(&all)
             .await
-            .map_err(|it| Failure(format!("{it} Repeat the command.")))?;
+            .map_err(|it| it.reworded(format!("{it} Repeat the command.")))?;
         let pause = paused_at
             .filter(|_| promotion.can_seal())
             .map(|it| it.elapsed());
@@ -155,7 +155,7 @@ impl Tool<'_> {
             answers.sort_by_key(|it| !it.as_ref().is_err_and(Problem::is_failure));
             match answers.into_iter().collect::<Result<_, _>>() {
                 Err(problem) if !problem.is_failure() => {
-                    Err(Pending::Retry(format!("The source: {}", problem.text)))
+                    Err(Pending::retry(format!("The source: {}", problem.text)))
                 }
                 reports => Ok(reports),
             }
@@ -171,7 +171,7 @@ impl Tool<'_> {
             .await?;
         let problems = self.problems_of(promotion, self.next_round().await?, false);
         if !problems.is_empty() {
-            return Err(Failure(problems.join("\n")));
+            return Err(Failure::new(problems.join("\n")));
         }
         let ends = ends(
             &promotion.source,
@@ -185,7 +185,7 @@ impl Tool<'_> {
             .iter()
             .find(|it| *it.1 != MirrorState::Open && !self.has_sealed(it.0))
         {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "Another switch has closed {name} at the source."
             )));
         }
@@ -212,7 +212,7 @@ impl Tool<'_> {
         self.until(async || {
             self.confirm(claimed, &promotion.names)
                 .await
-                .map_err(|it| Pending::Refused(it.0))?;
+                .map_err(Pending::Refused)?;
             let reports = all_reports(&self.target).await?;
             let merged = merge(&reports);
             for (partition, end) in wanted.iter().chain(&of_schemas) {
@@ -220,17 +220,17 @@ impl Tool<'_> {
                     .get(&*partition.topic)
                     .and_then(|it| it.partitions.get(&partition.partition.0));
                 let report = report.ok_or_else(|| {
-                    Pending::Retry(format!("The copy of {partition} has no leader."))
+                    Pending::retry(format!("The copy of {partition} has no leader."))
                 })?;
                 match &report.problem {
                     Some((problem, _)) if problem.is_failure() => {
-                        return Err(Pending::Refused(problem.text.clone()));
+                        return Err(Pending::Refused(Failure::new(problem.text.clone())));
                     }
                     Some((problem, _)) => {
-                        return Err(Pending::Retry(format!("{partition}: {}", problem.text)));
+                        return Err(Pending::retry(format!("{partition}: {}", problem.text)));
                     }
                     None if report.end < *end || !report.is_checked => {
-                        return Err(Pending::Retry(format!(
+                        return Err(Pending::retry(format!(
                             "The copy of {partition} ends at {}, and the source at {end}.",
                             report.end
                         )));
@@ -242,7 +242,7 @@ impl Tool<'_> {
         })
         .await
         .map_err(|it| {
-            Failure(format!(
+            it.reworded(format!(
                 "The copies of {} have not caught up. {it}",
                 listed(&promotion.names)
             ))
@@ -277,7 +277,7 @@ impl Tool<'_> {
             .await?
             .pop()
         {
-            return Err(Failure(obstacle));
+            return Err(Failure::new(obstacle));
         }
         let sides = groups::Sides {
             source: &promotion.source,
@@ -289,11 +289,11 @@ impl Tool<'_> {
         let notes = self.until(async || {
             self.confirm(claimed, &promotion.names)
                 .await
-                .map_err(|it| Pending::Refused(it.0))?;
+                .map_err(Pending::Refused)?;
             let remarks =
                 groups::sync(&sides, &promotion.settings.groups, &promotion.topics).await?;
             match remarks.iter().find(|it| it.is_problem) {
-                Some(problem) => Err(Pending::Retry(problem.text.clone())),
+                Some(problem) => Err(Pending::retry(problem.text.clone())),
                 None => Ok(remarks),
             }
         });
@@ -308,7 +308,7 @@ impl Tool<'_> {
         )
         .await?;
         match first_difference(&now, &ends_of(&settled)) {
-            Some(partition) => Err(Failure(format!(
+            Some(partition) => Err(Failure::new(format!(
                 "The source and the copy of {partition} end at different offsets. Stop the source's producers."
             ))),
             None => self
@@ -338,7 +338,7 @@ impl Tool<'_> {
             let all = read(Isolation::ReadUncommitted).await?;
             let stable = read(Isolation::ReadCommitted).await?;
             match all.iter().find(|it| stable.get(it.0) < Some(it.1)) {
-                Some((partition, _)) => Err(Pending::Retry(format!(
+                Some((partition, _)) => Err(Pending::retry(format!(
                     "The source has an open transaction in {partition}. Stop its producers."
                 ))),
                 None => Ok(all),
@@ -347,7 +347,7 @@ impl Tool<'_> {
         let before = without_transactions.await?;
         sleep(STILL_TIME).await;
         match first_difference(&before, &read(Isolation::ReadUncommitted).await?) {
-            Some(partition) => Err(Failure(format!(
+            Some(partition) => Err(Failure::new(format!(
                 "The source still receives records in {partition}. Stop its producers."
             ))),
             None => Ok(before),
@@ -404,15 +404,15 @@ impl Tool<'_> {
         topics: &[TopicStatus],
     ) -> Result<(), Failure> {
         let source = &promotion.source;
-        let unchecked = |it| {
-            Failure(format!(
+        let unchecked = |it: Failure| {
+            it.reworded(format!(
                 "The topics are open, but it is unknown whether the source has received more records. {it}"
             ))
         };
         let metadata = source
             .describe_all_partitions()
             .await
-            .context("reach the source")
+            .context_at(source, "reach the source")
             .map_err(unchecked)?;
         let resources = Vec::from_iter(
             topics
@@ -450,7 +450,7 @@ impl Tool<'_> {
         }));
         match late.is_empty() {
             true => Ok(()),
-            false => Err(Failure(format!(
+            false => Err(Failure::new(format!(
                 "The source has records that the open topics lack: {}. Stop its producers, and send those records again.",
                 listed(&late)
             ))),
@@ -461,7 +461,7 @@ impl Tool<'_> {
 fn has_no_open_transaction(topic: &str, partition: &PartitionReport) -> Result<(), Pending> {
     match partition.stable >= partition.end && partition.open.is_empty() {
         true => Ok(()),
-        false => Err(Pending::Retry(format!(
+        false => Err(Pending::retry(format!(
             "{topic}-{} has an open transaction from offset {}.",
             partition.index,
             partition.open.first().unwrap_or(&partition.stable)
@@ -495,7 +495,7 @@ async fn ends(
     let metadata = source
         .describe_partitions(&Vec::from_iter(topics.keys().cloned()))
         .await
-        .context(action)?;
+        .context_at(source, action)?;
     let mut partitions = Vec::new();
     for (name, binding) in topics {
         let topic = metadata
@@ -503,7 +503,7 @@ async fn ends(
             .get(name)
             .filter(|it| it.id.to_string() == binding.source_id);
         let topic = topic.ok_or_else(|| {
-            Failure(format!(
+            Failure::new(format!(
                 "The source does not have the topic that {name} is a copy of."
             ))
         })?;
@@ -517,5 +517,5 @@ async fn ends(
     source
         .list_offsets(&partitions, OffsetSpec::Latest, isolation)
         .await
-        .context(action)
+        .context_at(source, action)
 }

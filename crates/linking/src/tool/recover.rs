@@ -22,7 +22,7 @@ impl Tool<'_> {
             .target
             .describe_all_partitions()
             .await
-            .context("list the topics")?;
+            .context_at(&self.target, "list the topics")?;
         let (mut topics, mut obstacles) = (Vec::new(), Vec::new());
         for topic in selected
             .iter()

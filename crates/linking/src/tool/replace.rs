@@ -54,7 +54,7 @@ async fn settings_of(cluster: &Admin, topic: &ConfigResource) -> Result<Vec<Conf
         .pop()
         .transpose();
     Ok(entries
-        .context(format_args!("read the settings of {}", topic.name))?
+        .context_at(cluster, format_args!("read the settings of {}", topic.name))?
         .unwrap_or_default())
 }
 
@@ -76,7 +76,7 @@ impl Tool<'_> {
             .list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted)
             .await;
         Ok(ends
-            .context(format_args!("read the ends of {name}"))?
+            .context_at(&self.target, format_args!("read the ends of {name}"))?
             .into_values()
             .collect())
     }
@@ -108,7 +108,7 @@ impl Tool<'_> {
                 acls::list_both(origin.source, &self.target)
                     .await
                     .err()
-                    .map(|it| it.0),
+                    .map(|it| it.to_string()),
             );
         }
         for topic in topics {
@@ -146,7 +146,7 @@ impl Tool<'_> {
                     self.check_saving(name, topic.here)
                         .await
                         .err()
-                        .map(|it| it.0),
+                        .map(|it| it.to_string()),
                 );
             }
             match count {
@@ -180,7 +180,10 @@ impl Tool<'_> {
         for ids in ids.chunks(100) {
             let theirs = groups::read(origin.source, ids, &topics, false).await;
             for (id, ours) in groups::read(&self.target, ids, &topics, false).await {
-                let mut own = ours.context(format_args!("read the offsets of the group {id}"))?;
+                let mut own = ours.context_at(
+                    &self.target,
+                    format_args!("read the offsets of the group {id}"),
+                )?;
                 if let Some(Ok(copied)) = theirs
                     .get(&id)
                     .filter(|_| origin.settings.groups.accepts(&id))
@@ -204,15 +207,15 @@ impl Tool<'_> {
     ) -> Result<(), Failure> {
         let name = topic.name;
         let prepared = self.prepare_deletion(origin, topic, claimed).await;
-        let copy = prepared.map_err(|it| Failure(format!("{name} is kept. {it}")))?;
+        let copy = prepared.map_err(|it| it.reworded(format!("{name} is kept. {it}")))?;
         let action = format!("delete {name}");
         for deleted in self
             .target
             .delete_topics(&[name.to_owned()])
             .await
-            .context(&action)?
+            .context_at(&self.target, &action)?
         {
-            deleted.result.context(&action)?;
+            deleted.result.context_at(&self.target, &action)?;
         }
         // A client that still runs would soon create an open topic of this name.
         let action = format!("create the new copy of {name}");
@@ -220,7 +223,7 @@ impl Tool<'_> {
             .target
             .create_topics(&[copy])
             .await
-            .context(&action)?
+            .context_at(&self.target, &action)?
             .pop();
         if topic.reverses.is_none() {
             let changes = self.store.read().unbind(name);
@@ -231,7 +234,10 @@ impl Tool<'_> {
                 .take_over_namesake(origin, topic)
                 .await
                 .context(&action),
-            created => created.transpose().map(drop).context(&action),
+            created => created
+                .transpose()
+                .map(drop)
+                .context_at(&self.target, &action),
         }
     }
 
@@ -290,8 +296,8 @@ impl Tool<'_> {
         }) && self.ends(name, topic.here).await? == ends;
         self.confirm(claimed, &[name]).await?;
         if !is_unchanged {
-            return Err(Failure(
-                "It has changed here or at the source while its records were saved.".to_owned(),
+            return Err(Failure::new(
+                "It has changed here or at the source while its records were saved.",
             ));
         }
         let mut changes = self.changed_claims(&[name], |it| it.replacement = Some(own.clone()));
@@ -304,7 +310,7 @@ impl Tool<'_> {
             .target
             .protected_topic(name)
             .await
-            .context("read its settings")?
+            .context_at(&self.target, "read its settings")?
             .is_some()
         {
             alter(
@@ -325,7 +331,7 @@ impl Tool<'_> {
         let mut metadata = cluster
             .describe_partitions(&[name.into()])
             .await
-            .context(format_args!("describe {name}"))?;
+            .context_at(cluster, format_args!("describe {name}"))?;
         let topic = metadata.topics.remove(name).filter(|it| it.error.is_none());
         Ok(topic.zip(states_of(cluster, &[name]).await?.remove(name)))
     }
@@ -342,7 +348,7 @@ impl Tool<'_> {
                 .present(&self.target, name)
                 .await?
                 .filter(|it| it.0.id != topic.here.id);
-            found.ok_or_else(|| Pending::Retry("The new topic is not visible yet.".to_owned()))
+            found.ok_or_else(|| Pending::retry("The new topic is not visible yet.".to_owned()))
         });
         let (new, state) = found.await?;
         if state.is_copy() {
@@ -351,7 +357,9 @@ impl Tool<'_> {
         if new.partitions.len() > topic.there.partitions.len()
             || replication_factor(&new) < replication_factor(topic.here)
         {
-            return Err(Failure("A client has created a topic of that name. Stop the client, and delete that topic.".to_owned()));
+            return Err(Failure::new(
+                "A client has created a topic of that name. Stop the client, and delete that topic.",
+            ));
         }
         let own = self
             .store
@@ -379,11 +387,7 @@ impl Tool<'_> {
     ) -> Result<(), Failure> {
         let mut last = None;
         let bound = self.until(async || {
-            last = Some(
-                self.next_round()
-                    .await
-                    .map_err(|it| Pending::Refused(it.0))?,
-            );
+            last = Some(self.next_round().await.map_err(Pending::Refused)?);
             self.store.refresh().await?;
             let missing = Vec::from_iter(
                 topics
@@ -392,7 +396,7 @@ impl Tool<'_> {
             );
             match missing.is_empty() {
                 true => Ok(()),
-                false => Err(Pending::Retry(format!(
+                false => Err(Pending::retry(format!(
                     "The link does not copy {} yet, and keeps trying.",
                     listed(&missing)
                 ))),

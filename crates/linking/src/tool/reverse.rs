@@ -58,7 +58,7 @@ impl Tool<'_> {
             .target
             .describe_all_partitions()
             .await
-            .context("list the topics")?;
+            .context_at(&self.target, "list the topics")?;
         let theirs = Store::new(
             source.cluster().connector().clone(),
             store::Shared::default(),
@@ -188,7 +188,7 @@ impl Tool<'_> {
         let claimed = self.claim(&names, Action::Reverse).await?;
         let sealed = self.seal(&self.target, &names).await;
         let sealed = sealed.map_err(|it| {
-            Failure(format!(
+            it.reworded(format!(
                 "Nothing was reversed, and the topics may be sealed. Repeat the command. {it}"
             ))
         })?;

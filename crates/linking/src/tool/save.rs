@@ -73,14 +73,14 @@ impl Tool<'_> {
         match self.target.validate_topic(&new_topic(&saved, topic)).await {
             Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {}
             Err(error) if error.code() == Some(ErrorCode::POLICY_VIOLATION) => {
-                return Err(Failure(format!(
+                return Err(Failure::of(error.clone()).at(&self.target).reworded(format!(
                     "Cannot create {saved}: {error} Add it to ottla.topic.policy.exempt.pattern."
                 )));
             }
-            result => drop(result.context(format_args!("create {saved}"))?),
+            result => drop(result.context_at(&self.target, format_args!("create {saved}"))?),
         }
         let existing = self.target.enforced_acls(&AclFilter::default()).await;
-        let existing = existing.context("list the ACLs")?;
+        let existing = existing.context_at(&self.target, "list the ACLs")?;
         let existing = BTreeSet::from_iter(existing.unwrap_or_default());
         // A prefix that covers both topics now may be narrowed later.
         let denials = existing
@@ -96,7 +96,7 @@ impl Tool<'_> {
         });
         match renaming::for_new_name(&existing, name, &saved) {
             (acls, None) => Ok(Vec::from_iter(&acls | &literal.collect())),
-            (_, Some(_)) => Err(Failure(format!(
+            (_, Some(_)) => Err(Failure::new(format!(
                 "Existing ACLs let users read {saved} who may not read {name}. Deny them Read on {saved}."
             ))),
         }
@@ -159,7 +159,7 @@ impl Tool<'_> {
             ];
             let compared = compare(sides, offsets.start..*stable, None, Deleted::Fail).await?;
             compared.map_err(|difference| {
-                Failure(format!(
+                Failure::new(format!(
                     "In {}, {}. Delete that topic, and repeat the command.",
                     twin(partition),
                     difference.text
@@ -184,7 +184,7 @@ impl Tool<'_> {
             .target
             .create_topics(&[topic])
             .await
-            .context(&action)?
+            .context_at(&self.target, &action)?
             .pop()
             .map(|it| it.result)
         {
@@ -194,10 +194,17 @@ impl Tool<'_> {
                     .describe_config_keys(&[ConfigResource::topic(saved)], &[RESTORE_IN_PROGRESS])
                     .await
                     .pop();
-                let mut entries = entries.transpose().context(&action)?.into_iter().flatten();
+                let mut entries = entries
+                    .transpose()
+                    .context_at(&self.target, &action)?
+                    .into_iter()
+                    .flatten();
                 Ok(!entries.any(|it| it.value.as_deref() == Some("true")))
             }
-            created => created.transpose().context(&action).map(|_| false),
+            created => created
+                .transpose()
+                .context_at(&self.target, &action)
+                .map(|_| false),
         }
     }
 }

@@ -82,7 +82,7 @@ impl Tool<'_> {
                 .filter(|it| !ready.contains(it)),
         );
         failure.map_or(Ok(()), |it| {
-            Err(Failure(format!(
+            Err(it.reworded(format!(
                 "These topics are paused, and not open: {}. {it}",
                 listed(&left)
             )))
@@ -99,7 +99,7 @@ impl Tool<'_> {
                 match settled(name, merged.get(name), (state, reports.len())) {
                     Ok(partitions) => drop(ready.insert((*name).to_owned(), partitions)),
                     Err(_) if ready.contains_key(*name) => {}
-                    Err(reason) => outcome = Err(Pending::Retry(reason)),
+                    Err(reason) => outcome = Err(Pending::retry(reason)),
                 }
             }
             outcome
@@ -205,7 +205,7 @@ impl Tool<'_> {
             let is_aborted =
                 |name: &str, it: &crate::report::PartitionReport| match it.open.is_empty() {
                     true => Ok(()),
-                    false => Err(Pending::Retry(format!(
+                    false => Err(Pending::retry(format!(
                         "{name}-{} still has open transactions.",
                         it.index
                     ))),

@@ -22,13 +22,19 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(10), Duration::from_m
 
 /// The reason why a wait goes on, or ends without success.
 pub(super) enum Pending {
-    Retry(String),
-    Refused(String),
+    Retry(Failure),
+    Refused(Failure),
+}
+
+impl Pending {
+    pub(super) fn retry(reason: String) -> Self {
+        Self::Retry(Failure::new(reason))
+    }
 }
 
 impl From<Failure> for Pending {
     fn from(failure: Failure) -> Self {
-        Self::Retry(failure.0)
+        Self::Retry(failure)
     }
 }
 
@@ -39,8 +45,8 @@ pub(super) type Settled = BTreeMap<String, Vec<PartitionReport>>;
 pub(super) async fn all_reports(cluster: &Admin) -> Result<Vec<Report>, Pending> {
     let answers = report::collect(cluster).await?.into_iter();
     let pending = |it: Problem| match it.is_failure() {
-        true => Pending::Refused(it.text),
-        false => Pending::Retry(it.text),
+        true => Pending::Refused(Failure::new(it.text)),
+        false => Pending::retry(it.text),
     };
     answers.map(|it| it.map_err(pending)).collect()
 }
@@ -74,9 +80,9 @@ impl Tool<'_> {
         loop {
             match attempt().await {
                 Ok(value) => return Ok(value),
-                Err(Pending::Refused(reason)) => return Err(Failure(reason)),
+                Err(Pending::Refused(reason)) => return Err(reason),
                 Err(Pending::Retry(reason)) if began.elapsed() >= self.timeout => {
-                    return Err(Failure(format!(
+                    return Err(reason.reworded(format!(
                         "{reason} (Waited {} s; see --timeout.)",
                         self.timeout.as_secs()
                     )));
@@ -95,7 +101,7 @@ impl Tool<'_> {
             let reports = all_reports(&self.target).await?;
             match reports.iter().find(|it| it.offset < offset) {
                 None => Ok(reports),
-                Some(it) => Err(Pending::Retry(format!(
+                Some(it) => Err(Pending::retry(format!(
                     "Broker {} has not read the state of the links. {}",
                     it.broker,
                     it.problem.as_deref().unwrap_or_default()
@@ -119,7 +125,7 @@ impl Tool<'_> {
                 let known = BTreeSet::from_iter(known.map(|it| &*it.name));
                 if let Some(name) = copies.iter().find(|it| !known.contains(**it)) {
                     let text = format!("Broker {} has no copy of {name}.", report.broker);
-                    return Err(Pending::Retry(text));
+                    return Err(Pending::retry(text));
                 }
             }
             Ok(())
@@ -133,7 +139,7 @@ impl Tool<'_> {
             }
         };
         visible.await.map_err(|it| {
-            Failure(format!(
+            it.reworded(format!(
                 "The change is made, but not all brokers show it yet. {it}"
             ))
         })
@@ -151,7 +157,7 @@ impl Tool<'_> {
             let (merged, mut all) = (merge(&reports), Settled::new());
             for name in topics {
                 let partitions = settled(name, merged.get(name), (state, reports.len()))
-                    .map_err(Pending::Retry)?;
+                    .map_err(Pending::retry)?;
                 partitions.iter().try_for_each(|it| check(name, it))?;
                 all.insert((*name).to_owned(), partitions);
             }
@@ -177,7 +183,7 @@ impl Tool<'_> {
                 .iter()
                 .flat_map(|it| it.topics.iter().map(|topic| (it.broker, topic)));
             match all.find(|it| topics.contains(&*it.1.name) && it.1.state() != state) {
-                Some((broker, topic)) => Err(Pending::Retry(format!(
+                Some((broker, topic)) => Err(Pending::retry(format!(
                     "Broker {broker} does not have {} in the state {}.",
                     topic.name,
                     state.name()
@@ -200,7 +206,7 @@ impl Tool<'_> {
     /// Waits for a round that begins after this call, with the link's present settings.
     pub(super) async fn next_round(&self) -> Result<Round, Failure> {
         match self.link().await?.0 {
-            link if link.is_paused => Err(Failure("The link is paused.".to_owned())),
+            link if link.is_paused => Err(Failure::new("The link is paused.")),
             link => self.store_and_await_round(&link).await,
         }
     }
@@ -222,7 +228,7 @@ impl Tool<'_> {
                 .filter(|it| it.name == self.name)
                 .filter_map(|it| it.round);
             let round = rounds.find(|it| it.offset >= offset);
-            round.ok_or_else(|| Pending::Retry("No broker has finished comparing both clusters. Check their health, and repeat the command.".to_owned()))
+            round.ok_or_else(|| Pending::retry("No broker has finished comparing both clusters. Check their health, and repeat the command.".to_owned()))
         })
         .await
     }

@@ -28,11 +28,11 @@ pub(super) struct Base {
     sources: Vec<i64>,
 }
 
-fn unreadable(what: &str, time: i64, error: &StoreError) -> Error {
-    Error(format!(
-        "Cannot read {what}the backup of {}: {error}",
-        utc(time)
-    ))
+fn unreadable(archive: &Archive, what: &str, time: i64, error: &StoreError) -> Error {
+    archive.failure(
+        error,
+        format!("Cannot read {what}the backup of {}: {error}", utc(time)),
+    )
 }
 
 impl Pruner {
@@ -47,7 +47,7 @@ impl Pruner {
     ) -> Result<Option<State>, Error> {
         self.find_lease(archive)
             .await
-            .context("ask the brokers to keep deleted segments")?;
+            .context_at(archive, "ask the brokers to keep deleted segments")?;
         let mut chosen = None;
         for time in times.iter().rev() {
             if self
@@ -63,8 +63,10 @@ impl Pruner {
                     break;
                 }
                 Ok(root) => chosen = chosen.or(Some(root)),
-                Err(error) if is_unreadable(&error) => problems.push(unreadable("", *time, &error)),
-                Err(error) => return Err(unreadable("", *time, &error)),
+                Err(error) if is_unreadable(&error) => {
+                    problems.push(unreadable(archive, "", *time, &error))
+                }
+                Err(error) => return Err(unreadable(archive, "", *time, &error)),
             }
         }
         // Without a state in the bucket, the objects of the previous one may be gone too.
@@ -74,7 +76,7 @@ impl Pruner {
         };
         let time = root.time;
         let base = Box::pin(Base::load(archive, root, times, problems)).await;
-        let base = base.map_err(|error| unreadable("", time, &error))?;
+        let base = base.map_err(|error| unreadable(archive, "", time, &error))?;
         Ok(Some(self.base.insert(base).state.clone()))
     }
 
@@ -98,7 +100,7 @@ impl Pruner {
         let state = base.state.clone();
         // After a failure, the next round loads the base again.
         self.base.take_if(|_| added.is_err());
-        added.context("read the last backup of an undeleted topic")?;
+        added.context_at(archive, "read the last backup of an undeleted topic")?;
         Ok(Some(state))
     }
 
@@ -138,7 +140,7 @@ impl Pruner {
         const ACTION: &str = "write the state of the backup";
         self.renew_lease(archive, state.time)
             .await
-            .context(ACTION)?;
+            .context_at(archive, ACTION)?;
         let base = self.base.as_ref();
         let draft = Draft::new(archive, state, base.map(|it| (&it.root, &it.parts)));
         let Draft {
@@ -164,9 +166,9 @@ impl Pruner {
         }
         let oldest = self.named.roots.keys().next().copied().unwrap_or(0);
         root.pins = pinned.range(oldest..).copied().collect();
-        archive.put_parts(&new).await.context(ACTION)?;
+        archive.put_parts(&new).await.context_at(archive, ACTION)?;
         self.check_rivals(archive, state.time, false).await?;
-        archive.put_root(&root).await.context(ACTION)?;
+        archive.put_root(&root).await.context_at(archive, ACTION)?;
         if let Err(error) = self.check_rivals(archive, state.time, true).await {
             self.sweep.retire(archive, &[state.time]).await?;
             return Err(error);
@@ -196,7 +198,7 @@ impl Pruner {
         let index = archive
             .index_from(sources.last().copied().unwrap_or(time))
             .await;
-        let mut index = index.context("list the backups")?;
+        let mut index = index.context_at(archive, "list the backups")?;
         let is_taken = index.states.remove(&time).is_some() && !is_written;
         let newest = index.states.keys().next_back();
         let is_pruned = |source: &i64| {
@@ -205,7 +207,7 @@ impl Pruner {
         };
         let is_overtaken = newest.is_some_and(|it| it.saturating_sub(time) > MAX_LEAD_MS);
         if is_taken || is_overtaken || index.is_erased(time) || sources.iter().any(is_pruned) {
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "The backup of {} was given up, since another broker or a tool has changed the backups meanwhile.",
                 utc(time)
             )));
@@ -240,6 +242,7 @@ impl Base {
         } = archive.load_parts(&root, chosen.collect()).await?;
         for part in &damaged {
             problems.push(unreadable(
+                archive,
                 &format!("{} in ", part.what),
                 root.time,
                 &part.error,

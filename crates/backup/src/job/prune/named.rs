@@ -88,12 +88,14 @@ impl Named {
             .collect()
     }
 
-    pub(super) fn take_problem(&mut self) -> Option<Error> {
+    pub(super) fn take_problem(&mut self, archive: &Archive) -> Option<Error> {
         if let Some(error) = self.damage.take() {
-            return Some(Error(format!("An earlier backup lacks a topic: {error}")));
+            return Some(
+                archive.failure(&error, format!("An earlier backup lacks a topic: {error}")),
+            );
         }
         let error = self.roots.values().find_map(|it| it.error.as_ref())?;
-        Some(Error(format!(
+        Some(archive.failure(error, format!(
             "An earlier backup is unreadable, and keeps the objects that it may name: {error}. If it is damaged, remove it \
              with `ottla backup erase`."
         )))
@@ -136,7 +138,7 @@ impl Named {
                     continue;
                 }
                 Err(error) if is_unreadable(&error) => (None, Some(error)),
-                Err(error) => return Err(error).context("read an earlier backup"),
+                Err(error) => return Err(error).context_at(archive, "read an earlier backup"),
             };
             self.roots.insert(
                 time,
@@ -249,7 +251,7 @@ impl Named {
                     self.damage = Some(error);
                     None
                 }
-                result => Some(result.context("read an earlier backup")?),
+                result => Some(result.context_at(archive, "read an earlier backup")?),
             };
             self.links.insert(place, links);
         }

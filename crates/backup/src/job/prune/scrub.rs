@@ -61,16 +61,18 @@ impl Cycle {
 }
 
 fn finding(key: &str) -> Option<Error> {
-    Some(Error(format!(
+    Some(Error::new(format!(
         "The object {key} is missing or damaged. The next backup replaces it, or is marked as incomplete."
     )))
 }
 
 /// Whether `result` shows that its object is lost.
-fn is_lost<T>(result: Result<T, StoreError>) -> Result<bool, Error> {
+fn is_lost<T>(archive: &Archive, result: Result<T, StoreError>) -> Result<bool, Error> {
     match result {
         Err(error) if is_unreadable(&error) => Ok(true),
-        result => result.map(|_| false).context("check the backup"),
+        result => result
+            .map(|_| false)
+            .context_at(archive, "check the backup"),
     }
 }
 
@@ -113,7 +115,7 @@ impl Pruner {
         let parts = base.parts.iter().map(|(key, time)| (*key, *time));
         for ((folder, digest), time) in self.scrub.parts.next(parts, now, HOUR_MS) {
             let place = (folder, PartName { time, digest });
-            if is_lost(archive.part_contents(base.root.salt, place).await)? {
+            if is_lost(archive, archive.part_contents(base.root.salt, place).await)? {
                 base.parts.remove(&(folder, digest));
                 self.scrub.finding = finding(&archive.id.part_key(place));
             }
@@ -130,7 +132,7 @@ impl Pruner {
         {
             if bytes >= CHECKED_BYTES {
                 self.scrub.chunks.position -= 1;
-            } else if is_lost(archive.chunk(chunk).await)? {
+            } else if is_lost(archive, archive.chunk(chunk).await)? {
                 self.lost.insert(chunk.name.clone());
                 self.scrub.finding = finding(&archive.id.chunk_key(&chunk.name));
             }
@@ -150,7 +152,10 @@ impl Scrub {
         let partitions = newest.topics.iter().flat_map(|it| &it.partitions);
         let runs = partitions.flat_map(|it| it.segments.chunks(LISTED_SEGMENTS));
         for run in self.listings.next(runs, now, 0) {
-            for segment in unlisted(archive, run).await.context("check the backup")? {
+            for segment in unlisted(archive, run)
+                .await
+                .context_at(archive, "check the backup")?
+            {
                 self.lose(segment);
             }
         }
@@ -162,11 +167,11 @@ impl Scrub {
                     StoreCause::Missing | StoreCause::Damaged => self.lose(segment),
                     // A key pair or a right brings its records back, so the backups go on naming it.
                     _ if is_unreadable(&error) => result = Err(error),
-                    _ => return Err(error).context("check the backup"),
+                    _ => return Err(error).context_at(archive, "check the backup"),
                 },
             }
         }
-        result.context("check the backup")
+        result.context_at(archive, "check the backup")
     }
 
     fn lose(&mut self, segment: Arc<RemoteSegment>) {

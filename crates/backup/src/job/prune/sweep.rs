@@ -59,13 +59,13 @@ impl KeyPage {
 }
 
 impl Sweep {
-    pub(super) fn take_refusal(&mut self, now: i64) -> Option<Error> {
+    pub(super) fn take_refusal(&mut self, archive: &Archive, now: i64) -> Option<Error> {
         let is_due = self
             .reported_at
             .is_none_or(|it| is_due(it, now, REFUSAL_REPORT_INTERVAL_MS));
         let error = self.refusal.take().filter(|_| is_due)?;
         self.reported_at = Some(now);
-        Some(Error(format!(
+        Some(archive.failure(&error, format!(
             "Objects of expired backups stay until the store allows their deletion. New backups are not affected. {error}"
         )))
     }
@@ -73,6 +73,7 @@ impl Sweep {
     /// Runs the deletions, and returns the number of those that the store has refused.
     async fn run_all(
         &mut self,
+        archive: &Archive,
         deletions: impl Iterator<Item = impl Future<Output = Result<(), StoreError>>>,
     ) -> Result<usize, Error> {
         let mut results = stream::iter(deletions).buffer_unordered(CONCURRENT_REQUESTS);
@@ -82,7 +83,7 @@ impl Sweep {
                 Err(error) if error.reason() == StoreCause::Refused => {
                     (self.refusal, refused) = (Some(error), refused + 1);
                 }
-                result => result.context("prune the backups")?,
+                result => result.context_at(archive, "prune the backups")?,
             }
         }
         Ok(refused)
@@ -100,7 +101,7 @@ impl Sweep {
             }
             result
         });
-        self.run_all(deletions).await.map(drop)
+        self.run_all(archive, deletions).await.map(drop)
     }
 
     /// Deletes withdrawn roots, markers that concern no root, and all leases but the newest, which it returns.
@@ -110,7 +111,10 @@ impl Sweep {
         index: &Index,
     ) -> Result<Option<Lease>, Error> {
         let holds = archive.holds();
-        let mut leases = holds.leases().await.context("list the backups")?;
+        let mut leases = holds
+            .leases()
+            .await
+            .context_at(archive, "list the backups")?;
         let newest = leases.pop();
         let oldest = index.states.keys().chain(index.withdrawn.keys()).min();
         let markers = index.markers.iter().filter(|(time, marker)| match marker {
@@ -127,7 +131,7 @@ impl Sweep {
                 .take(MAX_LEFTOVERS)
                 .map(|it| holds.key_of(*it)),
         );
-        self.run_all(keys.iter().map(|it| archive.bucket.delete(it)))
+        self.run_all(archive, keys.iter().map(|it| archive.bucket.delete(it)))
             .await?;
         Ok(newest)
     }
@@ -141,7 +145,7 @@ impl Sweep {
             .saturating_mul(KEYS_PER_NEW_OBJECT)
             .clamp(MIN_PAGE_KEYS, MAX_PAGE_KEYS);
         let page = KeyPage::list(archive, &archive.id.key(""), &self.cursor, limit).await;
-        page.context("list the objects of the backups")
+        page.context_at(archive, "list the objects of the backups")
     }
 
     /// Deletes the unused objects of `page`, as far as the budget goes. Returns whether the next page can wait.
@@ -165,7 +169,7 @@ impl Sweep {
         // The walk moves on even if a deletion fails, so that one object cannot stop it.
         self.cursor = passed.cloned().unwrap_or_default();
         let deletions = unused.iter().map(|(key, _)| archive.delete(key));
-        let refused = self.run_all(deletions).await?;
+        let refused = self.run_all(archive, deletions).await?;
         Ok(passed.is_none() || refused == unused.len())
     }
 }

@@ -129,7 +129,7 @@ impl Writer {
     }
 
     async fn problem(&mut self, after_ms: i64) -> String {
-        self.try_round(after_ms).await.unwrap().unwrap().0
+        self.try_round(after_ms).await.unwrap().unwrap().to_string()
     }
 
     fn partition(&mut self) -> &mut Partition {

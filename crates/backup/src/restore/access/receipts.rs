@@ -69,7 +69,7 @@ pub(in crate::restore) async fn create_acls(admin: &Admin, acls: &[Acl]) -> Resu
         let results = admin
             .create_acls(&[acls, std::slice::from_ref(&all)].concat())
             .await;
-        let results = results.context("create the ACLs")?;
+        let results = results.context_at(admin, "create the ACLs")?;
         let Some(error) = results.iter().find_map(|it| it.as_ref().err()) else {
             continue;
         };
@@ -79,9 +79,9 @@ pub(in crate::restore) async fn create_acls(admin: &Admin, acls: &[Acl]) -> Resu
             let created = acls.iter().zip(&results).filter(|it| it.1.is_ok());
             let replaced = admin.create_acls(&[receipt(created.map(|it| it.0))]).await;
             let replaced = replaced.and_then(|all| all.into_iter().collect::<Result<(), _>>());
-            replaced.context("record the created ACLs")?;
+            replaced.context_at(admin, "record the created ACLs")?;
         }
-        return Err(error).context("create an ACL");
+        return Err(error.clone()).context_at(admin, "create an ACL");
     }
     Ok(())
 }
@@ -96,7 +96,8 @@ pub(in crate::restore) async fn delete_temporary(
     (filter.resource_name, filter.principal) = (Some(PROBE.to_owned()), principal);
     let deleted = admin.delete_acls(&[filter]).await;
     let deleted = deleted.and_then(|all| all.into_iter().try_for_each(|it| it.map(drop)));
-    deleted.context(format_args!(
-        "delete the temporary ACLs of the topic {PROBE}"
-    ))
+    deleted.context_at(
+        admin,
+        format_args!("delete the temporary ACLs of the topic {PROBE}"),
+    )
 }

@@ -62,9 +62,9 @@ impl Scope {
         admin
             .check_transaction_coordinators()
             .await
-            .context(action)?;
+            .context_at(admin, action)?;
         let transactions = admin.list_transactions(&TransactionFilter::default()).await;
-        for transaction in transactions.context(action)? {
+        for transaction in transactions.context_at(admin, action)? {
             scope.add_own((ResourceType::TRANSACTIONAL_ID, transaction.transactional_id));
         }
         if scope.own.is_some() {

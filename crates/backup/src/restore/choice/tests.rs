@@ -77,7 +77,7 @@ impl Site {
     }
 
     async fn refuses(&mut self, line: &str, words: &str) {
-        let error = self.choose(line).await.unwrap_err().0;
+        let error = self.choose(line).await.unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
     }
 

@@ -87,7 +87,7 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>, state: &State) ->
         .admin
         .describe_configs(&resources)
         .await
-        .context("read the settings of the groups")?;
+        .context_at(inputs.admin, "read the settings of the groups")?;
     for ((group, settings), (resource, entries)) in stored.into_iter().zip(described) {
         let is_done = is_whole && plan.effects.steps.has_item(Step::GroupSettings, group);
         let is_settled = is_done || is_established(plan, inputs, group);
@@ -146,10 +146,10 @@ pub(in crate::restore) async fn set_settings(
         let altered = admin
             .alter_configs(&resource(group), &changes(settings))
             .await;
-        altered.context(format_args!(
-            "change the settings of the group {}",
-            Quoted(group)
-        ))?;
+        altered.context_at(
+            admin,
+            format_args!("change the settings of the group {}", Quoted(group)),
+        )?;
         steps.finish_item(admin, Step::GroupSettings, group).await?;
     }
     let items = Vec::from_iter(groups.keys().cloned());

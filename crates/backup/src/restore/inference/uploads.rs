@@ -55,7 +55,7 @@ pub(in crate::restore) async fn list_topics(
             .bucket
             .list_level(&prefix)
             .await
-            .context("list the bucket")?;
+            .context_at(source, "list the bucket")?;
         topics.extend(listing.folders.iter().filter_map(|folder| {
             let (name, id) = folder.split_at_checked(folder.len().checked_sub(ID_SUFFIX)?)?;
             let id: TopicId = id.strip_prefix('-')?.strip_suffix('/')?.parse().ok()?;
@@ -76,7 +76,7 @@ pub(in crate::restore) async fn list_topics(
         .buffered(CONCURRENT_READS)
         .try_collect()
         .await
-        .context("list the bucket")?;
+        .context_at(source, "list the bucket")?;
     Ok(topics.into_iter().flatten().collect())
 }
 
@@ -90,7 +90,7 @@ pub(in crate::restore) async fn list_partitions(
         .bucket
         .list_level(&prefix)
         .await
-        .context("list the bucket")?;
+        .context_at(source, "list the bucket")?;
     let indexes = listing
         .folders
         .iter()
@@ -111,7 +111,7 @@ pub(in crate::restore) async fn list_uploads(
         .bucket
         .list(&prefix)
         .await
-        .context("list the bucket")?
+        .context_at(source, "list the bucket")?
     {
         if let Some(name) = ObjectName::parse(&object.key) {
             let manifest = uploads.entry((name.start_offset.0, name.id)).or_default();
@@ -143,7 +143,7 @@ pub(in crate::restore) async fn last_upload_after(
         .list_after(&prefix, &after, LATER_OBJECTS)
         .await;
     let later = objects
-        .context("list the bucket")?
+        .context_at(source, "list the bucket")?
         .into_iter()
         .filter(|object| {
             let name = ObjectName::parse(&object.key).filter(|it| it.kind == ObjectKind::Manifest);
@@ -157,7 +157,9 @@ pub(in crate::restore) async fn last_upload_after(
         match source.segments.describe(&object.key).await {
             Ok(segment) if segment.next_offset().0 <= end => break,
             Ok(segment) if segment.started_at.0 >= time => return Ok(Some(Ok(segment))),
-            Err(error) if !is_of_object(&error) => return Err(error).context("read a manifest"),
+            Err(error) if !is_of_object(&error) => {
+                return Err(error).context_at(source, "read a manifest");
+            }
             Err(error) if !matches!(error.reason(), StoreCause::Missing | StoreCause::Damaged) => {
                 blocked = Some(Err(error))
             }
@@ -223,17 +225,19 @@ async fn describe_one(
             return unusable(error, None);
         }
         Err(error) if is_of_object(&error) => {
-            return Err(Error(format!(
+            return Err(Error::of(error.clone()).at(source).reworded(format!(
                 "{error}. Repair it, or to continue without it, add --skip-segment={id}"
             )));
         }
-        Err(error) => return Err(error).context("read a manifest"),
+        Err(error) => return Err(error).context_at(source, "read a manifest"),
     };
     if is_skipped {
         return Ok(Ok(segment));
     }
     match source.segments.probe(&segment).await {
         Err(error) if is_of_object(&error) => unusable(error, Some(segment)),
-        result => result.context("check a segment").map(|()| Ok(segment)),
+        result => result
+            .context_at(source, "check a segment")
+            .map(|()| Ok(segment)),
     }
 }

@@ -94,11 +94,14 @@ pub(in crate::restore) async fn lost_output(
     let archive = &backup.archive;
     let mut remedy =
         "No backup is early enough to avoid that; reset such groups to an earlier time.".to_owned();
-    let times = archive.state_times().await.context("list the backups")?;
+    let times = archive
+        .state_times()
+        .await
+        .context_at(archive, "list the backups")?;
     for time in times.into_iter().rev().filter(|it| *it < backup.base.time) {
         let state = match archive.state(time).await {
             Err(error) if is_of_object(&error) => continue,
-            result => result.context("read an earlier backup")?,
+            result => result.context_at(archive, "read an earlier backup")?,
         };
         if has_ends(topics, &state) {
             let option = backup_option(format_args!("{}/{time}", archive.id));

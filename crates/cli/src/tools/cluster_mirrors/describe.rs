@@ -16,7 +16,9 @@ pub(super) async fn run(
     (is_list, format): (bool, Format),
     io: &Io,
 ) -> Result<(), String> {
-    let mut status = ottla_linking::describe(target).await.map_err(|it| it.0)?;
+    let mut status = ottla_linking::describe(target)
+        .await
+        .map_err(|it| it.to_string())?;
     for omission in &status.omissions {
         io.err.line(format_args!("warning: {}", Escaped(omission)));
     }

@@ -42,7 +42,7 @@ async fn held_back_groups(
 ) -> Result<Vec<String>, Failure> {
     let target = &tool.target;
     let here = target.list_groups(&GroupFilter::default()).await;
-    let here = here.context("list the groups")?;
+    let here = here.context_at(target, "list the groups")?;
     let here = BTreeSet::from_iter(here.iter().filter(has_members).map(|it| &it.id));
     let ids = Vec::from_iter(
         groups
@@ -56,7 +56,10 @@ async fn held_back_groups(
     let mut behind = Vec::new();
     for ((id, theirs), ours) in theirs.into_iter().zip(ours.into_values()) {
         let action = format!("read the offsets of the group {id}");
-        let (theirs, ours) = (theirs.context(&action)?, ours.context(&action)?);
+        let (theirs, ours) = (
+            theirs.context_at(&promotion.source, &action)?,
+            ours.context_at(target, &action)?,
+        );
         let records = tool.store.read();
         let written = |partition: &TopicPartition| {
             let offsets = records.group(&promotion.topics.get(&partition.topic)?.run, &id)?;
@@ -105,7 +108,10 @@ async fn active_groups(
         let ids = Vec::from_iter(of_kind.map(|it| it.id.clone()));
         let mut offsets = groups::read(&promotion.source, &ids, &promotion.topics, false).await;
         for (id, group) in promotion.source.describe_groups(kind, &ids).await {
-            let group = group.context(format_args!("describe the source's group {id}"))?;
+            let group = group.context_at(
+                &promotion.source,
+                format_args!("describe the source's group {id}"),
+            )?;
             let mut assigned = group
                 .members
                 .iter()

@@ -56,7 +56,11 @@ async fn a_damaged_topic_continues_from_an_earlier_state_and_keeps_its_objects()
     writer.round(HOUR_MS).await;
     writer.spoil(&writer.topic_key().await, false).await;
     let mut writer = writer.successor();
-    assert!(writer.resume().await[0].0.contains("the topic \"prices\""));
+    assert!(
+        writer.resume().await[0]
+            .to_string()
+            .contains("the topic \"prices\"")
+    );
     assert_eq!(writer.state.topics, earlier);
     assert!(writer.problem(HOUR_MS).await.contains("earlier backup"));
     writer.round(HOUR_MS).await;
@@ -82,7 +86,10 @@ async fn a_damaged_root_keeps_its_objects_for_the_retention_and_a_later_version_
         writer.clear().await;
         for is_kept in [true, is_later] {
             let problem = writer.try_round(2 * HOUR_MS).await.unwrap();
-            assert_eq!(problem.is_some_and(|it| it.0.contains(&keys[0])), is_kept);
+            assert_eq!(
+                problem.is_some_and(|it| it.to_string().contains(&keys[0])),
+                is_kept
+            );
             assert_eq!(keys.each_ref().map(|it| writer.has(it)), [is_kept; 3]);
         }
     }
