@@ -15,12 +15,16 @@ mod failure;
 pub mod joiner;
 #[doc(hidden)]
 pub mod producer_floor;
+mod reader;
 #[doc(hidden)]
 pub mod writer;
 
 pub use self::failure::Failure;
 #[doc(hidden)]
-pub use self::failure::{Context, Endpoint};
+pub use self::{
+    failure::{Context, Endpoint},
+    reader::PartitionReader,
+};
 #[doc(hidden)]
 pub use crate::record_requests::{fetch_once, produce_once};
 pub use crate::{

@@ -73,7 +73,7 @@ pub struct FetchOutcome {
 /// request. Clones share their connections.
 #[derive(Clone, Debug)]
 pub struct BatchFetcher {
-    cluster: Arc<Cluster>,
+    pub(crate) cluster: Arc<Cluster>,
     config: ConsumerConfig,
 }
 

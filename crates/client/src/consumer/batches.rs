@@ -108,6 +108,13 @@ impl PartitionBatches {
         })
     }
 
+    /// The offset after the last complete batch.
+    #[doc(hidden)]
+    pub fn next_offset(&self) -> Option<i64> {
+        let last = any_batches(&self.bytes).map_while(Result::ok).last()?;
+        Some(last.header().last_offset().next().0)
+    }
+
     /// The partition that the records are from.
     #[must_use]
     pub const fn partition(&self) -> &TopicPartition {

@@ -6,6 +6,7 @@ mod health;
 mod model;
 mod overdue;
 mod producing;
+mod reading;
 
 use std::{
     io::{Read, Write},
