@@ -5,9 +5,9 @@ mod records;
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Isolation, Notices,
-    OffsetSpec, TopicPartition,
-    relay::{BatchFetcher, FetchPosition, produce_once},
+    Admin, ClientError, Connector, ConsumerConfig, Decompressor, ErrorCode, Notices, OffsetSpec,
+    PartitionBatches, TopicPartition,
+    relay::{BatchFetcher, PartitionReader, produce_once},
 };
 use ottla_records::{BatchBuilder, Compression, RecordDraft, WallMs};
 use ottla_types::{TopicId, cluster_mirror::STATE_TOPIC};
@@ -68,7 +68,7 @@ impl Store {
     pub(crate) async fn refresh(&self) -> Result<(), Failure> {
         let _turn = self.reading.lock().await;
         let outcome = self.retry(async || self.read_to_end().await).await;
-        outcome.context_at(&self.admin, format_args!("read {STATE_TOPIC}"))
+        outcome.context(format_args!("read {STATE_TOPIC}"))
     }
 
     /// Writes the changes in order, and reads them back.
@@ -84,8 +84,8 @@ impl Store {
             if size >= BATCH_BYTES || index + 1 == changes.len() {
                 let bytes = std::mem::replace(&mut batch, new_batch()).build();
                 let bytes = bytes.context(&action)?;
-                (self.retry(async || self.produce(&bytes).await).await)
-                    .context_at(&self.admin, &action)?;
+                let attempt = async || self.produce(&bytes).await.at(&self.admin);
+                self.retry(attempt).await.context(&action)?;
                 size = 0;
             }
         }
@@ -95,14 +95,12 @@ impl Store {
         }
     }
 
-    async fn retry(
-        &self,
-        attempt: impl AsyncFn() -> Result<(), ClientError>,
-    ) -> Result<(), ClientError> {
+    async fn retry(&self, attempt: impl AsyncFn() -> Result<(), Failure>) -> Result<(), Failure> {
         let deadline = Instant::now() + self.admin.cluster().config().api_timeout;
+        let is_retriable = |it: &Failure| it.cause_as().is_some_and(ClientError::is_retriable);
         loop {
             match attempt().await {
-                Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                Err(error) if is_retriable(&error) && Instant::now() < deadline => {
                     sleep(RETRY_PAUSE).await;
                 }
                 result => return result,
@@ -135,16 +133,12 @@ impl Store {
         Ok(())
     }
 
-    async fn read_to_end(&self) -> Result<(), ClientError> {
-        let (metadata, id, leader) = self.locate().await?;
+    async fn read_to_end(&self) -> Result<(), Failure> {
+        let (metadata, id, _) = self.locate().await.at(&self.admin)?;
         let partition = TopicPartition::new(STATE_TOPIC, 0);
-        let (wanted, isolation) = ([&partition], Isolation::ReadUncommitted);
-        // Unlike a Fetch, this request is refused by a new leader whose high watermark lags.
-        let ends = (self.fetcher).offsets(leader, &wanted, OffsetSpec::Latest, isolation);
-        let end = ends
-            .await?
-            .remove(&partition)
-            .ok_or(ClientError::Disconnected)?;
+        let reader = PartitionReader::new(&self.fetcher, &metadata, &partition, None)?;
+        let end = reader.offset(OffsetSpec::Latest).await?;
+        let end = end.ok_or(ClientError::Disconnected).at(reader)?;
         {
             let mut known = self.records.0.lock();
             if known.0 != id {
@@ -156,18 +150,12 @@ impl Store {
             if offset >= end {
                 return Ok(());
             }
-            let position = [FetchPosition::new(partition.clone(), offset, None)];
-            let mut outcomes = (self.fetcher.fetch(&metadata, leader, &position, i32::MAX)).await?;
-            let batches = outcomes.pop().ok_or(ClientError::Disconnected)??.batches;
-            let batches = batches.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
-            self.apply(&batches)?;
-            if self.read().offset <= offset {
-                return Err(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE));
-            }
+            let (batches, next) = reader.read(offset).await?;
+            self.apply(&batches, next).at(reader)?;
         }
     }
 
-    fn apply(&self, batches: &ottla_client::PartitionBatches) -> Result<(), ClientError> {
+    fn apply(&self, batches: &PartitionBatches, next_offset: i64) -> Result<(), ClientError> {
         let (mut changes, mut unknown) = (Vec::new(), None);
         batches.for_each(&mut Decompressor::new(), |consumed| {
             let record = consumed.record;
@@ -185,9 +173,7 @@ impl Store {
         for (offset, change) in changes {
             records.apply(offset, change);
         }
-        if let Some((last, _)) = batches.batches().flatten().last() {
-            records.offset = last.header().last_offset().next().0;
-        }
+        records.offset = next_offset;
         Ok(())
     }
 }
