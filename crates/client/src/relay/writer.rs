@@ -7,7 +7,7 @@
     reason = "each failure is a sentence with its cause"
 )]
 
-use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
+use std::{collections::VecDeque, error::Error, ops::Range, sync::Arc, time::Duration};
 
 use ottla_records::{BatchHeader, batches};
 use ottla_types::{Saturate, TopicId};
@@ -51,21 +51,21 @@ pub fn client(admin: &Admin) -> Admin {
 }
 
 /// Repeats `attempt` after errors that may pass, such as those of a topic that a broker does not know yet.
-pub async fn retry<T>(
-    mut attempt: impl AsyncFnMut() -> Result<T, ClientError>,
-) -> Result<T, ClientError> {
+pub async fn retry<T, E: Error + Send + Sync + 'static>(
+    mut attempt: impl AsyncFnMut() -> Result<T, E>,
+) -> Result<T, Failure> {
     let deadline = Instant::now() + RETRY_TIME;
     loop {
-        match attempt().await {
+        match attempt().await.map_err(Failure::of) {
             Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_PAUSE).await,
             result => return result,
         }
     }
 }
 
-fn may_pass(error: &ClientError) -> bool {
+fn may_pass(error: &Failure) -> bool {
     let is_other_end = error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
-    error.is_retriable() || matches!(error, ClientError::Timeout(_)) || is_other_end
+    is_other_end || error.cause_as().is_some_and(ClientError::is_transient)
 }
 
 /// The requests that are not known to be uploaded, each with the offset after it and its size.

@@ -9,9 +9,9 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{
-    Admin, ClientError, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    PartitionBatches, TopicPartition,
-    relay::{BatchFetcher, FetchPosition, writer::retry},
+    Admin, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec, PartitionBatches,
+    TopicPartition,
+    relay::{BatchFetcher, PartitionReader, writer::retry},
 };
 use ottla_records::{AnyBatch, RecordView};
 use ottla_types::Saturate;
@@ -77,11 +77,7 @@ impl<'a> Reader<'a> {
                 }
                 result => result.map(Ok),
             };
-            if let Some(batches) = retry(attempt)
-                .await
-                .context_at(self.fetcher.endpoint(), &action)?
-                .context_at(self.fetcher.endpoint(), &action)?
-            {
+            if let Some(batches) = retry(attempt).await.context(&action)?.context(&action)? {
                 return Ok(Some(batches));
             }
         }
@@ -89,59 +85,24 @@ impl<'a> Reader<'a> {
     }
 
     /// `None` after skipping deleted records.
-    async fn fetch(&mut self) -> Result<Option<PartitionBatches>, ClientError> {
-        let TopicPartition { topic, partition } = &self.partition;
+    async fn fetch(&mut self) -> Result<Option<PartitionBatches>, Failure> {
+        let (fetcher, topics) = (self.fetcher, [Arc::clone(&self.partition.topic)]);
         let metadata = match self.metadata.take() {
             Some(metadata) => metadata,
-            None => self.fetcher.metadata(&[Arc::clone(topic)]).await?,
+            None => fetcher.metadata(&topics).await.at(fetcher.endpoint())?,
         };
-        let leader = metadata
-            .partition(topic, partition.0)
-            .map(|it| it.leader)
-            .filter(|it| *it >= 0);
-        let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
-        let position = [FetchPosition::new(
-            self.partition.clone(),
-            self.offsets.start,
-            None,
-        )];
-        let outcome = self
-            .fetcher
-            .fetch(&metadata, leader, &position, i32::MAX)
-            .await?
-            .pop();
-        let is_outside = matches!(&outcome, Some(Err(error)) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE));
-        if is_outside && self.floor.is_some() {
-            let wanted = [&self.partition];
-            let starts = self.fetcher.offsets(
-                leader,
-                &wanted,
-                OffsetSpec::Earliest,
-                Isolation::ReadUncommitted,
-            );
-            if let Some(start) = starts
-                .await?
-                .into_values()
-                .find(|it| *it > self.offsets.start)
-            {
-                (self.offsets.start, self.floor) = (start, Some(start));
-                return Ok(None);
-            }
+        let reader = PartitionReader::new(fetcher, &metadata, &self.partition, None)?;
+        let read = reader.read(self.offsets.start).await;
+        if read.as_ref().err().and_then(Failure::code) == Some(ErrorCode::OFFSET_OUT_OF_RANGE)
+            && self.floor.is_some()
+            && let Some(start) = reader.offset(OffsetSpec::Earliest).await?
+            && start > self.offsets.start
+        {
+            (self.offsets.start, self.floor) = (start, Some(start));
+            return Ok(None);
         }
-        let unavailable = || ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
-        let batches = outcome
-            .ok_or_else(unavailable)??
-            .batches
-            .ok_or_else(unavailable)?;
-        let last = batches
-            .batches()
-            .flatten()
-            .last()
-            .map(|it| it.0.header().last_offset().0);
-        self.offsets.start = last
-            .filter(|it| *it >= self.offsets.start)
-            .ok_or_else(unavailable)?
-            + 1;
+        let (batches, next) = read?;
+        self.offsets.start = next;
         self.metadata = Some(metadata);
         Ok(Some(batches))
     }
