@@ -16,7 +16,10 @@ use std::{
     time::Duration,
 };
 
-use ottla_client::{ClientError, ErrorCode, relay::produce_once};
+use ottla_client::{
+    ClientError, ErrorCode,
+    relay::{self, produce_once},
+};
 use ottla_schemas::subjects::Record;
 use ottla_types::text::Escaped;
 use parking_lot::{Mutex, RwLock};
@@ -78,6 +81,12 @@ impl Failure {
 
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
+        relay::Failure::of(error).into()
+    }
+}
+
+impl From<relay::Failure> for Failure {
+    fn from(error: relay::Failure) -> Self {
         use ErrorCode as Code;
         match error.code() {
             Some(Code::MESSAGE_TOO_LARGE | Code::RECORD_LIST_TOO_LARGE) => Self::refusal(

@@ -8,8 +8,8 @@ use std::{
 };
 
 use ottla_client::{
-    ClientError, ClusterMetadata, Decompressor, ErrorCode, Isolation, LeaderEpoch, OffsetSpec,
-    PartitionIndex, TopicPartition, Uuid, relay::FetchPosition,
+    ClientError, ClusterMetadata, Decompressor, ErrorCode, LeaderEpoch, OffsetSpec, PartitionIndex,
+    TopicPartition, Uuid, relay::PartitionReader,
 };
 use ottla_records::{AnyBatch, BatchError, BatchView};
 use ottla_schemas::subjects::{Record, Subjects};
@@ -149,9 +149,11 @@ impl Reader {
             if self.fetched.is_some_and(|it| it.elapsed() > MAX_PAUSE) {
                 self.restart(self.state.topic_id);
             }
+            let partition = self.partition.clone();
+            let log = PartitionReader::new(&connections.fetcher, &metadata, &partition, None)?;
             // Unlike Fetch, ListOffsets waits until a new leader's high watermark covers all acknowledged records.
-            let end = self.offset(connections, OffsetSpec::Latest).await?;
-            while !self.fetch(connections, &metadata).await? || self.state.end < end {}
+            let end = Self::offset(log, OffsetSpec::Latest).await?;
+            while !self.fetch(log).await? || self.state.end < end {}
             self.metadata = Some(metadata);
         }
         if self.complete.1.is_none() && self.state.exists() {
@@ -224,48 +226,21 @@ impl Reader {
         (self.last_epoch, self.fetched) = (None, None);
     }
 
-    async fn offset(&self, connections: &Connections, spec: OffsetSpec) -> Result<i64, Failure> {
-        let offsets = connections
-            .fetcher
-            .offsets(
-                self.state.leader,
-                &[&self.partition],
-                spec,
-                Isolation::ReadUncommitted,
-            )
-            .await?;
-        offsets
-            .get(&self.partition)
-            .copied()
-            .ok_or_else(|| Failure::store("The leader has reported no offset."))
+    async fn offset(log: PartitionReader<'_>, spec: OffsetSpec) -> Result<i64, Failure> {
+        let offset = log.offset(spec).await?;
+        offset.ok_or_else(|| Failure::store("The leader has reported no offset."))
     }
 
     /// Fetches once. Returns false if the position had to be moved instead.
-    async fn fetch(
-        &mut self,
-        connections: &Connections,
-        metadata: &ClusterMetadata,
-    ) -> Result<bool, Failure> {
+    async fn fetch(&mut self, log: PartitionReader<'_>) -> Result<bool, Failure> {
         let name = Arc::clone(&self.partition.topic);
-        let position = [FetchPosition::new(
-            self.partition.clone(),
-            self.state.end,
-            self.last_epoch,
-        )];
-        let outcomes = connections
-            .fetcher
-            .fetch(metadata, self.state.leader, &position, FETCH_BYTES)
-            .await?;
-        let outcome = match outcomes
-            .into_iter()
-            .next()
-            .unwrap_or(Err(ClientError::Disconnected))
-        {
+        let fetched = log.fetch(self.state.end, self.last_epoch, FETCH_BYTES);
+        let outcome = match fetched.await {
             Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => None,
             outcome => Some(outcome?).filter(|it| it.divergence.is_none()),
         };
         let Some(outcome) = outcome else {
-            let start = self.offset(connections, OffsetSpec::Earliest).await?;
+            let start = Self::offset(log, OffsetSpec::Earliest).await?;
             warn!(
                 "The topic {name} has lost records, so schemas may be missing. The registry reads it again from offset {start}."
             );
