@@ -197,11 +197,7 @@ impl Copier<'_> {
         let limit_ms = keep_ms.max(if is_first { MIN_FIRST_PASS_MS } else { 0 });
         let mut increment = Increment::at(gap.start);
         loop {
-            let fetched = self
-                .log
-                .read(increment.offsets.end, FETCH_BYTES)
-                .await
-                .at(round.admin)?;
+            let fetched = self.log.read(increment.offsets.end, FETCH_BYTES).await?;
             increment.add(&fetched, gap.end);
             if self
                 .set

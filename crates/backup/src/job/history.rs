@@ -3,10 +3,8 @@
 //! Offsets and leader epochs repeat after a rollback to a disk snapshot. So the proof is the anchor: the last batch of the
 //! previous backup, which must still be in the log with the same checksum.
 
-use ottla_client::ClientError;
-
 use super::log::{BatchSummary, Log};
-use crate::state::Anchor;
+use crate::{Error, state::Anchor};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum History {
@@ -40,7 +38,7 @@ fn compare(anchor: Anchor, found: &BatchSummary) -> History {
 
 impl Log<'_> {
     /// Looks for `anchor` in the log. Also returns the size of the batch that was read for that.
-    pub(super) async fn history(&self, anchor: Anchor) -> Result<(History, usize), ClientError> {
+    pub(super) async fn history(&self, anchor: Anchor) -> Result<(History, usize), Error> {
         if anchor.last_offset >= self.bounds.end {
             return Ok((History::Lost, 0));
         }

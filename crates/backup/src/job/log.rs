@@ -3,25 +3,29 @@
 //! Every request has the topic id and the leader epoch from before the cut. So all batches come from the log whose bounds the
 //! cut has read, or the request fails.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use bytes::Bytes;
 use ottla_client::{
     ClientError, ClusterMetadata, Connector, ConsumerConfig, ErrorCode, Isolation, LeaderEpoch,
     TopicPartition,
     admin::OffsetQuery,
-    relay::{BatchFetcher, FetchOutcome, FetchPosition},
+    relay::{BatchFetcher, FetchOutcome, PartitionReader},
 };
 use ottla_records::{AnyBatch, BatchError, BatchHeader, any_batches};
 
 use super::{Key, Round};
-use crate::state::{Anchor, Bounds};
+use crate::{
+    Context, Error,
+    state::{Anchor, Bounds},
+};
 
 pub(super) const FETCH_BYTES: i32 = 4 << 20;
 /// The limit for each partition in a request for many.
 pub(super) const PREFETCH_BYTES: i32 = 64 << 10;
 /// A fetch from remote storage returns nothing until the broker has read the object.
 const MAX_EMPTY_FETCHES: usize = 10;
+const UNAVAILABLE: ClientError = ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
 
 pub(super) fn fetcher(connector: &Connector, max_partition_fetch_bytes: i32) -> BatchFetcher {
     let config = ConsumerConfig {
@@ -118,16 +122,14 @@ pub(super) struct Log<'a> {
     pub(super) key: Key,
     pub(super) bounds: Bounds,
     /// The result of [`prefetch`]. An error is that of the whole request, which saves each partition its own timeout.
-    pub(super) prefetched: Result<Option<Fetched>, ClientError>,
+    pub(super) prefetched: Result<Option<Fetched>, Error>,
 }
 
 impl Log<'_> {
-    fn leader(&self) -> Result<i32, ClientError> {
-        let topic = self.metadata.topics.get(&self.name.topic);
-        let known = self.metadata.partition(&self.name.topic, self.key.1);
-        let known = known.filter(|_| topic.is_some_and(|it| it.id == self.key.0));
-        let leader = known.map(|it| it.leader).filter(|it| *it >= 0);
-        leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))
+    fn reader(&self) -> Result<PartitionReader<'_>, Error> {
+        self.prefetched.as_ref().map_err(Clone::clone)?;
+        let (fetcher, id) = (&self.round.fetcher, Some(self.key.0));
+        PartitionReader::new(fetcher, self.metadata, &self.name, id)
     }
 
     /// The prefetched batches, if they cover the offsets from `start` up to `end`.
@@ -137,29 +139,30 @@ impl Log<'_> {
     }
 
     /// At least one batch at or after `offset`, which must lie within the bounds.
-    pub(super) async fn read(&self, offset: i64, max_bytes: i32) -> Result<Fetched, ClientError> {
+    pub(super) async fn read(&self, offset: i64, max_bytes: i32) -> Result<Fetched, Error> {
         if let Some(fetched) = self.cached(offset, offset + 1) {
             return Ok(fetched.clone());
         }
+        let reader = self.reader()?;
         for _ in 0..MAX_EMPTY_FETCHES {
-            let outcome = self.fetch(offset, None, max_bytes).await?;
-            if let Some(fetched) = Fetched::of(offset, &outcome)? {
+            let outcome = reader.fetch(offset, None, max_bytes).await?;
+            if let Some(fetched) = Fetched::of(offset, &outcome).at(reader)? {
                 return Ok(fetched);
             }
         }
-        Err(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+        Err(UNAVAILABLE).at(reader)
     }
 
     /// The batch that has `offset`, or the next one if compaction has removed it.
-    pub(super) async fn batch_at(&self, offset: i64) -> Result<BatchSummary, ClientError> {
+    pub(super) async fn batch_at(&self, offset: i64) -> Result<BatchSummary, Error> {
         let fetched = self.read(offset, PREFETCH_BYTES).await?;
         let first = fetched.batches_from(offset).next();
         let first = first.as_ref().map(BatchSummary::of);
-        first.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))
+        first.ok_or(UNAVAILABLE).at(self.round.admin)
     }
 
     /// The last batch before the cut; `None` if the log is empty, or compaction has removed that batch.
-    pub(super) async fn last_batch(&self) -> Result<Option<Anchor>, ClientError> {
+    pub(super) async fn last_batch(&self) -> Result<Option<Anchor>, Error> {
         if self.bounds.start >= self.bounds.end {
             return Ok(None);
         }
@@ -168,12 +171,13 @@ impl Log<'_> {
     }
 
     /// Whether the leader's epochs show that its log never had `anchor`.
-    pub(super) async fn diverges_from(&self, anchor: Anchor) -> Result<bool, ClientError> {
+    pub(super) async fn diverges_from(&self, anchor: Anchor) -> Result<bool, Error> {
+        let reader = self.reader()?;
         let epoch = (anchor.leader_epoch >= 0).then_some(LeaderEpoch(anchor.leader_epoch));
-        let outcome = self.fetch(anchor.last_offset + 1, epoch, 1).await;
+        let outcome = reader.fetch(anchor.last_offset + 1, epoch, 1).await;
         match outcome {
             // The leader knows no such epoch.
-            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => self
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => reader
                 .fetch(anchor.last_offset + 1, None, 1)
                 .await
                 .map(|_| true),
@@ -182,59 +186,31 @@ impl Log<'_> {
     }
 
     /// The first offset on the leader's disk.
-    pub(super) async fn local_start(&self) -> Result<i64, ClientError> {
+    pub(super) async fn local_start(&self) -> Result<i64, Error> {
         self.prefetched.as_ref().map_err(Clone::clone)?;
         let query = [(self.name.clone(), OffsetQuery::EarliestLocal)];
         let admin = self.round.admin;
         let mut answers = admin
             .partition_offsets(&query, Isolation::ReadUncommitted)
             .await;
-        let answer = answers.remove(&self.name).transpose()?.flatten();
-        let answer = answer.ok_or(ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE))?;
-        Ok(answer.offset)
-    }
-
-    async fn fetch(
-        &self,
-        offset: i64,
-        last_epoch: Option<LeaderEpoch>,
-        max_bytes: i32,
-    ) -> Result<FetchOutcome, ClientError> {
-        self.prefetched.as_ref().map_err(Clone::clone)?;
-        let wanted = [FetchPosition::new(self.name.clone(), offset, last_epoch)];
-        let fetcher = &self.round.fetcher;
-        let outcomes = fetcher.fetch(self.metadata, self.leader()?, &wanted, max_bytes);
-        outcomes.await?.pop().ok_or(ClientError::Disconnected)?
+        let answer = answers.remove(&self.name).transpose().at(admin)?.flatten();
+        Ok(answer.ok_or(UNAVAILABLE).at(admin)?.offset)
     }
 }
 
 /// Fetches a little of each log from the given offset, with one request to each leader. A partition that fails here is
 /// fetched again on its own, which returns the error.
 pub(super) async fn prefetch(wanted: Vec<(&mut Log<'_>, i64)>) {
-    let mut by_leader = BTreeMap::<_, Vec<_>>::new();
+    let (mut readers, mut slots) = (Vec::new(), Vec::new());
     for (log, offset) in wanted {
-        if let Ok(leader) = log.leader() {
-            by_leader.entry(leader).or_default().push((log, offset));
+        let (fetcher, id) = (&log.round.prefetcher, Some(log.key.0));
+        if let Ok(reader) = PartitionReader::new(fetcher, log.metadata, &log.name, id) {
+            readers.push((reader, offset));
+            slots.push((&mut log.prefetched, offset));
         }
     }
-    let requests = by_leader.into_iter().map(|(leader, logs)| async move {
-        let Some((round, metadata)) = logs.first().map(|it| (it.0.round, it.0.metadata)) else {
-            return;
-        };
-        let positions = logs
-            .iter()
-            .map(|(log, offset)| FetchPosition::new(log.name.clone(), *offset, None));
-        let positions = Vec::from_iter(positions);
-        let outcomes = round
-            .prefetcher
-            .fetch(metadata, leader, &positions, i32::MAX)
-            .await;
-        for (index, (log, offset)) in logs.into_iter().enumerate() {
-            log.prefetched = outcomes
-                .as_ref()
-                .map_err(Clone::clone)
-                .map(|outcomes| Fetched::of(offset, outcomes.get(index)?.as_ref().ok()?).ok()?);
-        }
-    });
-    futures_util::future::join_all(requests).await;
+    let results = PartitionReader::fetch_each(&readers, i32::MAX).await;
+    for ((slot, offset), result) in slots.into_iter().zip(results) {
+        *slot = result.map(|outcome| Fetched::of(offset, &outcome.ok()?).ok()?);
+    }
 }

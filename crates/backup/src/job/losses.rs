@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client::{
-    ClientError, ClusterMetadata, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery,
-};
+use ottla_client::{ClusterMetadata, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery};
 use ottla_types::system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use super::{
@@ -14,7 +12,7 @@ use super::{
     marks::Marks,
 };
 use crate::{
-    Context,
+    Context, Error,
     state::{Anchor, Bounds, MarkKind, State},
 };
 
@@ -170,10 +168,7 @@ impl Round<'_> {
 }
 
 /// Whether the log has lost `anchor`, and its next anchor.
-async fn advance(
-    log: &Log<'_>,
-    anchor: Option<Anchor>,
-) -> Result<(bool, Option<Anchor>), ClientError> {
+async fn advance(log: &Log<'_>, anchor: Option<Anchor>) -> Result<(bool, Option<Anchor>), Error> {
     let is_lost = match anchor {
         Some(anchor) => log.history(anchor).await?.0 == History::Lost,
         None => false,

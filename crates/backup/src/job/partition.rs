@@ -146,7 +146,7 @@ impl Task<'_> {
         {
             match self.log.last_batch().await {
                 Ok(last) => *anchor = last.or(*anchor),
-                Err(error) => self.failure = Some(Error::of(error).at(round.admin)),
+                Err(error) => self.failure = Some(error),
             }
         }
         let gaps = self.gaps(self.partition.set.as_ref());
@@ -255,13 +255,7 @@ impl Task<'_> {
             None => (History::Continued, 0),
             Some(anchor) => match self.log.history(anchor).await {
                 Ok(found) => found,
-                Err(error) => (
-                    self.remote_history(anchor)
-                        .await
-                        .ok_or(error)
-                        .at(self.log.round.admin)?,
-                    0,
-                ),
+                Err(error) => (self.remote_history(anchor).await.ok_or(error)?, 0),
             },
         };
         let is_uploaded = self.spans().last().is_some_and(|it| it.1.end >= end);
@@ -355,10 +349,9 @@ impl Task<'_> {
                 end,
             };
             let checked = self.is_of_this_history(&named, &mut local_start).await;
-            match round.succeeded(checked.context_at(
-                round.admin,
-                format_args!("check a segment of {}", self.log.name),
-            )) {
+            match round
+                .succeeded(checked.context(format_args!("check a segment of {}", self.log.name)))
+            {
                 Some(true) => self.partition.segments.push(named),
                 Some(false) => {}
                 None => break,
@@ -372,7 +365,7 @@ impl Task<'_> {
         &self,
         named: &NamedSegment,
         local_start: &mut Option<i64>,
-    ) -> Result<bool, ClientError> {
+    ) -> Result<bool, Error> {
         let (partition, segment) = (&*self.partition, &named.segment);
         if partition.history_since <= partition.seen_at
             || segment.started_at.0 > partition.history_since
