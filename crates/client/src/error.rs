@@ -137,7 +137,8 @@ impl ClientError {
     }
 
     /// Whether a single request that failed with this error may succeed on another attempt.
-    pub(crate) fn is_transient(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_transient(&self) -> bool {
         self.is_retriable() || matches!(self, Self::Timeout(_))
     }
 

@@ -19,9 +19,9 @@ use crate::{
 pub struct PartitionReader<'a> {
     fetcher: &'a BatchFetcher,
     metadata: &'a ClusterMetadata,
-    partition: &'a TopicPartition,
-    /// The node id of the leader.
-    pub leader: i32,
+    /// The partition that is read.
+    pub partition: &'a TopicPartition,
+    leader: i32,
 }
 
 impl<'a> PartitionReader<'a> {

@@ -11,7 +11,7 @@ use ottla_client::{
     Admin, ClientError, ClusterMetadata, ConsumerConfig, Decompressor, ErrorCode, Isolation,
     PartitionBatches, TopicPartition,
     admin::OffsetQuery,
-    relay::{BatchFetcher, FetchPosition},
+    relay::{BatchFetcher, Context as _, Failure, PartitionReader},
 };
 use ottla_tiering::{Catalogue, METADATA_TOPIC, RemoteLog, SegmentState, metadata_partition};
 use ottla_types::{PartitionIndex, Saturate, TopicId, Uuid};
@@ -157,7 +157,7 @@ impl CatalogueReader {
             for &index in ends.keys() {
                 let error = errors
                     .remove(&index)
-                    .filter(|it| is_late || !is_transient(it));
+                    .filter(|it| is_late || !it.cause_as().is_some_and(ClientError::is_transient));
                 let stalled = || is_late.then(|| "The leader returns no records.".to_owned());
                 if let Some(reason) = error.map(|it| sentence(&it)).or_else(stalled) {
                     self.view.unread.entry(index).or_insert(reason);
@@ -198,34 +198,23 @@ impl CatalogueReader {
         &mut self,
         metadata: &ClusterMetadata,
         indexes: impl Iterator<Item = i32>,
-    ) -> BTreeMap<i32, ClientError> {
-        let mut leaders = BTreeMap::<_, Vec<_>>::new();
-        for index in indexes {
-            let leader = metadata
-                .partition(METADATA_TOPIC, index)
-                .map_or(-1, |it| it.leader);
+    ) -> BTreeMap<i32, Failure> {
+        let partitions = Vec::from_iter(indexes.map(|it| TopicPartition::new(METADATA_TOPIC, it)));
+        let (fetcher, mut wanted, mut errors) = (self.fetcher.clone(), Vec::new(), BTreeMap::new());
+        for partition in &partitions {
+            let index = partition.partition.0;
             let offset = self.positions.get(&index).copied().unwrap_or(0);
-            let position =
-                FetchPosition::new(TopicPartition::new(METADATA_TOPIC, index), offset, None);
-            leaders.entry(leader).or_default().push(position);
-        }
-        let mut errors = BTreeMap::new();
-        for (leader, wanted) in leaders {
-            let outcomes = match leader {
-                ..0 => Err(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE)),
-                _ => {
-                    self.fetcher
-                        .fetch(metadata, leader, &wanted, FETCH_BYTES)
-                        .await
-                }
-            };
-            let outcomes = outcomes.unwrap_or_else(|error| vec![Err(error); wanted.len()]);
-            for (position, outcome) in wanted.iter().zip(outcomes) {
-                let index = position.partition.partition.0;
-                let applied =
-                    outcome.and_then(|it| it.batches.map_or(Ok(()), |it| self.apply(index, &it)));
-                errors.extend(applied.err().map(|error| (index, error)));
+            match PartitionReader::new(&fetcher, metadata, partition, self.topic_id) {
+                Ok(reader) => wanted.push((reader, offset)),
+                Err(error) => errors.extend([(index, error)]),
             }
+        }
+        let outcomes = PartitionReader::fetch_each(&wanted, FETCH_BYTES).await;
+        for ((reader, _), outcome) in wanted.into_iter().zip(outcomes) {
+            let index = reader.partition.partition.0;
+            let apply = |batches| self.apply(index, &batches).at(reader);
+            let applied = outcome.and_then(|it| it?.batches.map_or(Ok(()), apply));
+            errors.extend(applied.err().map(|error| (index, error)));
         }
         errors
     }
@@ -243,14 +232,9 @@ impl CatalogueReader {
             self.view.unread.insert(index, reason);
             ControlFlow::Break(())
         })?;
-        if let Some((last, _)) = batches.batches().flatten().last() {
-            self.positions
-                .insert(index, last.header().last_offset().next().0);
+        if let Some(next) = batches.next_offset() {
+            self.positions.insert(index, next);
         }
         Ok(())
     }
-}
-
-fn is_transient(error: &ClientError) -> bool {
-    error.is_retriable() || matches!(error, ClientError::Timeout(_))
 }
