@@ -5,7 +5,7 @@ use std::time::Duration;
 use ottla_protocol::{
     ApiKey, Records,
     messages::{
-        FetchRequest, ProduceRequest, ProduceResponse,
+        FetchRequest, FetchResponse, ProduceRequest, ProduceResponse,
         fetch_request::{FetchPartition, FetchTopic},
         produce_request::{PartitionProduceData, TopicProduceData},
         produce_response::PartitionProduceResponse,
@@ -124,6 +124,35 @@ pub async fn fetch_once<'a>(
         add_fetch(&mut request, topic, topic_id, partition);
     }
     connection.call_at(version, &request).await
+}
+
+/// Fetches one partition by the name of its topic. Returns its error code, its batches and its high watermark.
+pub(crate) async fn fetch_partition(
+    connection: &Connection,
+    topic: &str,
+    partition: i32,
+    fetch_offset: i64,
+    isolation: Isolation,
+    max_bytes: i32,
+) -> Result<(ErrorCode, Vec<u8>, i64), ClientError> {
+    let wanted = vec![FetchPartition {
+        partition,
+        fetch_offset,
+        partition_max_bytes: max_bytes,
+        ..FetchPartition::default()
+    }];
+    let reply = fetch_once(connection, topic, Uuid::ZERO, wanted, isolation, max_bytes).await?;
+    let response = reply.decode(FetchResponse::decode)?;
+    ClientError::check(response.error_code, None)?;
+    let data = response
+        .responses
+        .iter()
+        .flat_map(|it| &it.partitions)
+        .next();
+    let data = data.ok_or(ClientError::Disconnected)?;
+    let bytes = data.records.as_ref().and_then(|it| it.as_slice());
+    let bytes = bytes.unwrap_or_default().to_vec();
+    Ok((data.error_code, bytes, data.high_watermark))
 }
 
 /// Sends one Produce request with `acks=all`, and returns the base offset of `batch`. The broker waits up to

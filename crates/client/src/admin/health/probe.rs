@@ -8,10 +8,7 @@ mod topic;
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::future::{join, join_all};
-use ottla_protocol::{
-    hash::coordinator_partition,
-    messages::{FetchResponse, fetch_request::FetchPartition},
-};
+use ottla_protocol::hash::coordinator_partition;
 use ottla_records::{BatchBuilder, Decompressor, RecordDraft, any_batches};
 use ottla_types::{
     ErrorCode, TopicPartition, Uuid, WallMs,
@@ -26,7 +23,7 @@ use crate::{
     admin::groups::CommittedOffset,
     clock,
     coordinator::Coordinator,
-    record_requests::{fetch_once, produce_once},
+    record_requests::{fetch_partition, produce_once},
 };
 
 /// The probe's topic, and the prefix of its groups and transactional ids.
@@ -231,39 +228,14 @@ impl Probe {
     }
 
     async fn read(&self, written: &Written, isolation: Isolation) -> Result<(), ClientError> {
-        let wanted = FetchPartition {
-            partition: written.partition,
-            fetch_offset: written.offset,
-            partition_max_bytes: FETCH_BYTES,
-            ..FetchPartition::default()
-        };
         let connection = self.admin.cluster().node(self.broker).await?;
-        let reply = fetch_once(
-            &connection,
-            TOPIC,
-            Uuid::ZERO,
-            vec![wanted],
-            isolation,
-            FETCH_BYTES,
-        )
-        .await?;
-        let response = reply.decode(FetchResponse::decode)?;
-        ClientError::check(response.error_code, None)?;
-        let data = response
-            .responses
-            .iter()
-            .flat_map(|it| &it.partitions)
-            .next()
-            .ok_or(ClientError::Disconnected)?;
-        if data.error_code != ErrorCode::OFFSET_OUT_OF_RANGE {
-            ClientError::check(data.error_code, None)?;
+        let (index, offset) = (written.partition, written.offset);
+        let (code, bytes, _) =
+            fetch_partition(&connection, TOPIC, index, offset, isolation, FETCH_BYTES).await?;
+        if code != ErrorCode::OFFSET_OUT_OF_RANGE {
+            ClientError::check(code, None)?;
         }
-        let bytes = data
-            .records
-            .as_ref()
-            .and_then(|it| it.as_slice())
-            .unwrap_or_default();
-        match first_value(bytes).map_err(|error| ClientError::Records(error.to_string().into()))? {
+        match first_value(&bytes).map_err(|error| ClientError::Records(error.to_string().into()))? {
             Some(value) if value == written.value.as_bytes() => Ok(()),
             _ => Err(not_yet("The acknowledged record is not returned.")),
         }

@@ -10,9 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_protocol::{
     deleted_topics::{Action, KeptTopic, TAG},
     hash::coordinator_partition,
-    messages::{FetchResponse, fetch_request::FetchPartition},
 };
-use ottla_types::{ErrorCode, TopicPartition, Uuid, system_topics::TRANSACTION_TOPIC};
+use ottla_types::{ErrorCode, TopicPartition, system_topics::TRANSACTION_TOPIC};
 use ottla_wire::UnknownTags;
 
 use self::history::{History, Verdict};
@@ -20,7 +19,7 @@ use super::{AbortSpec, ProducerState, TransactionFilter};
 use crate::{
     Admin, ClientError, Isolation,
     admin::{OffsetQuery, partitions::leaders::LeaderCall},
-    record_requests::fetch_once,
+    record_requests::fetch_partition,
 };
 
 const READ: LeaderCall = LeaderCall {
@@ -240,40 +239,14 @@ impl Admin {
     ) -> Result<(Vec<u8>, i64), ClientError> {
         let pending = BTreeMap::from([(partition.clone(), ())]);
         let results = self.ask_partition_leaders(READ, pending, |connection, _| async move {
-            let wanted = FetchPartition {
-                partition: partition.partition.0,
-                fetch_offset: offset,
-                partition_max_bytes: FETCH_BYTES,
-                ..FetchPartition::default()
-            };
+            let (topic, index) = (TRANSACTION_TOPIC, partition.partition.0);
             let isolation = Isolation::ReadUncommitted;
-            let reply = fetch_once(
-                &connection,
-                TRANSACTION_TOPIC,
-                Uuid::ZERO,
-                vec![wanted],
-                isolation,
-                FETCH_BYTES,
-            )
-            .await?;
-            let response = reply.decode(FetchResponse::decode)?;
-            ClientError::check(response.error_code, None)?;
-            let data = response
-                .responses
-                .first()
-                .and_then(|it| it.partitions.first());
-            let data = data.ok_or(ClientError::Disconnected)?;
+            let (code, bytes, high_watermark) =
+                fetch_partition(&connection, topic, index, offset, isolation, FETCH_BYTES).await?;
             let text =
                 format!("The outcomes of open transactions cannot be read from {partition}.");
-            ClientError::check(data.error_code, Some(&text))?;
-            let bytes = data
-                .records
-                .as_ref()
-                .map_or_else(|| Ok(Vec::new()), ottla_protocol::Records::to_vec);
-            let bytes = bytes.map_err(|it| {
-                ClientError::api_with(ErrorCode::CORRUPT_MESSAGE, Some(&it.to_string()))
-            })?;
-            Ok(vec![(partition.clone(), Ok((bytes, data.high_watermark)))])
+            ClientError::check(code, Some(&text))?;
+            Ok(vec![(partition.clone(), Ok((bytes, high_watermark)))])
         });
         results
             .await
