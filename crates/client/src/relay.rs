@@ -10,13 +10,21 @@
 
 #[doc(hidden)]
 pub mod exact;
+mod failure;
 #[doc(hidden)]
 pub mod joiner;
 #[doc(hidden)]
 pub mod producer_floor;
+mod reader;
 #[doc(hidden)]
 pub mod writer;
 
+pub use self::failure::Failure;
+#[doc(hidden)]
+pub use self::{
+    failure::{Context, Endpoint},
+    reader::PartitionReader,
+};
 #[doc(hidden)]
 pub use crate::record_requests::{fetch_once, produce_once};
 pub use crate::{

@@ -3,12 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::text::joined;
+use ottla_types::text::{counted, joined};
 
 use super::{
     choice::Request,
     series::{Point, Series, Unreadable},
-    text::count,
 };
 use crate::{
     Context, Error,
@@ -111,13 +110,13 @@ async fn namesakes(
             .archive
             .erased(time)
             .await
-            .context("list the backups")?;
+            .context_at(&series.archive, "list the backups")?;
         if !erased.contains(&topic.id) {
             notes.push(format!(
                 "The topic {} was deleted and created again, and this plan has the new one. The deleted one had {} at {}. To \
                  restore it, {}",
                 topic.name,
-                count(topic.offsets, "offset"),
+                counted(topic.offsets, "offset"),
                 utc(time),
                 remedy(series, request, &topic.name, time)
             ));
@@ -152,7 +151,7 @@ async fn before_removal(
     while let Some(time) = rest.get(middle).copied() {
         let state = match series.state(time, &BTreeSet::from([topic.id])).await {
             Err(error) if super::is_of_object(&error) => State::default(),
-            result => result.context("read an earlier backup")?,
+            result => result.context_at(&series.archive, "read an earlier backup")?,
         };
         rest = match state.topic(topic.id) {
             Some(old) if !is_removed_early((old, time), (topic, now)) => &rest[..middle],

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use ottla_records::{AnyBatch, Decompressor, any_batches};
 use ottla_tiering::StoreError;
-use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::joined};
+use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::abridged};
 
 pub(super) use self::registry::Registry;
 use self::registry::{Fault, Version};
@@ -108,7 +108,10 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
             "Restore the source's schemas with --topic {source_name} --as NEW_NAME, and give the consumers an \
              `ottla schema-registry` on that topic."
         );
-        (present.context(format_args!("read {name}"))?, remedy)
+        (
+            present.context_at(inputs.admin, format_args!("read {name}"))?,
+            remedy,
+        )
     } else {
         let new_name = if name == source_name {
             String::new()
@@ -147,7 +150,7 @@ async fn read_source(
         return Ok(None);
     };
     let action = "read the schemas in the backup";
-    let root = archive.root(base.time).await.context(action)?;
+    let root = archive.root(base.time).await.context_at(archive, action)?;
     let entry = root.topics.iter().find(|it| it.is_registry);
     let Some(entry) = entry.or_else(|| {
         root.topics
@@ -161,12 +164,16 @@ async fn read_source(
         None => archive
             .load(&root, |it| it.id == entry.id)
             .await
-            .context(action)?
+            .context_at(archive, action)?
             .topics
             .pop(),
     };
-    let topic = topic.ok_or("their topic is missing").context(action)?;
-    let registry = Registry::of_backup(archive, &topic).await.context(action)?;
+    let topic = topic
+        .ok_or("their topic is missing")
+        .context_at(archive, action)?;
+    let registry = Registry::of_backup(archive, &topic)
+        .await
+        .context_at(archive, action)?;
     Ok(Some((topic.id, topic.name, registry)))
 }
 
@@ -275,16 +282,12 @@ fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
         format!(
             "It is unknown whether the topic {} uses schemas that this cluster's registry does not have. {}.",
             user.name,
-            error.0.trim_end_matches('.')
+            error.to_string().trim_end_matches('.')
         )
     });
     sentences.chain(unknown).collect()
 }
 
 fn listed(ids: &BTreeSet<i32>) -> String {
-    let shown = joined(ids.iter().take(SHOWN_IDS));
-    match ids.len().saturating_sub(SHOWN_IDS) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
+    abridged(ids, SHOWN_IDS)
 }

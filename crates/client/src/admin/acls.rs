@@ -27,7 +27,7 @@ pub use ottla_security::acl::{
 };
 
 use super::{Admin, configs::unless_controller_changed};
-use crate::ClientError;
+use crate::{ClientError, ErrorCode};
 
 /// The operations that apply to a type of resource, beginning with `ALL`.
 #[must_use]
@@ -67,6 +67,29 @@ pub const fn supported_operations(resource_type: ResourceType) -> &'static [AclO
         ResourceType::DELEGATION_TOKEN => &[Op::ALL, Op::DESCRIBE],
         _ => &[Op::ALL, Op::CREATE_TOKENS, Op::DESCRIBE_TOKENS],
     }
+}
+
+/// Whether an ACL request has failed because the cluster has no authorizer that stores ACLs.
+#[doc(hidden)]
+pub fn lacks_authorizer(error: &ClientError) -> bool {
+    error.code() == Some(ErrorCode::SECURITY_DISABLED)
+}
+
+/// Splits `acls` into the parts for one request each. A controller refuses a request that writes over 10,000 records.
+#[doc(hidden)]
+pub fn per_request<T>(acls: &[T]) -> std::slice::Chunks<'_, T> {
+    acls.chunks(1000)
+}
+
+/// The filter that matches only `acl`.
+#[doc(hidden)]
+pub fn exact_filter(acl: &Acl) -> AclFilter {
+    let mut filter = AclFilter::default();
+    (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
+    (filter.operation, filter.permission) = (acl.operation, acl.permission);
+    filter.resource_name = Some(acl.resource_name.clone());
+    (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
+    filter
 }
 
 impl Admin {
@@ -109,6 +132,15 @@ impl Admin {
             Ok(acls)
         })
         .await
+    }
+
+    /// Like [`describe_acls`](Self::describe_acls), but `None` if the cluster has no authorizer.
+    #[doc(hidden)]
+    pub async fn enforced_acls(&self, filter: &AclFilter) -> Result<Option<Vec<Acl>>, ClientError> {
+        match self.describe_acls(filter).await {
+            Err(error) if lacks_authorizer(&error) => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// Creates ACLs, and returns the result of each. An ACL that exists already is no error.

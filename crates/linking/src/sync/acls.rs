@@ -5,8 +5,8 @@ mod plan;
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{
-    Admin, ErrorCode,
-    admin::acls::{Acl, AclFilter, Permission, ResourceType},
+    Admin,
+    admin::acls::{Acl, AclFilter, Permission, ResourceType, exact_filter, per_request},
 };
 use ottla_types::{
     system_topics::SystemTopic,
@@ -23,15 +23,11 @@ use crate::{
     store::{AclOwner, Key, Value},
 };
 
-/// A controller refuses a request that writes over 10,000 metadata records.
-const ACLS_PER_REQUEST: usize = 1000;
-
 /// All ACLs; `None` if the cluster has no authorizer.
 async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
-    match admin.describe_acls(&AclFilter::default()).await {
-        Ok(acls) => Ok(Some(acls.into_iter().collect())),
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
-        Err(error) => Err(Failure(format!(
+    match admin.enforced_acls(&AclFilter::default()).await {
+        Ok(acls) => Ok(acls.map(BTreeSet::from_iter)),
+        Err(error) => Err(Failure::of(error.clone()).at(admin).reworded(format!(
             "Cannot list the ACLs of the {side}, so no new topic is copied: {} An empty acls.include copies topics without ACLs.",
             explain(&error, "Describe on the cluster")
         ))),
@@ -50,7 +46,7 @@ pub(crate) async fn list_both(
                 An empty acls.include copies topics without ACLs.";
     let ours = list(target, "target")
         .await?
-        .ok_or_else(|| Failure(text.to_owned()))?;
+        .ok_or_else(|| Failure::new(text))?;
     Ok(Some((theirs, ours)))
 }
 
@@ -181,10 +177,13 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
 /// Creates ACLs, each DENY before any ALLOW.
 pub(crate) async fn create(target: &Admin, mut acls: Vec<Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission != Permission::DENY);
-    for batch in acls.chunks(ACLS_PER_REQUEST) {
-        let results = target.create_acls(batch).await.context("create ACLs")?;
+    for batch in per_request(&acls) {
+        let results = target
+            .create_acls(batch)
+            .await
+            .context_at(target, "create ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
-            result.context(format_args!("create the ACL {acl}"))?;
+            result.context_at(target, format_args!("create the ACL {acl}"))?;
         }
     }
     Ok(())
@@ -192,18 +191,14 @@ pub(crate) async fn create(target: &Admin, mut acls: Vec<Acl>) -> Result<(), Fai
 
 async fn delete(target: &Admin, mut acls: Vec<&Acl>) -> Result<(), Failure> {
     acls.sort_by_key(|it| it.permission == Permission::DENY);
-    for batch in acls.chunks(ACLS_PER_REQUEST) {
-        let filters = Vec::from_iter(batch.iter().map(|acl| {
-            let mut filter = AclFilter::default();
-            (filter.resource_type, filter.pattern_type) = (acl.resource_type, acl.pattern_type);
-            (filter.operation, filter.permission) = (acl.operation, acl.permission);
-            filter.resource_name = Some(acl.resource_name.clone());
-            (filter.principal, filter.host) = (Some(acl.principal.clone()), Some(acl.host.clone()));
-            filter
-        }));
-        let results = target.delete_acls(&filters).await.context("delete ACLs")?;
+    for batch in per_request(&acls) {
+        let filters = Vec::from_iter(batch.iter().copied().map(exact_filter));
+        let results = target
+            .delete_acls(&filters)
+            .await
+            .context_at(target, "delete ACLs")?;
         for (acl, result) in batch.iter().zip(results) {
-            result.context(format_args!("delete the ACL {acl}"))?;
+            result.context_at(target, format_args!("delete the ACL {acl}"))?;
         }
     }
     Ok(())

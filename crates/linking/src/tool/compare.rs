@@ -9,9 +9,9 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{
-    Admin, ClientError, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    PartitionBatches, TopicPartition,
-    relay::{BatchFetcher, FetchPosition, writer::retry},
+    Admin, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec, PartitionBatches,
+    TopicPartition,
+    relay::{BatchFetcher, PartitionReader, writer::retry},
 };
 use ottla_records::{AnyBatch, RecordView};
 use ottla_types::Saturate;
@@ -85,59 +85,24 @@ impl<'a> Reader<'a> {
     }
 
     /// `None` after skipping deleted records.
-    async fn fetch(&mut self) -> Result<Option<PartitionBatches>, ClientError> {
-        let TopicPartition { topic, partition } = &self.partition;
+    async fn fetch(&mut self) -> Result<Option<PartitionBatches>, Failure> {
+        let (fetcher, topics) = (self.fetcher, [Arc::clone(&self.partition.topic)]);
         let metadata = match self.metadata.take() {
             Some(metadata) => metadata,
-            None => self.fetcher.metadata(&[Arc::clone(topic)]).await?,
+            None => fetcher.metadata(&topics).await.at(fetcher.endpoint())?,
         };
-        let leader = metadata
-            .partition(topic, partition.0)
-            .map(|it| it.leader)
-            .filter(|it| *it >= 0);
-        let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
-        let position = [FetchPosition::new(
-            self.partition.clone(),
-            self.offsets.start,
-            None,
-        )];
-        let outcome = self
-            .fetcher
-            .fetch(&metadata, leader, &position, i32::MAX)
-            .await?
-            .pop();
-        let is_outside = matches!(&outcome, Some(Err(error)) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE));
-        if is_outside && self.floor.is_some() {
-            let wanted = [&self.partition];
-            let starts = self.fetcher.offsets(
-                leader,
-                &wanted,
-                OffsetSpec::Earliest,
-                Isolation::ReadUncommitted,
-            );
-            if let Some(start) = starts
-                .await?
-                .into_values()
-                .find(|it| *it > self.offsets.start)
-            {
-                (self.offsets.start, self.floor) = (start, Some(start));
-                return Ok(None);
-            }
+        let reader = PartitionReader::new(fetcher, &metadata, &self.partition, None)?;
+        let read = reader.read(self.offsets.start).await;
+        if read.as_ref().err().and_then(Failure::code) == Some(ErrorCode::OFFSET_OUT_OF_RANGE)
+            && self.floor.is_some()
+            && let Some(start) = reader.offset(OffsetSpec::Earliest).await?
+            && start > self.offsets.start
+        {
+            (self.offsets.start, self.floor) = (start, Some(start));
+            return Ok(None);
         }
-        let unavailable = || ClientError::api(ErrorCode::OFFSET_NOT_AVAILABLE);
-        let batches = outcome
-            .ok_or_else(unavailable)??
-            .batches
-            .ok_or_else(unavailable)?;
-        let last = batches
-            .batches()
-            .flatten()
-            .last()
-            .map(|it| it.0.header().last_offset().0);
-        self.offsets.start = last
-            .filter(|it| *it >= self.offsets.start)
-            .ok_or_else(unavailable)?
-            + 1;
+        let (batches, next) = read?;
+        self.offsets.start = next;
         self.metadata = Some(metadata);
         Ok(Some(batches))
     }
@@ -320,7 +285,7 @@ pub(super) async fn compare(
             }
         }
         if judge.pending.len() > MAX_PENDING_KEYS {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "More than {MAX_PENDING_KEYS} keys are compacted on one side only."
             )));
         }
@@ -337,7 +302,7 @@ pub(super) async fn ranges(
         cluster
             .list_offsets(partitions, spec, Isolation::ReadCommitted)
             .await
-            .context("read the offsets")
+            .context_at(cluster, "read the offsets")
     };
     let (starts, ends) = (
         ask(OffsetSpec::Earliest).await?,
@@ -353,7 +318,10 @@ pub(super) async fn ranges(
 async fn is_compacted(cluster: &Admin, topic: &str) -> Result<bool, Failure> {
     let resource = [ottla_client::ConfigResource::topic(topic)];
     let mut results = (cluster.describe_config_keys(&resource, &["cleanup.policy"])).await;
-    let entries = results.pop().transpose().context("read its settings")?;
+    let entries = results
+        .pop()
+        .transpose()
+        .context_at(cluster, "read its settings")?;
     let mut values = entries.into_iter().flatten().filter_map(|it| it.value);
     Ok(values.any(|it| it.contains("compact")))
 }
@@ -425,7 +393,7 @@ impl Tool<'_> {
         }
         match failed {
             0 => Ok(()),
-            _ => Err(Failure(format!(
+            _ => Err(Failure::new(format!(
                 "{failed} of {} topic(s) differ, or were not compared.",
                 topics.len()
             ))),
@@ -440,12 +408,16 @@ impl Tool<'_> {
         (name, is_stopped): (&str, bool),
     ) -> Result<usize, Failure> {
         let binding = self.store.read().binding(name).cloned();
-        let binding =
-            binding.ok_or_else(|| Failure("The link has not begun to copy it.".to_owned()))?;
+        let binding = binding.ok_or_else(|| Failure::new("The link has not begun to copy it."))?;
         let names = [Arc::from(name)];
         let (theirs, ours) = tokio::try_join!(
-            source.describe_partitions(&names),
-            self.target.describe_partitions(&names)
+            async { source.describe_partitions(&names).await.at(source) },
+            async {
+                self.target
+                    .describe_partitions(&names)
+                    .await
+                    .at(&self.target)
+            }
         )
         .context("describe it")?;
         let theirs = theirs
@@ -453,7 +425,7 @@ impl Tool<'_> {
             .get(name)
             .filter(|it| it.id.to_string() == binding.source_id);
         let theirs = theirs.ok_or_else(|| {
-            Failure("The source does not have the topic that it is a copy of.".to_owned())
+            Failure::new("The source does not have the topic that it is a copy of.")
         })?;
         let fork = self.store.read().fork(&binding.run).cloned();
         let count = fork.as_ref().map_or_else(
@@ -464,7 +436,7 @@ impl Tool<'_> {
             || theirs.partitions.len() < count
             || theirs.partitions.len() > count && !is_stopped
         {
-            return Err(Failure(format!(
+            return Err(Failure::new(format!(
                 "It has {count} partition(s) here, and {} at the source.",
                 theirs.partitions.len()
             )));
@@ -481,7 +453,7 @@ impl Tool<'_> {
         );
         // A transaction whose records are deleted holds back only the source's last stable offset.
         let ends = source.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
-        let (fork, ends) = (&fork, &ends.await.context("read the offsets")?);
+        let (fork, ends) = (&fork, &ends.await.context_at(source, "read the offsets")?);
         let all = ours.into_iter().zip(theirs).enumerate().map(
             |(index, ((partition, ours), (_, theirs)))| async move {
                 let limit = fork

@@ -2,9 +2,8 @@
 
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
-use ottla_client::{
-    ErrorCode,
-    admin::acls::{Acl, AclFilter, PatternType, Permission, ResourceType},
+use ottla_client::admin::acls::{
+    Acl, AclFilter, PatternType, Permission, ResourceType, exact_filter, lacks_authorizer,
 };
 
 use super::{
@@ -16,9 +15,10 @@ use crate::{
     change::{Change, Done},
     error::{Error, Result},
     form::Fields,
-    format, links,
+    format,
     outcomes::require_all,
     ui::{Frame, Listing, Options, Section, SortKey, render},
+    urls,
     visit::Visit,
 };
 
@@ -45,12 +45,12 @@ struct ListPage<'a> {
 impl ListPage<'_> {
     fn grant_link(&self) -> String {
         let principal = self.query.get("principal").map(|it| ("principal", it));
-        links::with_query("/security/acls/grant", principal)
+        urls::with_query("/security/acls/grant", principal)
     }
 }
 
 fn principal_link(principal: &str) -> String {
-    links::with_query(PATH, [("principal", principal)])
+    urls::with_query(PATH, [("principal", principal)])
 }
 
 /// The resources of `acl` in words, such as `Topic: names that begin with orders`.
@@ -82,7 +82,7 @@ pub(super) async fn list(visit: Visit) -> Result<Response> {
     let described = visit.admin().describe_acls(&AclFilter::default()).await;
     let has_acls = described.as_ref().is_ok_and(|it| !it.is_empty());
     let rows = match described {
-        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => None,
+        Err(error) if lacks_authorizer(&error) => None,
         Err(error) => Some(Err(error.into())),
         Ok(mut acls) => {
             acls.retain(|acl| {
@@ -217,10 +217,7 @@ pub(super) async fn remove(visit: Visit, form: Fields) -> Result<Response> {
     );
     let change = lockout::check_acls(&visit, change, &[], std::slice::from_ref(&acl)).await;
     let action = async {
-        let results = visit
-            .admin()
-            .delete_acls(&[acl_fields::filter_for(&acl)])
-            .await?;
+        let results = visit.admin().delete_acls(&[exact_filter(&acl)]).await?;
         if results
             .into_iter()
             .next()
