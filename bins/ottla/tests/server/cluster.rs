@@ -22,7 +22,7 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn start(nodes: u16) -> Self {
-        Self::start_with(nodes, |_| String::new())
+        Self::up(&format!("--nodes {nodes}"))
     }
 
     /// A cluster with these options of `ottla cluster up`.
@@ -88,17 +88,15 @@ impl Cluster {
         }
     }
 
-    /// `settings` returns more lines for the properties file of a node.
-    pub(crate) fn start_with(nodes: u16, settings: impl Fn(u16) -> String) -> Self {
-        let cluster = Self::up(&format!("--nodes {nodes}"));
-        if (1..=nodes).any(|id| !settings(id).is_empty()) {
-            cluster.control("down");
-            for id in 1..=nodes {
-                let path = cluster.directory().join(format!("node-{id}.properties"));
-                fs::write(&path, fs::read_to_string(&path).unwrap() + &settings(id)).unwrap();
-            }
-            cluster.control("up");
+    /// Starts a cluster, and restarts it with `settings` appended to the properties file of each node.
+    pub(crate) fn start_with(nodes: u16, settings: &str) -> Self {
+        let cluster = Self::start(nodes);
+        cluster.control("down");
+        for id in 1..=nodes {
+            let path = cluster.directory().join(format!("node-{id}.properties"));
+            fs::write(&path, fs::read_to_string(&path).unwrap() + settings).unwrap();
         }
+        cluster.control("up");
         cluster
     }
 
@@ -156,6 +154,13 @@ impl Cluster {
         self.try_control(line).ok()
     }
 
+    /// Kills those nodes of [`Self::bootstrap`] that still run.
+    pub(crate) fn kill_all(&self) {
+        for id in 1..=self.bootstrap.split(',').count() {
+            self.try_control(&format!("kill {id}"));
+        }
+    }
+
     pub(crate) fn try_control(&self, line: &str) -> Ran {
         let mut command = self.command(&format!("cluster {line} --dir"));
         finish(command.arg(self.directory()), "")
@@ -164,6 +169,10 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        // When voters stop together, the last one may wait five seconds for the lost quorum.
+        if self.bootstrap.contains(',') && separate::controller().is_none() {
+            self.kill_all();
+        }
         let down = self.try_control("down");
         if !std::thread::panicking() {
             down.ok();

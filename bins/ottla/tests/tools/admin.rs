@@ -115,9 +115,10 @@ fn settings_quotas_and_credentials_are_changed_and_described() {
 
 #[test]
 fn acls_are_added_listed_and_removed() {
-    let cluster = Cluster::start_with(1, |_| {
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n".to_owned()
-    });
+    let cluster = Cluster::up_with(
+        "--nodes 1",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n",
+    );
     run(
         &cluster,
         "acls --add --consumer --topic orders --group billing --allow-principal User:alice",

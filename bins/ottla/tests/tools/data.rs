@@ -13,15 +13,17 @@ use crate::server::{cluster::Cluster, tool::command};
 
 /// A node whose groups form without delay, with a topic `t` of three partitions.
 fn cluster() -> Cluster {
-    let cluster = Cluster::start_with(1, |_| {
+    let cluster = Cluster::up_with(
+        "--nodes 1",
         "group.initial.rebalance.delay.ms=0\n\
+         group.consumer.assignment.interval.ms=0\n\
+         group.share.assignment.interval.ms=0\n\
          group.share.min.heartbeat.interval.ms=100\n\
          group.share.heartbeat.interval.ms=100\n\
          offsets.topic.num.partitions=1\n\
          transaction.state.log.num.partitions=1\n\
-         share.coordinator.state.topic.num.partitions=1\n"
-            .to_owned()
-    });
+         share.coordinator.state.topic.num.partitions=1\n",
+    );
     let create = "topics --bootstrap-server {B} --create --topic t --partitions 3";
     cluster.run(create).ok();
     cluster

@@ -72,7 +72,9 @@ fn an_offsets_topic_that_cannot_be_created_is_named() {
 
 #[test]
 fn the_steps_for_an_unusable_dead_letter_topic_repair_it() {
-    let cluster = Cluster::start(1);
+    let settings =
+        "group.share.min.heartbeat.interval.ms=100\ngroup.share.heartbeat.interval.ms=100";
+    let cluster = Cluster::up_with("--nodes 1", settings);
     create(&cluster, "jobs", &[&[1]]);
     produce(cluster.bootstrap(), ("jobs", 1), 1, |round| round < 3);
     cluster
@@ -246,11 +248,11 @@ fn under_replication_is_explained() {
 
 #[test]
 fn denials_are_explained_and_the_suggested_commands_end_them() {
-    let cluster = Cluster::start_with(1, |_| {
+    let cluster = Cluster::up_with(
+        "--nodes 1",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-         super.users=User:ANONYMOUS\n"
-            .to_owned()
-    });
+         super.users=User:ANONYMOUS\n",
+    );
     for (acl, question, cause) in [
         (None, "a describe-configs cluster", "no-acl"),
         (None, "a create-tokens user:User:b", "no-acl"),

@@ -198,7 +198,7 @@ async fn in_sync(client: &ClientConfig) {
 #[test]
 fn records_are_processed_once_while_nodes_and_processors_are_killed() {
     let settings = [&HASTY[..], &IMPATIENT].concat().join("\n") + "\n";
-    let cluster = Arc::new(Cluster::start_with(3, |_| settings.clone()));
+    let cluster = Arc::new(Cluster::start_with(3, &settings));
     let control = |line: String| {
         let cluster = Arc::clone(&cluster);
         spawn_blocking(move || cluster.control(&line))
@@ -251,7 +251,4 @@ fn records_are_processed_once_while_nodes_and_processors_are_killed() {
             tokio::time::sleep(POLL).await;
         }
     });
-    // An orderly shutdown would wait for the other nodes.
-    cluster.control("kill 1");
-    cluster.control("kill 2");
 }

@@ -238,9 +238,6 @@ impl Site {
 
     /// Kills the nodes, and deletes their disks.
     pub(super) fn lose(self) {
-        for id in 1..=self.cluster.bootstrap().split(',').count() {
-            // A test may have killed the node before.
-            self.cluster.try_control(&format!("kill {id}"));
-        }
+        self.cluster.kill_all();
     }
 }
