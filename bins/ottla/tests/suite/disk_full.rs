@@ -26,7 +26,6 @@ use ottla_protocol::{
     },
 };
 use ottla_records::{BatchBuilder, Decompressor, RecordDraft, batches};
-use ottla_test_wait as wait;
 use ottla_types::ErrorCode;
 use ottla_wire::Reader;
 use rustix::process::Signal;
