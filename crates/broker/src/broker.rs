@@ -82,9 +82,10 @@ const CANCEL_GRACE: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub struct Broker {
     addresses: Vec<(String, SocketAddr)>,
-    running: Running,
+    /// Precedes `running`, so that a drop ends the links before their logs close.
     #[cfg(feature = "console")]
     services: crate::services::Services,
+    running: Running,
     admin: AdminListener,
 }
 
@@ -244,9 +245,9 @@ impl Broker {
         log_started(config);
         Ok(Self {
             addresses,
-            running,
             #[cfg(feature = "console")]
             services,
+            running,
             admin,
         })
     }
