@@ -110,8 +110,8 @@ impl Broker {
         Self::start_on(Arc::new(OsFileSystem), options)
     }
 
-    /// Like [`Self::start`], but cancels the start if `is_stopped` returns true: at once while no controller is
-    /// active, otherwise if the start does not complete within five seconds.
+    /// Like [`Self::start`], but cancels the start if `is_stopped` returns true: at once while it waits for other
+    /// controllers, otherwise if the start does not complete within five seconds.
     ///
     /// # Errors
     /// The errors of [`Self::start`], and [`StartError::Stopped`] or [`StartError::Cancelled`] when the start
@@ -478,7 +478,8 @@ fn wait_for_start(
             Ok(()) => return Ok(true),
             Err(RecvTimeoutError::Disconnected) => return Ok(false),
             Err(RecvTimeoutError::Timeout) if is_stopped() => {
-                if dispatch.node.active_controller() == BrokerId::NONE {
+                let elects_itself = ottla_quorum::is_sole_voter(&dispatch.node.config());
+                if dispatch.node.active_controller() == BrokerId::NONE && !elects_itself {
                     return Err(StartError::Stopped);
                 }
                 let now = dispatch.clock.mono();
