@@ -114,7 +114,7 @@ async fn step(
         None => (memory.source).insert(Admin::new(context.connect().await.map_err(Failure::new)?)),
     };
     let metadata = source.describe_all_partitions().await;
-    let metadata = match metadata.context_at(&*source, "reach the source") {
+    let metadata = match metadata.context_at(source, "reach the source") {
         // The source of a finished migration may be gone.
         Err(failure) if topics.are_all_stopped() => {
             remarks.push(Remark::note(Subject::Link, failure));

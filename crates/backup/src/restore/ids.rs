@@ -111,6 +111,6 @@ impl Floors {
         };
         let altered = admin.alter_configs(&all_brokers(), &self.changes()).await;
         altered.context_at(admin, "raise the producer ids and schema ids")?;
-        Ok(wait_for_floor(admin, floor, "restored").await?)
+        wait_for_floor(admin, floor, "restored").await
     }
 }

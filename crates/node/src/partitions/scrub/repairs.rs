@@ -345,9 +345,8 @@ impl HostedPartitions {
                 self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
             // The log start passes these, which is reported then.
             let is_lost_start = segment.is_missing()
-                && partition.is_led()
                 && matches!(&missing[..], [it] if it.start == log.log_start_offset());
-            if !without(&missing, &before).is_empty() && !is_lost_start {
+            if !(without(&missing, &before).is_empty() || is_lost_start && partition.is_led()) {
                 error!(
                     "No replica has offsets {} of {name}, so reads there fail. See 'Damaged records' in operate/disks.md.",
                     describe(&missing)
