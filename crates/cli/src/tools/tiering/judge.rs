@@ -166,7 +166,7 @@ fn total(sizes: impl Iterator<Item = u64>) -> HumanBytes {
 
 fn judge_catalogue(view: &View, report: &mut Report) {
     let logs = || view.readable().map(|(_, log)| log);
-    let segments = counted(logs().map(|it| it.len()).sum(), "segment");
+    let segments = counted(logs().map(|it| it.len()).sum::<usize>(), "segment");
     let detail = format!("{segments} of {}", counted(logs().count(), "partition"));
     report.set_detail(Check::Catalogue, detail);
     if let Some((index, reason)) = view.unread.first_key_value() {
