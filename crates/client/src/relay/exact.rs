@@ -8,7 +8,7 @@ use ottla_records::{
 };
 use ottla_types::system_topics::{FIRST_RESTORED_PRODUCER, RESTORE_GENERATION};
 
-use super::Failure;
+pub use super::{Context, Failure};
 
 const PRODUCER_ID_AT: usize = 43;
 

@@ -7,7 +7,7 @@
     reason = "each failure is a sentence with its cause"
 )]
 
-use std::{collections::VecDeque, error::Error, ops::Range, sync::Arc, time::Duration};
+use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use ottla_records::{BatchHeader, batches};
 use ottla_types::{Saturate, TopicId, extensions::client_ids};
@@ -49,21 +49,29 @@ pub fn client(admin: &Admin) -> Admin {
 }
 
 /// Repeats `attempt` after errors that may pass, such as those of a topic that a broker does not know yet.
-pub async fn retry<T, E: Error + Send + Sync + 'static>(
+pub async fn retry<T>(
+    attempt: impl AsyncFnMut() -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    let is_other_end = |it: &ClientError| it.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
+    retry_if(
+        |it: &ClientError| it.is_transient() || is_other_end(it),
+        attempt,
+    )
+    .await
+}
+
+/// Repeats `attempt` for a limited time after the errors that `may_pass` accepts.
+pub async fn retry_if<T, E>(
+    may_pass: impl Fn(&E) -> bool,
     mut attempt: impl AsyncFnMut() -> Result<T, E>,
-) -> Result<T, Failure> {
+) -> Result<T, E> {
     let deadline = Instant::now() + RETRY_TIME;
     loop {
-        match attempt().await.map_err(Failure::of) {
+        match attempt().await {
             Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_PAUSE).await,
             result => return result,
         }
     }
-}
-
-fn may_pass(error: &Failure) -> bool {
-    let is_other_end = error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
-    is_other_end || error.cause_as().is_some_and(ClientError::is_transient)
 }
 
 /// The requests that are not known to be uploaded, each with the offset after it and its size.

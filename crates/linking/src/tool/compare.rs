@@ -9,9 +9,9 @@ use std::{
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client::{
-    Admin, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec, PartitionBatches,
-    TopicPartition,
-    relay::{BatchFetcher, PartitionReader, writer::retry},
+    Admin, ClientError, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
+    PartitionBatches, TopicPartition,
+    relay::{BatchFetcher, PartitionReader, writer::retry_if},
 };
 use ottla_records::{AnyBatch, RecordView};
 use ottla_types::Saturate;
@@ -70,14 +70,9 @@ impl<'a> Reader<'a> {
     pub(super) async fn next(&mut self) -> Result<Option<PartitionBatches>, Failure> {
         while !self.offsets.is_empty() {
             let action = format!("read {} at offset {}", self.partition, self.offsets.start);
-            // Waiting does not bring back deleted records, so that error is not retried.
-            let attempt = async || match self.fetch().await {
-                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
-                    Ok(Err(error))
-                }
-                result => result.map(Ok),
-            };
-            if let Some(batches) = retry(attempt).await.context(&action)?.context(&action)? {
+            let may_pass = |it: &Failure| it.cause_as().is_some_and(ClientError::is_transient);
+            let read = retry_if(may_pass, async || self.fetch().await).await;
+            if let Some(batches) = read.context(&action)? {
                 return Ok(Some(batches));
             }
         }
