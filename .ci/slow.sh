@@ -32,6 +32,11 @@ check_features() {
   done
 }
 
+test_lean_server() {
+  cargo build -p ottla-broker --no-default-features --example server
+  interop/lean_server.py "${CARGO_TARGET_DIR:-target}/debug/examples/server"
+}
+
 test_portable() {
   cargo clippy -p ottla-storage -p ottla-net --features portable --tests -- -D warnings
   cargo test -p ottla-storage -p ottla-net --features portable --tests
@@ -202,6 +207,7 @@ step soak-false-health 10 soak_finds false-health outage
 needs=
 step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
 step features 30 check_features
+step lean-server 30 test_lean_server
 step portable 30 test_portable
 step schemas 15 compare_schemas
 step compat 30 check_api
