@@ -53,7 +53,7 @@ run_limited() {
   # Job control gives it a process group, and keeps Bash from making it ignore SIGINT.
   set -m
   nice -n "$niceness" timeout --kill-after=30s "$1m" \
-    bash -euo pipefail -c "$(declare -f); trap 'times >\"\$1\"' EXIT; $2" step "$clock" </dev/null &
+    bash -euo pipefail -c "$(declare -f); clock=\$1; trap 'times >\"\$clock\"' EXIT; $2" step "$clock" </dev/null &
   group=$!
   set +m
   wait "$group"
