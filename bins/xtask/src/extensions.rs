@@ -57,7 +57,7 @@ pub(crate) fn strays(settings: &str, place: &str, text: &str) -> Vec<String> {
     let rows = SECTIONS.iter().flat_map(|it| it.2);
     let values = Vec::from_iter(rows.map(|it| it.value.to_string()));
     let is_name = |literal: &str| {
-        let name = literal.split('{').next().unwrap_or_default();
+        let name = literal.split(['{', '=']).next().unwrap_or_default();
         let is_other = || {
             name.contains(' ')
                 || OTHER_NAMES.contains(&name)
