@@ -146,8 +146,14 @@ impl<'a> Writer<'a> {
 
     /// Adds a batch, unless it is empty or the log has it.
     pub async fn add(&mut self, batch: Vec<u8>) -> Result<(), Failure> {
+        let size = batch.len();
         self.joiner.push(batch)?;
-        self.queue_joined().await
+        self.queue_joined().await?;
+        // The joiner holds the newest batch back. A request that has no room for it need not wait.
+        if self.pending.len() + size > REQUEST_BYTES {
+            self.send_pending().await?;
+        }
+        Ok(())
     }
 
     async fn queue_joined(&mut self) -> Result<(), Failure> {
