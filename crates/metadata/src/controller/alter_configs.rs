@@ -259,12 +259,12 @@ impl Controller {
         next.extend(unseen.map(|(key, value)| (key.clone(), value.clone())));
         let dropped = current.keys().filter(|key| !given.contains_key(*key));
         let altered = given.keys().chain(dropped).map(String::as_str);
-        // This request repeats the values that it does not mean to change.
-        let changed = Vec::from_iter(
-            altered
-                .clone()
-                .filter(|key| current.get(*key) != next.get(*key)),
-        );
+        // A client that sends a restore's note back also repeats the other values that it does not mean to change.
+        let is_chosen = |key: &&str| {
+            current.get(*key) != next.get(*key)
+                || given.contains_key(*key) && !given.contains_key(RESTORE_SOURCE)
+        };
+        let changed = Vec::from_iter(altered.clone().filter(is_chosen));
         release_held(&mut next, &changed);
         self.config_records(resource, &current, next, altered)
     }

@@ -20,7 +20,7 @@ use ottla_protocol::messages::{
     incremental_alter_configs_response::AlterConfigsResourceResponse,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::ErrorCode;
+use ottla_types::{ErrorCode, system_topics::RESTORE_SOURCE};
 
 use self::check::{Key, check};
 use crate::{
@@ -60,9 +60,11 @@ pub(crate) fn handle_incremental(
             own::check_incremental(call, &named, &resource.configs)?;
             let mut resource = resource.clone().into_owned();
             admit_settings(call, &named, &mut resource.configs, |it| {
-                let is_set =
-                    ConfigOperation::from_number(it.config_operation) == Some(ConfigOperation::Set);
-                (&it.name, it.value.as_deref().filter(|_| is_set))
+                (
+                    &it.name,
+                    ConfigOperation::from_number(it.config_operation),
+                    it.value.as_deref(),
+                )
             })?;
             Ok(right.with(resource))
         });
@@ -142,28 +144,40 @@ fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, Contro
     })
 }
 
-/// Checks the rights for the internal settings of a topic. `wanted` returns the key of an entry, and its next value.
+/// Checks the rights for the internal settings of a topic. `parts` returns the key, operation and value of an entry.
 ///
-/// Many tools send all settings back after changing one. So an entry that repeats the current value needs no right. It is
+/// Many tools send all settings back after changing one. So an entry that repeats the stored value needs no right. It is
 /// removed instead, since the value may change before the controller decides.
 fn admit_settings<T>(
     call: &Call<'_>,
     named: &ConfigResource,
     entries: &mut Vec<T>,
-    wanted: impl Fn(&T) -> (&str, Option<&str>),
+    parts: impl Fn(&T) -> (&str, Option<ConfigOperation>, Option<&str>),
 ) -> Result<(), ControllerRefusal> {
     if named.kind != ConfigKind::TOPIC {
         return Ok(());
     }
     let (image, access, topic) = (call.node.image(), call.access(), &named.name);
-    entries.retain(|entry| {
-        let (key, value) = wanted(entry);
-        image.configs().value(named.kind, topic, key) != value
+    for entry in std::mem::take(entries) {
+        let (key, operation, value) = parts(&entry);
+        let stored = image.configs().value(named.kind, topic, key);
+        let is_repeated = match operation {
+            Some(ConfigOperation::Set) => stored == value,
+            Some(ConfigOperation::Delete) => stored.is_none(),
+            _ => false,
+        };
+        if !is_repeated {
+            access.topic_setting(topic, key)?;
+        }
+        // A repeated `RESTORE_SOURCE` tells the controller that the suspended retention is only repeated too.
+        if !is_repeated
+            || key == RESTORE_SOURCE && stored.is_some()
             || access.probing().topic_setting(topic, key).is_ok()
-    });
-    entries
-        .iter()
-        .try_for_each(|it| access.topic_setting(topic, wanted(it).0))
+        {
+            entries.push(entry);
+        }
+    }
+    Ok(())
 }
 
 /// As in Apache Kafka, an unknown operation fails all resources of the request, without a message.
@@ -281,7 +295,9 @@ fn admit_legacy(
         check()?;
     }
     own::check_legacy(call, named, configs)?;
-    admit_settings(call, named, configs, |it| (&it.name, it.value.as_deref()))?;
+    admit_settings(call, named, configs, |it| {
+        (&it.name, Some(ConfigOperation::Set), it.value.as_deref())
+    })?;
     Ok(right)
 }
 

@@ -14,6 +14,9 @@ use crate::latest::{
 
 type Grant = (Operation, Resource<'static>);
 
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+const APPEND: i8 = 2;
 const OK: ErrorCode = ErrorCode::NONE;
 const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 const ALTER_CLUSTER: Grant = (Operation::Alter, Resource::Cluster);
@@ -68,17 +71,23 @@ fn replace(node: &mut TestNode, settings: &[(&str, &str)]) -> ErrorCode {
 }
 
 /// Deletes a setting. The request has a value too, which must not pass for a repetition.
-fn delete(node: &mut TestNode, (key, value): (&str, &str)) -> ErrorCode {
-    let config = incremental::AlterableConfig {
-        name: key.into(),
-        config_operation: 1,
-        value: Some(value.into()),
-        ..Default::default()
-    };
+fn delete(node: &mut TestNode, setting: (&str, &str)) -> ErrorCode {
+    alter(node, DELETE, &[setting])
+}
+
+fn alter(node: &mut TestNode, config_operation: i8, settings: &[(&str, &str)]) -> ErrorCode {
+    let configs = settings
+        .iter()
+        .map(|&(key, value)| incremental::AlterableConfig {
+            name: key.into(),
+            config_operation,
+            value: Some(value.into()),
+            ..Default::default()
+        });
     let resource = incremental::AlterConfigsResource {
         resource_type: 2,
         resource_name: "orders".into(),
-        configs: vec![config],
+        configs: configs.collect(),
         ..Default::default()
     };
     let response = node.ask(
@@ -184,4 +193,24 @@ fn the_marks_of_a_new_topic_need_alter_configs_on_it() {
         let mut node = tenant(&[(Operation::AlterConfigs, Resource::Topic("new"))]);
         assert_eq!(node.create_topic("new", 1, &[setting]).error_code, OK);
     }
+}
+
+#[test]
+fn a_suspended_retention_survives_a_repetition_and_yields_to_a_choice() {
+    let note @ (key, text) = ("ottla.restore.source", "version=1 retention.ms=5");
+    let unlimited = ("retention.ms", "-1");
+    let (mut node, rules) = node(&TENANT);
+    assert_eq!(alter(&mut node, SET, &[note, unlimited]), OK);
+    rules.is_on.store(true, Ordering::Relaxed);
+    assert_eq!(alter(&mut node, SET, &[note, unlimited]), OK);
+    assert_eq!(replace(&mut node, &[note, unlimited]), OK);
+    assert_eq!(value(&node, key).as_deref(), Some(text));
+    assert_eq!(replace(&mut node, &[unlimited]), OK);
+    assert_eq!(value(&node, key).as_deref(), Some("version=1"));
+}
+
+#[test]
+fn an_append_is_no_repetition() {
+    let setting = ("ottla.mirror.state", "copy");
+    assert_eq!(alter(&mut tenant(&[]), APPEND, &[setting]), DENIED);
 }
