@@ -7,6 +7,7 @@ use std::{
 
 use ottla_types::{
     TopicId, Uuid,
+    extensions::Right,
     system_topics::{self, OwnSetting},
 };
 use xxhash_rust::xxh3::xxh3_64;
@@ -113,6 +114,8 @@ impl Origin {
                     let (key, value) = pair.split_once(':')?;
                     origin.given.insert(key.parse().ok()?, value.parse().ok()?);
                 }
+                // No restore defers an internal setting, and the tool would set it with its own rights.
+                (key, _) if Right::of_topic_setting(key).is_some() => return None,
                 (key, value) => {
                     let value = (!value.is_empty()).then(|| value.to_owned());
                     origin.deferred.insert(key.to_owned(), value);
@@ -300,5 +303,14 @@ mod tests {
         assert_eq!(final_settings(&restored, &defaults), wanted);
         restored.own.extend(map(&[("retention.ms", "365")]));
         assert_eq!(final_settings(&restored, &defaults)["retention.ms"], "365");
+    }
+
+    #[test]
+    fn an_origin_cannot_defer_an_internal_setting() {
+        assert!(Origin::parse("version=1 retention.ms=5").is_some());
+        assert_eq!(
+            Origin::parse("version=1 ottla.restore.in.progress=true"),
+            None
+        );
     }
 }
