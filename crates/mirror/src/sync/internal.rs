@@ -45,7 +45,16 @@ pub(crate) async fn ensure(
     }
     let is_state = kind != Kind::Heartbeats;
     let created = match create(admin, topic, is_state).await {
-        Err(error) if is_state && is_mark_refused(&error) => create(admin, topic, false).await,
+        Err(error) if is_state && is_mark_refused(&error) => {
+            let created = create(admin, topic, false).await;
+            if created.is_ok() && error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+                tracing::warn!(
+                    "The topic {} is not protected against deletion. Give the mirror's user AlterConfigs on it, and restart the mirror.",
+                    topic.name
+                );
+            }
+            created
+        }
         result => result,
     };
     created.map_err(explained)?;
