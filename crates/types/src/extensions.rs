@@ -78,9 +78,9 @@ macro_rules! extensions {
 extensions! {
     "Topic settings":
     /// Features keep their state in these settings. A request that sets or deletes one needs the listed right, besides its usual right on the topic.
-    /// A request that repeats the current value needs no further right.
+    /// A request that repeats the stored value needs no further right.
     mod topic_settings {
-        RESTORE_IN_PROGRESS: &str = "ottla.restore.in.progress", AlterCluster, "Closes a topic to all writers but `ottla restore`.";
+        RESTORE_IN_PROGRESS: &str = "ottla.restore.in.progress", AlterCluster, "Closes a topic to producers while `ottla restore` writes to it.";
         RESTORE_SOURCE: &str = "ottla.restore.source", AlterCluster, "The origin of a restored or undeleted topic, and its suspended retention.";
         SCHEMA_ID_FLOOR: &str = cluster_settings::SCHEMA_ID_FLOOR, AlterCluster, "A registry reads the cluster-wide setting of this name through its topic.";
         LINK_STATE: &str = "ottla.mirror.state", AlterCluster, "Whether the topic is open, a link's copy, or sealed by a promote.";
