@@ -145,9 +145,10 @@ pub(in crate::log) fn write_or_remove(
     text: &str,
 ) -> io::Result<ListState> {
     let path = dir.join(SEGMENT_LIST);
+    let is_full = |it: &io::Error| Fault::new("write to", &path, copy_error(it)).is_no_space();
     if !text.is_empty() {
         match write_synced(fs, dir, text) {
-            Err(error) if Fault::new("write to", &path, copy_error(&error)).is_no_space() => {
+            Err(error) if is_full(&error) => {
                 tracing::warn!(
                     "No space for the segment list of {}. Until it is written again, a missing segment may go unnoticed",
                     dir.display()
@@ -157,6 +158,10 @@ pub(in crate::log) fn write_or_remove(
         }
     }
     match fs.remove_file(&path) {
+        // Some file systems need space to remove a file. An empty list names no segment either.
+        Err(error) if is_full(&error) => {
+            write_synced(fs, dir, "").map(|()| ListState::Written(crc32c(b"")))
+        }
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => Ok(ListState::Absent),
     }
