@@ -10,7 +10,7 @@ use ottla_storage::{
 use ottla_types::{Now, Offset, WallMs};
 use tracing::warn;
 
-use super::{LOGGER, MetadataLog, MetadataLogError, damage};
+use super::{LOGGER, MetadataLog, MetadataLogConfig, MetadataLogError, damage};
 
 /// How often the retention of snapshots is applied, in milliseconds.
 const RETENTION_CHECK_MS: u64 = 60_000;
@@ -91,12 +91,14 @@ impl MetadataLog {
         let follows_downgrade =
             !image.in_transaction() && self.downgraded_at.take_if(|at| *at <= offset).is_some();
         let age = now.wall.0.saturating_sub(self.snapshot_due_from.0);
-        let is_due = self.take_undelete(image)
+        let follows_undelete = self.take_undelete(image);
+        let limits: &MetadataLogConfig = &self.limits;
+        let is_due = follows_undelete
             || follows_downgrade
-            || self.bytes_since_snapshot >= self.limits.max_record_bytes_between_snapshots
-            || (self.limits.max_snapshot_interval_ms > 0
+            || self.bytes_since_snapshot >= limits.max_record_bytes_between_snapshots
+            || (limits.max_snapshot_interval_ms > 0
                 && self.bytes_since_snapshot > 0
-                && age >= self.limits.max_snapshot_interval_ms);
+                && age >= limits.max_snapshot_interval_ms);
         let outcome = if is_due && !image.in_transaction() {
             self.snapshot(now, image)
         } else if now.wall.0.abs_diff(self.retention_checked_at.0) >= RETENTION_CHECK_MS {
