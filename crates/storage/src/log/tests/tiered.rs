@@ -543,10 +543,15 @@ fn a_restart_without_space_at_some_step_leaves_the_old_log() {
         let fs = disk();
         let log = filled(&fs);
         log.checkpoint().unwrap();
-        fs.fail_at(fs.steps() + step, std::io::ErrorKind::StorageFull);
+        let failing = fs.steps() + step;
+        fs.fail_at(failing, std::io::ErrorKind::StorageFull);
         if restart(&log, 0, &upload).is_ok() {
+            let is_over = fs.steps() <= failing;
             assert_eq!(bounds(&after_power_cut(&fs)), (0, 4, 4));
-            break;
+            if is_over {
+                break;
+            }
+            continue;
         }
         // Syncs of directories and removals need no space, and their failure is final.
         if log.fault().is_none() {
