@@ -15,7 +15,7 @@ from pathlib import Path
 
 TABLE = Path(__file__).with_name("times.tsv")
 HEADER = """\
-# Seconds on two cores, from a fresh clone. A budget is an allowance, not a measurement; `-` means not measured.
+# Seconds on two shared cores. A budget is an allowance, not a measurement; `-` means not measured.
 # `.ci/times.py record FILE...` writes the last two columns. `quick` is .ci/run, and `slow` is .ci/long and .ci/release.
 # suite\tstep\tbudget\tmeasured\tmeasured CPU
 """
