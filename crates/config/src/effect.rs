@@ -59,6 +59,7 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
         // The controller keeps the highest schema id of a deleted topic under this prefix.
         None if name.starts_with(ottla_types::system_topics::HIGHEST_SCHEMA_ID) => None,
         None if name.starts_with(ottla_types::system_topics::RESTORE_DONE) => None,
+        None if name.starts_with(ottla_types::extensions::cluster_settings::LOSS) => None,
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
         Some(key) if is_login_key(key.name) && (key.is_dynamic() || key.name != name) => None,
         Some(key) if key.name.starts_with("max.connection") && key.name != name => None,

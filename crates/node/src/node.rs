@@ -377,6 +377,11 @@ impl Node {
             let outcome = reply.into_generic::<ReportLogs>().flatten();
             return self.partitions.logs_reported(now.mono, outcome, out);
         }
+        if let MetadataReply::AlteredConfigs(outcomes) = &reply
+            && let (None, [(_, Err(refusal))]) = (token, &outcomes[..])
+        {
+            self.partitions.losses_refused(now.mono, refusal);
+        }
         if let MetadataReply::AssignedReplicas(outcome) = &reply
             && token.is_none()
         {

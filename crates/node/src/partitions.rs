@@ -9,6 +9,7 @@
 //! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
 //! | `watch.rs`, `pauses.rs` | stalled followers, hanging and slow disks, pauses of this process |
 //! | `scrub.rs`, `log_reports.rs` | damaged segments and their repair; the reports for elections |
+//! | `losses.rs` | the durable records of losses |
 //! | `journals.rs`, `sync_retries.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
 //!
@@ -31,6 +32,7 @@ mod log_config;
 mod log_creation;
 mod log_reports;
 mod lookup;
+mod losses;
 mod maintenance;
 mod map;
 mod moves;
@@ -108,6 +110,7 @@ pub(crate) struct HostedPartitions {
     pub(crate) postponed: postponed::Postponed,
     log_reports: log_reports::LogReports,
     scrubber: scrub::Scrubber,
+    losses: losses::Losses,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
     /// Partitions whose leader or role has changed since the [`ReplicaFetchers`](crate::ReplicaFetchers) last
@@ -146,6 +149,7 @@ impl HostedPartitions {
             postponed: postponed::Postponed::default(),
             log_reports: log_reports::LogReports::default(),
             scrubber: scrub::Scrubber::default(),
+            losses: losses::Losses::default(),
             sync_retries: SyncRetries::default(),
             fetcher_updates: Mutex::default(),
             deletions: WaitingDeletions::default(),

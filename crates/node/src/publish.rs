@@ -116,6 +116,7 @@ impl Node {
             .follow_dead_letter_settings(now.mono, &old, &changed_configs, out);
         self.coordinator_moves().follow(now.mono, &changes);
         self.log_topic_changes(&old, &changes);
+        self.partitions().follow_losses(now.mono, &old, &image, out);
         self.partitions().review_changed(now.mono, &changes, out);
         self.partitions().report_changed(now.mono, &changes, out);
         if !deletions.is_empty() {

@@ -9,10 +9,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_types::{Offset, PartitionIndex, Saturate, extensions::tags};
+use ottla_types::{Offset, PartitionIndex, Saturate, extensions::tags, loss::Loss};
 use ottla_wire::{DecodeError, Reader, Writer};
 
 const VERSION: u8 = 1;
+/// The byte before the losses. A report without losses ends before it.
+const LOSSES_FOLLOW: i8 = 1;
 /// The longest valid name of a topic. Longer ones are cut.
 const MAX_TOPIC_BYTES: usize = 249;
 
@@ -38,6 +40,43 @@ pub struct ScrubReport {
     /// The entries that `damaged` and `set_aside` leave out, because the client may not describe their topics, or
     /// because there are more than [`Self::MAX_ENTRIES`].
     pub omitted: ScrubCounts,
+    /// The losses of the whole cluster that no operator has acknowledged, the newest first.
+    #[doc(hidden)]
+    pub losses: Vec<OpenLoss>,
+    /// The number of entries that `losses` leaves out, for the reasons of `omitted`.
+    #[doc(hidden)]
+    pub omitted_losses: u64,
+}
+
+/// A loss that no operator has acknowledged.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OpenLoss {
+    /// Name of the topic.
+    pub topic: Arc<str>,
+    /// The record.
+    pub loss: Loss,
+    /// Whether the metadata has the record. Otherwise it is only in this broker's memory.
+    pub is_stored: bool,
+}
+
+impl OpenLoss {
+    fn encode(&self) -> Vec<u8> {
+        let mut w = Writer::new();
+        w.block(cut(&self.topic).as_bytes());
+        w.block(self.loss.key().as_bytes());
+        w.bool(self.is_stored);
+        w.into_vec()
+    }
+
+    fn decode(r: &mut Reader<'_>) -> Result<Self, ScrubReportError> {
+        Ok(Self {
+            topic: topic(r)?,
+            loss: Loss::parse(&String::from_utf8_lossy(r.block()?))
+                .ok_or(ScrubReportError::Loss)?,
+            is_stored: r.bool()?,
+        })
+    }
 }
 
 /// Consecutive offsets that one replica cannot read.
@@ -97,6 +136,9 @@ pub enum ScrubReportError {
     /// The bytes are not a report.
     #[error("the report on damaged records is malformed: {0}")]
     Malformed(#[from] DecodeError),
+    /// An entry is not the record of a loss.
+    #[error("the report on damaged records has a malformed loss")]
+    Loss,
 }
 
 impl ScrubReport {
@@ -124,6 +166,10 @@ impl ScrubReport {
         let damaged = Vec::from_iter(self.damaged.extract_if(.., |it| !is_visible(&it.topic)));
         let set_aside = Vec::from_iter(self.set_aside.extract_if(.., |it| !is_visible(&it.topic)));
         self.omitted = self.omitted.plus(&damaged, &set_aside);
+        let hidden = self.losses.extract_if(.., |it| !is_visible(&it.topic));
+        self.omitted_losses = self
+            .omitted_losses
+            .saturating_add(hidden.count().saturate());
     }
 
     /// The value of the tag in a response. Entries beyond the limit are counted as omitted, lost ranges last.
@@ -153,6 +199,15 @@ impl ScrubReport {
         put_number(&mut w, omitted.lost_ranges);
         put_number(&mut w, omitted.lost_offsets);
         put_number(&mut w, omitted.set_aside_files);
+        if !self.losses.is_empty() || self.omitted_losses > 0 {
+            w.i8(LOSSES_FOLLOW);
+            put_entries(&mut w, self.losses.iter().map(OpenLoss::encode));
+            let beyond = self.losses.len().saturating_sub(Self::MAX_ENTRIES);
+            put_number(
+                &mut w,
+                self.omitted_losses.saturating_add(beyond.saturate()),
+            );
+        }
         w.into_vec()
     }
 
@@ -168,7 +223,7 @@ impl ScrubReport {
         }
         let is_enabled = r.bool()?;
         let age_ms = r.bool()?.then(|| number(r)).transpose()?;
-        Ok(Self {
+        let mut report = Self {
             is_enabled,
             scan_age: age_ms.map(Duration::from_millis),
             scanned_bytes: number(r)?,
@@ -182,7 +237,13 @@ impl ScrubReport {
                 lost_offsets: number(r)?,
                 set_aside_files: number(r)?,
             },
-        })
+            ..Self::default()
+        };
+        if r.remaining() > 0 && r.i8()? == LOSSES_FOLLOW {
+            report.losses = entries(r, OpenLoss::decode)?;
+            report.omitted_losses = number(r)?;
+        }
+        Ok(report)
     }
 }
 
@@ -343,6 +404,7 @@ mod tests {
                 lost_offsets: 3,
                 set_aside_files: 4,
             },
+            ..ScrubReport::default()
         }
     }
 

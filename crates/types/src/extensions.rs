@@ -97,6 +97,9 @@ extensions! {
         SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor", AlterClusterConfigs, "Registries give out only schema ids above this one.";
         RESTORE_DONE: &str = "ottla.restore.done.", AlterClusterConfigs, "The prefix of the finished steps of restores.";
         BUCKET_ID: &str = "ottla.tiering.bucket.id", AlterClusterConfigs, "The id of the marker in the cluster's bucket.";
+        LOSS: &str = "ottla.loss.", AlterClusterConfigs,
+            "The prefix of the record of a loss, followed by its topic id, partition, start, end, leader epoch, cause, time, \
+             and `open` or the time of its acknowledgement. ClusterAction suffices too.";
         DELETED_NOTE: &str = "ottla.deleted.note.", ControllerOnly, "The prefix of the note about a deleted topic, on a reserved broker id.";
         DELETED_FIELD: &str = "ottla.deleted.field.", ControllerOnly, "The prefix of a deleted topic's settings and partitions, beside its note.";
         LAST_UNDELETE: &str = "ottla.deleted.last.undelete", ControllerOnly, "The metadata offset of the latest undelete, on a reserved broker id.";

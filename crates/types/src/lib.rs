@@ -31,6 +31,9 @@ mod ids;
 pub mod java;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
+pub mod loss;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
 pub mod properties;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]

@@ -128,6 +128,38 @@ fn a_topic_that_is_undeleted_with_a_loss_is_marked() {
     assert_eq!(marks(&outcome), expected);
     assert_eq!(outcome.marks[0].before_loss, good.complete_at);
     assert_eq!(site.restored(&job, "whole", 1), (0, "a".to_owned()));
+
+    site.ok("health --acknowledge-losses --topic whole");
+    site.ok("health --acknowledge-losses 2020-01-01T00:00:00Z");
+    site.ends_with(1, "health --acknowledge-losses --topic unknown");
+    assert_eq!(marks(&site.round(&mut job, &now)), expected);
+    site.ok("health --acknowledge-losses");
+    assert_sound(&site.round(&mut job, &now));
+}
+
+#[test]
+fn a_recorded_loss_is_reported_and_marked_until_it_is_acknowledged() {
+    let (mut site, mut job) = Site::start();
+    site.ok("topics --create --topic plain --config internal.segment.bytes=100");
+    site.produce("plain", "k:a");
+    site.produce("plain", "k:b");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_files("nothing", "data", |it| {
+        it.ends_with("/plain-0/00000000000000000000.log")
+    });
+    ottla_test_wait::retry(|| {
+        let start = site.ok("get-offsets --topic plain --time earliest");
+        (start.trim() == "plain:0:1").then_some(()).ok_or(start)
+    });
+    site.ends_with(3, "health");
+    let found = marks(&site.round(&mut job, &now));
+    assert!(
+        found.contains("plain-0: the brokers have lost offset 0"),
+        "{found}"
+    );
+    let said = site.ok("health --acknowledge-losses --topic plain");
+    assert!(said.contains("Acknowledged 1 recorded"), "{said}");
+    assert_sound(&site.round(&mut job, &now));
 }
 
 #[test]

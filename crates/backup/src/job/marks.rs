@@ -1,14 +1,22 @@
 //! [`Marks`]: collects the marks of a new backup.
 //!
-//! A mark for lost records stays as long as the last backup before the loss. Any other mark is found anew in each round, and
-//! keeps its first time and its last good backup from the round before.
+//! A loss that the brokers have recorded is marked until it is acknowledged. So is one that a round has noticed, but at most as
+//! long as the last backup before it is kept. Any other mark is found anew in each round, and keeps its first time and its last
+//! good backup from the round before.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_types::{TopicId, system_topics::RESTORE_IN_PROGRESS};
+use ottla_types::{
+    TopicId,
+    loss::{Loss, cause},
+    system_topics::RESTORE_IN_PROGRESS,
+};
 
 use super::{Key, cut::Unproved, partition::Status};
 use crate::state::{Mark, MarkKind, Partition, State, Topic};
+
+/// The start of the detail of a loss that the brokers have recorded.
+const RECORDED: &str = "the brokers have lost ";
 
 pub(super) struct Marks<'a> {
     previous: &'a State,
@@ -18,6 +26,8 @@ pub(super) struct Marks<'a> {
     kept: &'a [i64],
     time: i64,
     all: Vec<Mark>,
+    /// The cluster's records of losses, if they could be read.
+    pub(super) losses: Option<Vec<Loss>>,
 }
 
 impl<'a> Marks<'a> {
@@ -44,6 +54,7 @@ impl<'a> Marks<'a> {
             kept,
             time,
             all,
+            losses: None,
         }
     }
 
@@ -127,10 +138,40 @@ impl<'a> Marks<'a> {
             self.add_partitions(topic, statuses);
         }
         self.add_restores(state);
+        self.follow_losses(state);
         let topics = BTreeSet::from_iter(state.topics.iter().map(|it| it.id));
         self.all
             .retain(|it| it.topic.is_none_or(|id| topics.contains(&id)));
         self.all
+    }
+
+    /// Marks the open losses, and drops the earlier marks that are acknowledged.
+    fn follow_losses(&mut self, state: &State) {
+        let Some(losses) = self.losses.take() else {
+            return;
+        };
+        let (open, acknowledged): (Vec<_>, Vec<_>) = losses.into_iter().partition(Loss::is_open);
+        self.all.retain(|mark| {
+            let is_earlier = mark.kind == MarkKind::RecordsLost && mark.since < self.time;
+            !(mark.detail.starts_with(RECORDED)
+                || is_earlier && acknowledged.iter().any(|it| covers(it, mark)))
+        });
+        for loss in open {
+            let (topic, index) = loss.id;
+            let protected = state.topic(topic).filter(|it| !it.is_unprotected());
+            let partition =
+                protected.and_then(|it| it.partitions.get(usize::try_from(index.0).ok()?));
+            let is_before =
+                |time: &i64| partition.is_some_and(|it| (it.seen_at..loss.time.0).contains(time));
+            self.all.push(Mark {
+                kind: MarkKind::RecordsLost,
+                topic: Some(topic),
+                partition: Some(index.0),
+                since: loss.time.0,
+                last_good: self.kept.iter().copied().rfind(is_before),
+                detail: format!("{RECORDED}{loss}"),
+            });
+        }
     }
 
     fn add_if_unread(&mut self, topic: Option<TopicId>, part: &str, read_at: Option<i64>) {
@@ -178,6 +219,17 @@ impl<'a> Marks<'a> {
             self.add(MarkKind::UnfinishedRestore, Some(topic.id), None, detail);
         }
     }
+}
+
+/// Whether a record stands for the loss that a round has marked.
+fn covers(loss: &Loss, mark: &Mark) -> bool {
+    let (topic, index) = loss.id;
+    if loss.cause == cause::BACKUP {
+        return mark.since <= loss.time.0 && (topic == TopicId::ZERO || mark.topic == Some(topic));
+    }
+    (mark.topic, mark.partition) == (Some(topic), Some(index.0))
+        && !loss.is_hole()
+        && mark.last_good <= Some(loss.time.0)
 }
 
 const fn fault(partition: &Partition, status: Status) -> Option<(MarkKind, &'static str)> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{ClientError, ConfigEntry, ConfigResource, admin::acls::AclFilter};
-use ottla_types::extensions::cluster_settings::SCHEMA_ID_FLOOR;
+use ottla_types::{extensions::cluster_settings::SCHEMA_ID_FLOOR, loss::Loss};
 
 use super::{ListedTopic, Round, marks::Marks};
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
 };
 
 impl Round<'_> {
-    /// Reads the ACLs, the quotas, the settings of groups, and the lowest unused schema id that a restore has set.
+    /// Reads the ACLs, the quotas, the settings of groups, the recorded losses, and the lowest unused schema id that a restore has set.
     pub(super) async fn read_cluster_settings(&self, state: &mut State, marks: &mut Marks<'_>) {
         let acls = self.admin.enforced_acls(&AclFilter::default()).await;
         if let Some(acls) = self.succeeded(acls.context_at(self.admin, "read the ACLs")) {
@@ -27,11 +27,12 @@ impl Round<'_> {
         {
             state.group_settings = Some(self.part(settings));
         }
-        let floor = self.schema_id_floor().await;
-        if let Some(floor) =
+        let floor = self.floor_and_losses().await;
+        if let Some((floor, losses)) =
             self.succeeded(floor.context_at(self.admin, format_args!("read {SCHEMA_ID_FLOOR}")))
         {
             state.schema_id_floor = floor;
+            marks.losses = Some(losses);
         } else {
             marks.add(
                 MarkKind::Stale,
@@ -42,14 +43,16 @@ impl Round<'_> {
         }
     }
 
-    async fn schema_id_floor(&self) -> Result<i32, ClientError> {
+    async fn floor_and_losses(&self) -> Result<(i32, Vec<Loss>), ClientError> {
         let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
         let mut described = self.admin.describe_each_config(&cluster, false).await;
-        let mut entries = described.pop().transpose()?.into_iter().flatten();
-        let entry = entries.find(|it| it.name == SCHEMA_ID_FLOOR);
-        Ok(entry
-            .and_then(|it| it.value?.trim().parse().ok())
-            .unwrap_or(0))
+        let entries = described.pop().transpose()?.unwrap_or_default();
+        let entry = entries.iter().find(|it| it.name == SCHEMA_ID_FLOOR);
+        let floor = entry.and_then(|it| it.value.as_ref()?.trim().parse().ok());
+        Ok((
+            floor.unwrap_or(0),
+            Loss::all(entries.iter().map(|it| &it.name)),
+        ))
     }
 
     async fn group_settings(&self, state: &State) -> Result<GroupSettings, ClientError> {

@@ -10,7 +10,7 @@ use ottla_client::{
         why::{Diagnosis, Finding, Step},
     },
 };
-use ottla_types::Saturate;
+use ottla_types::{Saturate, loss::Loss};
 use serde_json::{Value, json};
 
 use crate::{io::Sink, java::exception::Exception, shared::connect::Connection};
@@ -120,6 +120,17 @@ pub(crate) fn health_document(health: &Health) -> Value {
     verdict
 }
 
+pub(crate) fn loss_document(topic: &str, loss: &Loss) -> Value {
+    json!({
+        "topic": topic,
+        "partition": loss.id.1.0,
+        "firstOffset": loss.start.0,
+        "lastOffset": (loss.end != Loss::UNKNOWN_END).then(|| loss.end.0 - 1),
+        "cause": loss.cause,
+        "foundAtMs": loss.time.0,
+    })
+}
+
 fn scrub_document(broker: i32, report: &ScrubReport) -> Value {
     let range = |it: &DamagedRange| {
         json!({
@@ -148,6 +159,7 @@ fn scrub_document(broker: i32, report: &ScrubReport) -> Value {
         "repairedBytes": report.repaired_bytes,
         "damaged": Value::from_iter(report.damaged.iter().map(range)),
         "setAside": Value::from_iter(report.set_aside.iter().map(replica)),
+        "losses": Value::from_iter(report.losses.iter().map(|it| loss_document(&it.topic, &it.loss))),
         "totals": {
             "repairingRanges": totals.repairing_ranges,
             "lostRanges": totals.lost_ranges,

@@ -1,5 +1,7 @@
 //! `ottla health`: the verdict on a cluster, and the questions of a rolling restart, with exit codes for scripts.
 
+mod acknowledge;
+
 use std::{ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser, value_parser};
@@ -30,7 +32,7 @@ pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
 /// Check the quorum, brokers, disks, partitions, transactions, certificates, tiered storage and services
 ///
-/// The answer names the cause first, and the command to run next. Nothing is changed, except with --probe.
+/// The answer names the cause first, and the command to run next. Nothing is changed, except with --probe and --acknowledge-losses.
 #[derive(Debug, Parser)]
 #[command(
     name = "health",
@@ -49,6 +51,13 @@ struct Arguments {
     /// Also write, read, commit an offset and commit a transaction through every broker, in the topic __ottla_probe
     #[arg(long, conflicts_with_all = ["can_stop", "in_sync"])]
     probe: bool,
+    /// Give up the lost records that were found until TIME, such as 2026-01-31T12:00:00Z, or until now. Consumers then skip them
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["can_stop", "in_sync", "probe"])]
+    #[expect(clippy::option_option, reason = "clap's type for an optional value")]
+    acknowledge_losses: Option<Option<Timestamp>>,
+    /// Acknowledge only the losses of this topic
+    #[arg(long, value_name = "TOPIC", requires = "acknowledge_losses")]
+    topic: Option<String>,
     /// The time limit of the check. Each step of a probe gets it too, and at least 10 s
     #[arg(long, value_name = "MILLISECONDS", default_value = health::TIME_LIMIT.as_millis().to_string(), value_parser = value_parser!(u64).range(2000..=600_000))]
     timeout_ms: u64,
@@ -70,6 +79,13 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         };
         let limit = Duration::from_millis(arguments.timeout_ms);
         examiner.monitor = examiner.monitor.with_time_limit(limit);
+        if let Some(until) = arguments.acknowledge_losses {
+            let topic = arguments.topic.as_deref();
+            return match acknowledge::run(&io, arguments.output, &examiner, until, topic).await {
+                Ok(()) => GOOD,
+                Err(error) => report::plain(&io, &error.into()),
+            };
+        }
         let mut health = match arguments.probe {
             true => examiner.monitor.probe().await,
             false => examiner.monitor.check().await,

@@ -20,7 +20,9 @@ use ottla_protocol::messages::{
     incremental_alter_configs_response::AlterConfigsResourceResponse,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::{ErrorCode, system_topics::RESTORE_SOURCE};
+use ottla_types::{
+    ErrorCode, extensions::cluster_settings::LOSS, loss::Loss, system_topics::RESTORE_SOURCE,
+};
 
 use self::check::{Key, check};
 use crate::{
@@ -55,7 +57,9 @@ pub(crate) fn handle_incremental(
     for resource in &request.resources {
         let named = resource_of(resource.resource_type, &resource.resource_name);
         let is_repeated = times.get(&(named.kind.0, named.name.as_str())) != Some(&1);
-        let right = admit(call, &named).and_then(|right| {
+        let right =
+            admit_losses(call, &named, &resource.configs).map_or_else(|| admit(call, &named), Ok);
+        let right = right.and_then(|right| {
             check_incremental(call, &named, is_repeated, &resource.configs)?;
             own::check_incremental(call, &named, &resource.configs)?;
             let mut resource = resource.clone().into_owned();
@@ -142,6 +146,18 @@ fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, Contro
             message: refusal.message,
         }
     })
+}
+
+/// Admits a broker that changes only records of losses. It need not have the right to change other settings.
+fn admit_losses(
+    call: &Call<'_>,
+    named: &ConfigResource,
+    configs: &[AlterableConfig<'_>],
+) -> Option<Admitted<()>> {
+    let has_only_losses = *named == ConfigResource::broker_default()
+        && !configs.is_empty()
+        && configs.iter().all(|it| Loss::parse(&it.name).is_some());
+    has_only_losses.then(|| call.access().as_alternative().broker(()).ok())?
 }
 
 /// Checks the rights for the internal settings of a topic. `parts` returns the key, operation and value of an entry.
@@ -298,7 +314,28 @@ fn admit_legacy(
     admit_settings(call, named, configs, |it| {
         (&it.name, Some(ConfigOperation::Set), it.value.as_deref())
     })?;
+    if *named == ConfigResource::broker_default() {
+        keep_losses(call, configs);
+    }
     Ok(right)
+}
+
+/// Puts the current records of losses into a request that replaces all settings, so that any controller keeps them.
+fn keep_losses(call: &Call<'_>, configs: &mut Vec<alter_configs_request::AlterableConfig<'_>>) {
+    let image = call.node.image();
+    let stored = image
+        .configs()
+        .broker_default()
+        .into_iter()
+        .flat_map(|it| it.iter());
+    configs.retain(|it| !it.name.starts_with(LOSS));
+    for (key, value) in stored.filter(|(key, _)| key.starts_with(LOSS)) {
+        configs.push(alter_configs_request::AlterableConfig {
+            name: key.clone().into(),
+            value: Some(value.clone().into()),
+            ..Default::default()
+        });
+    }
 }
 
 fn entry(config: &alter_configs_request::AlterableConfig<'_>) -> (String, Option<String>) {

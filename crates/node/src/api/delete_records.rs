@@ -142,7 +142,7 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
         && call
             .node
             .partitions()
-            .give_up_lost(&partition, Offset(offset), call.out)
+            .give_up_lost(call.now, &partition, Offset(offset), call.out)
     {
         let start = partition.stored_start();
         return Ok((partition, start));

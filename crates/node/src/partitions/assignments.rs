@@ -149,6 +149,11 @@ impl HostedPartitions {
                 record,
                 self.is_refused(&image, topic),
             ) {
+                Choice::Report(_)
+                    if self.delays_empty_start(now, (topic_id, partition), record, out) =>
+                {
+                    return true;
+                }
                 Choice::Report(directory) => directory,
                 Choice::Withdraw if record.directory_of(own.id) == Some(Uuid::LOST_DIR) => {
                     return false;

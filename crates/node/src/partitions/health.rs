@@ -11,7 +11,6 @@ impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
         self.report_closed(problems);
-        self.report_lost_starts(now, problems);
         self.dropped_writes.report(now, problems);
         let all = self.all_partitions();
         let waits = all

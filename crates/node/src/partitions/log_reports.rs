@@ -46,7 +46,7 @@ impl HostedPartitions {
         partition.log().set_replicated(record.replicas.len() > 1);
         let own = self.context.own_registration(image);
         if record.leader.is_some() && own.is_some_and(|own| record.isr.contains(&own.id)) {
-            partition.note_in_sync(record.is_led_by(self.context.node_id()), out);
+            self.note_in_sync(image, record, partition, out);
         }
     }
 

@@ -384,6 +384,9 @@ impl HostedPartitions {
     ) -> Result<(), StorageError> {
         let mut outcome = Ok(());
         for partition in &self.partitions_in(directory) {
+            if self.awaits_record(now.mono, partition.id()) {
+                continue;
+            }
             match partition.apply_retention(now) {
                 // The topic was deleted meanwhile, or the directory is offline.
                 Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}

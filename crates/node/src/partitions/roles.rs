@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_storage::SetAside;
 use ottla_types::Now;
 use tracing::{info, warn};
 
@@ -57,13 +58,22 @@ impl HostedPartitions {
         let log = partition.log();
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         let committed = partition.high_watermark();
-        let truncated = partition.truncate(now, cut, note, out);
+        let mut kind = SetAside::Diverged;
+        if let Some(loss) = self.lost_by(now, partition, cut) {
+            self.record_loss(now.mono, partition, &loss, out);
+            if self.awaits_record(now.mono, partition.id()) {
+                partition.bounds_unknown();
+                return Err(CopyError::UnrecordedLoss);
+            }
+            kind = SetAside::Committed;
+        }
+        let truncated = partition.truncate(now, (cut, kind), note, out);
         self.process_disk_failures(out);
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());
         self.scrub_soon(partition);
-        // A log that is copied again gets its committed records back.
-        let lost_from = if matches!(cut, Truncation::To(_)) {
+        // Without a loss, the log gets its committed records back.
+        let lost_from = if kind == SetAside::Committed {
             new_end
         } else {
             new_end.max(committed)
@@ -77,7 +87,7 @@ impl HostedPartitions {
             info!(
                 "Copying {name} again from offset {new_end}: its leader may have compacted deletions that it lacks."
             );
-        } else if new_end.max(start) < committed {
+        } else if kind == SetAside::Committed {
             warn!(
                 "Truncated {name} from offset {end} to {new_end}, below the high watermark {committed}. \
                  The leader does not have these committed records, as after an unclean election. They are kept in \

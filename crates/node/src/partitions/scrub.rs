@@ -24,7 +24,7 @@ use ottla_protocol::scrub_report::{DamagedRange, ScrubReport, SetAsideRecords};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{Mono, Now, Offset, Saturate, Uuid};
 use parking_lot::Mutex;
-use repairs::without;
+pub(super) use repairs::without;
 pub(crate) use repairs::{Fetchings, RepairId};
 
 use super::{Alarm, HostedPartitions, Output, Partition};
@@ -45,7 +45,6 @@ pub(super) struct Scrubber {
 struct State {
     scans: BTreeMap<Uuid, scan::Schedule>,
     repairs: BTreeMap<RepairId, repairs::Repair>,
-    lost_starts: BTreeMap<ReplicaId, lost_start::LostStart>,
     /// The number of files with truncated committed records, by replica.
     set_aside: BTreeMap<ReplicaId, u32>,
     /// The value of [`ottla_storage::suspicions`] at the last search for suspect segments.
@@ -143,6 +142,7 @@ impl HostedPartitions {
         drop(state);
         if is_review {
             self.review_repairs(now.mono, out);
+            self.review_losses(now, out);
             self.review_cleaned_offsets(now.mono, out);
         }
     }
@@ -158,10 +158,19 @@ impl HostedPartitions {
             .insert(partition.id());
     }
 
+    /// Starts the check of the segments that a read has made suspect, without waiting for the next round.
+    pub(crate) fn check_suspects(&self, now: Mono, partition: &Partition, out: &mut Vec<Output>) {
+        if partition.log().suspect_segment().is_some() {
+            self.scrub_soon(partition);
+            self.scrubber.next_round.set(now, out);
+        }
+    }
+
     /// Implements [`Node::scrub_report`](crate::Node::scrub_report).
     pub(crate) fn scrub_report(&self, now: Now) -> ScrubReport {
-        let state = self.scrubber.state.lock();
         let mut report = ScrubReport::default();
+        report.losses = self.open_losses();
+        let state = self.scrubber.state.lock();
         report.is_enabled = self.context.config().scrub_interval().is_some();
         let ends = self.directories.online().map(|it| {
             let finished = state.scans.get(&it.id()).and_then(|it| it.finished);

@@ -10,6 +10,7 @@ mod first_start;
 mod followers;
 mod lines;
 mod log_lines;
+mod losses;
 mod metadata_damage;
 mod missing_data;
 mod outages;

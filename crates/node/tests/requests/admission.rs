@@ -742,3 +742,18 @@ fn a_health_report_names_only_topics_that_the_client_may_describe() {
     crate::health::expect(&mut node, &["Failing: writes are not committed"]);
     assert!(!node.problems()[0].contains("orders"));
 }
+
+#[test]
+fn a_broker_may_record_a_loss_but_change_no_other_setting() {
+    const KEY: &str = "ottla.loss.MkU3OEVBNTcwNTJENDM2Qg.0.10.20.3.damaged.1000.open";
+    let denied = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    for (right, code) in [
+        (Operation::ClusterAction, ErrorCode::NONE),
+        (Operation::Describe, denied),
+    ] {
+        let (mut node, rules) = node(&[(right, Resource::Cluster)]);
+        rules.is_on.store(true, Ordering::Relaxed);
+        assert_eq!(node.configure((4, ""), KEY, "true"), code);
+        assert_eq!(node.configure((4, ""), "log.retention.ms", "1"), denied);
+    }
+}

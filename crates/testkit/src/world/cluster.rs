@@ -5,7 +5,7 @@ use std::time::Duration;
 use ottla_metadata::{Image, Partition};
 use ottla_protocol::{Request, messages::ProduceResponse};
 use ottla_storage::fs::MemoryFileSystem;
-use ottla_types::{ErrorCode, PartitionIndex};
+use ottla_types::{ErrorCode, PartitionIndex, loss::Loss};
 
 use super::{
     World,
@@ -208,6 +208,28 @@ impl Cluster {
     pub fn configure(&mut self, topic: Option<&str>, settings: &[(&str, &str)]) {
         let resource = topic.map_or(Resource::Brokers, Resource::Topic);
         self.change(self.some_broker(), &requests::configure(resource, settings));
+    }
+
+    /// The recorded losses of all partitions of a topic, including the acknowledged ones.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn losses(&self, topic: &str) -> Vec<Loss> {
+        let (id, settings) = (
+            self.image().topics().id_of(topic),
+            self.image().configs().broker_default(),
+        );
+        let mut all = Loss::all(settings.into_iter().flat_map(|it| it.keys()));
+        all.retain(|it| Some(it.id.0) == id);
+        all
+    }
+
+    /// Acknowledges the recorded losses of a topic.
+    #[doc(hidden)]
+    pub fn acknowledge_losses(&mut self, topic: &str) {
+        for loss in self.losses(topic).into_iter().filter(Loss::is_open) {
+            let key = loss.with_acknowledgement(Some(loss.time)).key();
+            self.configure(None, &[(&key, Loss::VALUE)]);
+        }
     }
 
     /// Begins a reassignment.

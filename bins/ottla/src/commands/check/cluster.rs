@@ -195,6 +195,7 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
                 let single = own().filter(|it| it.replicas.len() == 1);
                 only.extend(single.map(|it| (format!("{}-{}", topic.name, it.index), topic.id)));
                 let found = Topic {
+                    id: topic.id,
                     replicas: topic
                         .partitions
                         .iter()

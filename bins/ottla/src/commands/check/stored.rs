@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::{BrokerConfig, ConfigMap, Scope, invalid_keys, no_dynamic_effect};
 use ottla_metadata::{ConfigKind, Image, MetadataVersion};
 use ottla_types::{
+    TopicId,
     cluster_mirror::{MirrorState, STATE},
+    loss::Loss,
     system_topics::OwnSetting,
 };
 
@@ -32,6 +34,7 @@ pub(super) struct Stored {
 
 #[derive(Debug, Default)]
 pub(super) struct Topic {
+    pub(super) id: TopicId,
     pub(super) settings: ConfigMap,
     /// Whether this node has the only replica of a partition.
     pub(super) has_only_replica: bool,
@@ -48,6 +51,7 @@ impl Stored {
         };
         let topic = |it: &std::sync::Arc<ottla_metadata::Topic>| {
             let topic = Topic {
+                id: it.id,
                 settings: copy(configs.topic(&it.name)),
                 ..Topic::default()
             };
@@ -105,6 +109,7 @@ impl Stored {
         self.check_tiered_topics(config, report);
         self.check_erasable_settings(report);
         self.check_linked_topics(report);
+        self.check_losses(report);
         if config.identity.roles.broker {
             self.check_topics(report);
             self.check_dead_letters(config, report);
@@ -232,6 +237,19 @@ impl Stored {
                 Kind::Warning,
                 format_args!("Apache Kafka would erase the topic setting {key} if it ran on this node or on a controller. It is set for {names}."),
                 "Before that, save the output of ottla configs --describe --entity-type topics. Set the values again afterwards.",
+            );
+        }
+    }
+
+    /// Names the topics with losses that no operator has acknowledged.
+    fn check_losses(&self, report: &mut Report) {
+        let all = Loss::all(self.broker_settings[0].keys());
+        let ids = BTreeSet::from_iter(all.iter().filter(|it| it.is_open()).map(|it| it.id.0));
+        if let Some(names) = self.topics_where(|it| ids.contains(&it.id)) {
+            report.advise(
+                Kind::Warning,
+                format_args!("These topics have lost records: {names}. Apache Kafka would not report that, and may serve damaged batches or cut a log at them."),
+                "Do not switch back to it before you have restored the records or acknowledged the losses. ottla health prints the command.",
             );
         }
     }

@@ -107,7 +107,7 @@ fn loss_text(id: &BackupId, times: impl Iterator<Item = WallMs>) -> Option<Strin
     let options = Vec::from_iter(latest.map(|it| format!("--backup {id}/{}", it.0)));
     Some(format!(
         "The cluster has lost data that {points}. Run {LIST} for the details, and ottla restore --topic NAME --as COPY \
-         with {}. This notice stays until that data expires, also after a restore.",
+         with {}. This notice stays until that data expires, or until you run ottla health --acknowledge-losses.",
         options.join(" or ")
     ))
 }

@@ -8,10 +8,7 @@ use ottla_types::{BrokerId, LeaderEpoch, Now, Offset};
 use tracing::{info, warn};
 
 use super::{CopyError, Fetched, Partition, role::last_epoch};
-use crate::{
-    partitions::{Output, output::DiskTask},
-    support::with_causes,
-};
+use crate::{partitions::Output, support::with_causes};
 
 impl Partition {
     /// Sets the condition of a log that was just opened.
@@ -24,30 +21,25 @@ impl Partition {
         };
     }
 
-    /// Notes that the replica is in the ISR of a leader, and so has every committed record.
-    pub(crate) fn note_in_sync(self: &Arc<Self>, is_leader: bool, out: &mut Vec<Output>) {
+    /// Notes that the replica is in the ISR of a leader, and so has every committed record. Returns whether its log
+    /// counted as incomplete.
+    pub(crate) fn note_in_sync(&self) -> bool {
         let mut progress = self.progress.lock();
         progress.may_lack_deletions = false;
-        if std::mem::replace(&mut progress.condition, LogCondition::Intact)
-            > LogCondition::Recovered
-        {
-            let elected_at = is_leader.then(|| progress.role.log_end());
-            out.push(DiskTask::background(
-                self,
-                move |hosted, partition, _, _| {
-                    let log = partition.log();
-                    let given_up = elected_at.map_or(Ok(()), |end| log.give_up_quarantined(end));
-                    hosted.scrub_soon(partition);
-                    match given_up.and_then(|()| log.set_incomplete(None)) {
-                        Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
-                        Err(error) => warn!(
-                            "The next start will take {} for incomplete: {}",
-                            partition.name(),
-                            with_causes(&error)
-                        ),
-                    }
-                },
-            ));
+        std::mem::replace(&mut progress.condition, LogCondition::Intact) > LogCondition::Recovered
+    }
+
+    /// Removes the mark of an incomplete log. `elected_at` is its end if it has become the leader. Waits for the disk.
+    pub(crate) fn forget_incomplete(&self, elected_at: Option<Offset>) {
+        let log = self.log();
+        let given_up = elected_at.map_or(Ok(()), |end| log.give_up_quarantined(end));
+        match given_up.and_then(|()| log.set_incomplete(None)) {
+            Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
+            Err(error) => warn!(
+                "The next start will take {} for incomplete: {}",
+                self.name(),
+                with_causes(&error)
+            ),
         }
     }
 

@@ -28,6 +28,8 @@ pub(crate) struct Fetched<'a> {
 pub(crate) enum Truncation {
     /// Removes the records from this offset on.
     To(Offset),
+    /// Removes the records from `end` on, because the leader's log, or the last epoch that it shares, ends at `leader_end`.
+    ToLeader { end: Offset, leader_end: Offset },
     /// Removes all records. The log then starts at this offset.
     FullyAndStartAt(Offset),
 }
@@ -35,7 +37,8 @@ pub(crate) enum Truncation {
 impl Truncation {
     /// The offset at which the log is to end.
     pub(crate) const fn offset(self) -> Offset {
-        let (Self::To(offset) | Self::FullyAndStartAt(offset)) = self;
+        let (Self::To(offset) | Self::ToLeader { end: offset, .. } | Self::FullyAndStartAt(offset)) =
+            self;
         offset
     }
 }
@@ -56,6 +59,8 @@ pub(crate) enum CopyError {
     Restart(#[from] RestartError),
     #[error("the recovery point cannot be lowered: {0}")]
     Checkpoint(String),
+    #[error("the truncation waits until the controller has recorded the loss of committed records")]
+    UnrecordedLoss,
 }
 
 impl Partition {
@@ -205,7 +210,10 @@ impl Partition {
         let mut progress = self.progress.lock();
         let follower = progress.role.follower()?;
         let is_current = follower.leader_epoch() == epoch;
-        is_current.then(|| Truncation::To(follower.diverged(leader, local)))
+        is_current.then(|| Truncation::ToLeader {
+            end: follower.diverged(leader, local),
+            leader_end: leader.end,
+        })
     }
 
     /// Where to truncate the log after the leader has refused a fetch with `OFFSET_OUT_OF_RANGE`. `start` and
@@ -214,7 +222,10 @@ impl Partition {
     pub(crate) fn out_of_range(&self, start: Offset, end: Offset) -> Option<Truncation> {
         let mut progress = self.progress.lock();
         match progress.role.follower()?.out_of_range(start, end) {
-            OutOfRange::TruncateTo(end) => Some(Truncation::To(end)),
+            OutOfRange::TruncateTo(end) => Some(Truncation::ToLeader {
+                end,
+                leader_end: end,
+            }),
             OutOfRange::RestartAt(start) => Some(Truncation::FullyAndStartAt(start)),
             // An epoch that the leader cannot know comes from a damaged batch header.
             OutOfRange::FetchAgain => {
@@ -226,7 +237,7 @@ impl Partition {
         }
     }
 
-    /// The leader has not answered the question for the start and end of its log: the fetch is repeated.
+    /// Repeats the fetch, because the leader's log start and end are unknown, or the truncation has to wait.
     pub(crate) fn bounds_unknown(&self) {
         if let Some(follower) = self.progress.lock().role.follower() {
             follower.not_truncated();
@@ -241,7 +252,7 @@ impl Partition {
     pub(crate) fn truncate(
         self: &Arc<Self>,
         now: Now,
-        truncation: Truncation,
+        (truncation, kind): (Truncation, SetAside),
         record_end: impl FnOnce(Offset) -> Result<(), CopyError>,
         out: &mut Vec<Output>,
     ) -> Result<(), CopyError> {
@@ -249,17 +260,13 @@ impl Partition {
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
         let appending = self.append_lock.lock();
         let log = self.log();
-        let is_committed = truncation.offset().max(log.log_start_offset()) < self.high_watermark();
-        let kind = if is_committed {
-            SetAside::Committed
-        } else {
-            SetAside::Diverged
-        };
         let outcome = if self.is_led() {
             Ok(())
         } else {
             let truncated = match truncation {
-                Truncation::To(end) => log.truncate_keeping(now, end, kind),
+                Truncation::To(end) | Truncation::ToLeader { end, .. } => {
+                    log.truncate_keeping(now, end, kind)
+                }
                 Truncation::FullyAndStartAt(start) => {
                     log.truncate_fully_and_start_at(now, start).map(|()| start)
                 }
@@ -270,7 +277,9 @@ impl Partition {
                 let mut progress = self.progress.lock();
                 if let Some(follower) = progress.role.follower() {
                     match truncation {
-                        Truncation::To(_) => follower.truncated(end, last_epoch(&log)),
+                        Truncation::To(_) | Truncation::ToLeader { .. } => {
+                            follower.truncated(end, last_epoch(&log))
+                        }
                         Truncation::FullyAndStartAt(_) => follower.restarted(end),
                     }
                 }

@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
 use ottla_storage::{
     AbortedTransaction, CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId,
 };
-use ottla_types::{Mono, Now, Offset, Saturate};
+use ottla_types::{
+    Mono, Now, Offset, Saturate,
+    loss::{Loss, cause},
+};
 use tracing::{debug, error, info, warn};
 
 use crate::{
@@ -30,8 +33,8 @@ pub(super) struct Repair {
     pub(super) holes: Vec<Range<Offset>>,
     /// The offsets that no copy had in the last attempt that reached all (S3).
     pub(super) lost: Vec<Range<Offset>>,
-    /// The lost offsets that the operator has given up.
-    given_up: Vec<Range<Offset>>,
+    /// Whether the next attempt follows the running one at once.
+    is_due_again: bool,
     is_running: bool,
     /// Whether the stored recovery point is past the segment.
     is_closed: bool,
@@ -77,8 +80,11 @@ impl Fetchings {
     }
 }
 
-/// The parts of `ranges` outside of `removed`, which is in offset order.
-pub(super) fn without(ranges: &[Range<Offset>], removed: &[Range<Offset>]) -> Vec<Range<Offset>> {
+/// The parts of `ranges` outside of `removed`, which is in the order of its starts.
+pub(in crate::partitions) fn without(
+    ranges: &[Range<Offset>],
+    removed: &[Range<Offset>],
+) -> Vec<Range<Offset>> {
     let mut rest = Vec::new();
     for range in ranges {
         let mut start = range.start;
@@ -87,7 +93,7 @@ pub(super) fn without(ranges: &[Range<Offset>], removed: &[Range<Offset>]) -> Ve
             .filter(|it| it.start < range.end && range.start < it.end)
         {
             rest.push(start..other.start);
-            start = other.end;
+            start = start.max(other.end);
         }
         rest.push(start..range.end);
     }
@@ -105,6 +111,8 @@ fn describe(ranges: &[Range<Offset>]) -> Summary {
 impl HostedPartitions {
     /// Brings the repairs of a replica up to date with the damage that its log knows.
     pub(super) fn note_damage(&self, now: Mono, partition: &Partition, out: &mut Vec<Output>) {
+        // Consumers wait for the log start to pass these offsets.
+        let skipped_to = self.end_of_lost_from(partition, partition.log().log_start_offset());
         let (id, mut state) = (partition.id(), self.scrubber.state.lock());
         let segments = partition.log().damaged_segments();
         let own = (id, Offset(0))..=(id, Offset(i64::MAX));
@@ -137,6 +145,7 @@ impl HostedPartitions {
                 );
                 (has_changed, repair.not_before) = (true, now);
             }
+            repair.lost = without(&repair.lost, &without(&repair.lost, &holes));
             repair.holes = holes;
             if !repair.is_running && now >= repair.not_before {
                 self.scrubber.wake_fetchers(out);
@@ -145,7 +154,8 @@ impl HostedPartitions {
         let lost = state
             .repairs
             .range((id, Offset(0))..=(id, Offset(i64::MAX)));
-        partition.set_lost(lost.flat_map(|(_, it)| it.lost.iter().cloned()).collect());
+        let lost = lost.flat_map(|(_, it)| &it.lost);
+        partition.set_lost(lost.filter(|it| it.end > skipped_to).cloned().collect());
         drop(state);
         if has_changed {
             self.scrub_soon(partition);
@@ -207,15 +217,7 @@ impl HostedPartitions {
             move |hosted, partition, now, out| {
                 let is_urgent = match fetched {
                     Some(mut fetched) => {
-                        let holes = &fetched.segment.holes;
-                        let given_up = hosted
-                            .with_repair(key, |it| without(holes, &without(holes, &it.given_up)));
-                        let gaps = fetched.missing(&given_up).into_iter();
-                        fetched.patches.extend(gaps.map(|offsets| Patch {
-                            offsets,
-                            records: Vec::new(),
-                        }));
-                        fetched.patches.sort_by_key(|it| it.offsets.start);
+                        hosted.add_gaps(now.mono, partition, &mut fetched);
                         hosted.repair_segment(now, partition, &fetched, out)
                     }
                     None => {
@@ -230,42 +232,98 @@ impl HostedPartitions {
                         (it.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
                     };
                     (it.is_running, it.not_before) = (false, now.mono + it.pause);
+                    if std::mem::take(&mut it.is_due_again) {
+                        it.not_before = now.mono;
+                    }
                 });
+                hosted.record_holes(now, partition, out);
                 hosted.skip_lost_start(now.mono, partition, out);
                 hosted.note_damage(now.mono, partition, out);
+                hosted.check_suspects(now.mono, partition, out);
                 hosted.scrubber.wake_fetchers(out);
             },
         ));
     }
 
-    /// Gives up the lost offsets that end at `end`: they become a gap, which the other replicas copy. Returns whether
-    /// there are such offsets.
+    /// Makes all repairs due.
+    pub(in crate::partitions) fn retry_repairs(&self, out: &mut Vec<Output>) {
+        for repair in self.scrubber.state.lock().repairs.values_mut() {
+            (repair.not_before, repair.is_due_again) = (Mono(0), repair.is_running);
+        }
+        self.scrubber.wake_fetchers(out);
+    }
+
+    /// Records and returns a leader's holes that no copy has. A follower may lack what its leader has just deleted.
+    fn record_holes(
+        &self,
+        now: Now,
+        partition: &Partition,
+        out: &mut Vec<Output>,
+    ) -> Vec<Range<Offset>> {
+        let (id, mut all) = (partition.id(), Vec::new());
+        if !partition.is_led() {
+            return all;
+        }
+        for segment in partition.log().damaged_segments() {
+            let cause = if segment.is_missing() {
+                cause::MISSING
+            } else {
+                cause::DAMAGED
+            };
+            let waiting =
+                self.with_repair((id, segment.base()), |it| without(&segment.holes, &it.lost));
+            for offsets in without(&segment.holes, &waiting) {
+                let loss = Loss::new(id, offsets, partition.leader_epoch(), cause, now.wall);
+                self.record_loss(now.mono, partition, &loss, out);
+                all.push(loss.offsets());
+            }
+        }
+        all
+    }
+
+    /// Adds an empty patch for each hole whose loss is acknowledged, unless the attempt has found records.
+    fn add_gaps(&self, now: Mono, partition: &Partition, fetched: &mut Fetchings) {
+        if fetched.bytes() > 0 || self.awaits_record(now, partition.id()) {
+            return;
+        }
+        let (holes, recorded) = (&fetched.segment.holes, self.recorded_holes(partition));
+        let given_up = Vec::from_iter(
+            recorded
+                .iter()
+                .filter(|it| !it.is_open())
+                .map(Loss::offsets),
+        );
+        let gaps = fetched.missing(&without(holes, &without(holes, &given_up)));
+        if !gaps.is_empty() {
+            warn!(
+                "Giving up the lost offsets {} of {}, as requested.",
+                describe(&gaps),
+                partition.name()
+            );
+        }
+        fetched
+            .patches
+            .extend(gaps.into_iter().map(|offsets| Patch {
+                offsets,
+                records: Vec::new(),
+            }));
+        fetched.patches.sort_by_key(|it| it.offsets.start);
+    }
+
+    /// Acknowledges the lost offsets that end at `end`, so that they become a gap. Returns whether there are such offsets.
     pub(crate) fn give_up_lost(
         &self,
+        now: Now,
         partition: &Partition,
         end: Offset,
         out: &mut Vec<Output>,
     ) -> bool {
-        let (id, mut state) = (partition.id(), self.scrubber.state.lock());
-        for (_, repair) in state
-            .repairs
-            .range_mut((id, Offset(0))..=(id, Offset(i64::MAX)))
-        {
-            if repair.lost.iter().any(|it| it.end == end) {
-                let is_given_up =
-                    |it: &&Range<Offset>| it.end == end || repair.given_up.contains(it);
-                repair.given_up = repair.lost.iter().filter(is_given_up).cloned().collect();
-                repair.not_before = Mono(0);
-                warn!(
-                    "Giving up the lost offsets {} of {}, as requested. A transaction whose marker was among them may count as committed.",
-                    describe(&repair.given_up),
-                    partition.name()
-                );
-                self.scrubber.wake_fetchers(out);
-                return true;
-            }
-        }
-        false
+        let lost = self.record_holes(now, partition, out);
+        let Some(offsets) = lost.iter().find(|it| it.end == end) else {
+            return false;
+        };
+        self.acknowledge_holes(now, partition, offsets, out);
+        true
     }
 
     fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {

@@ -1,10 +1,10 @@
-//! The verdict on damaged and set-aside records, which is a part of the check of the disks.
+//! The verdict on damaged, lost and set-aside records, which is a part of the check of the disks.
 //!
 //! A broker without a report, such as one of Apache Kafka, is named in the detail, and does not change the status.
 
 use std::collections::BTreeSet;
 
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, utc};
 
 use super::Report;
 use crate::admin::{
@@ -36,6 +36,7 @@ pub(super) fn check(report: &mut Report, seen: &Observations) {
         }
     }
     check_lost(report, &reports);
+    check_recorded(report, &reports);
     check_damaged(report, &reports);
     check_set_aside(report, &reports);
     if !report.detail.is_empty() {
@@ -75,7 +76,7 @@ fn check_lost(report: &mut Report, reports: &Reports<'_>) {
     }
     let text = format!(
         "Records on {} are damaged, and no intact copy exists{} Consumers get CORRUPT_MESSAGE there. Restore the \
-         segment file from a backup, move the consumers past the range, or delete the records up to its end.",
+         segment file from a backup, or acknowledge the loss.",
         named("broker", &ids),
         listing(&ranges(reports, true), reports, "range", |it| it
             .lost_ranges)
@@ -86,6 +87,46 @@ fn check_lost(report: &mut Report, reports: &Reports<'_>) {
         brief,
         finding(Cause::RecordsLost, &text, ids),
     );
+}
+
+/// Reports the recorded losses. Every broker knows those of the whole cluster.
+fn check_recorded(report: &mut Report, reports: &Reports<'_>) {
+    let all = reports.iter().flat_map(|(_, it)| &it.losses);
+    let omitted = reports
+        .iter()
+        .map(|(_, it)| it.omitted_losses)
+        .max()
+        .filter(|it| *it > 0);
+    let newest = all.clone().map(|it| it.loss.time).max();
+    if newest.is_none() && omitted.is_none() {
+        return;
+    }
+    let mut losses = Vec::from_iter(all.clone().map(|it| (&*it.topic, &it.loss)));
+    losses.sort();
+    // Several replicas may have recorded the same loss at once.
+    losses.dedup_by_key(|(_, it)| (it.id, it.offsets(), it.epoch));
+    let named = losses
+        .iter()
+        .map(|(topic, it)| format!("{}-{} has lost {it}", Escaped(topic), it.id.1.0));
+    let sentences = [
+        newest.map(|_| format!("Partition {}.", listed(named))),
+        omitted.map(|it| format!("The brokers leave {} unnamed: this user may not describe the topics, or there are too many.", counted(it, "lost range"))),
+        all.clone().any(|it| !it.is_stored).then(|| "The controller has not stored all of these losses, so a broker's restart may forget some.".to_owned()),
+        losses.iter().any(|(_, it)| !it.is_hole()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
+        Some("Restore what you need first: once a loss is acknowledged, consumers skip it. See docs/operate/disks.md#lost-records.".to_owned()),
+    ];
+    let text = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+    let mut finding = Finding::new(Cause::RecordsLost, text);
+    if let Some(time) = newest {
+        finding = finding
+            .step("List all losses", "health --output json", &[])
+            .step(
+                "Give the records up",
+                "health --acknowledge-losses {}",
+                &[&utc(time.0)],
+            );
+    }
+    report.add(Status::Degraded, "records were lost".to_owned(), finding);
 }
 
 fn check_damaged(report: &mut Report, reports: &Reports<'_>) {
@@ -108,6 +149,7 @@ fn check_damaged(report: &mut Report, reports: &Reports<'_>) {
     );
 }
 
+/// Adds a notice about the files. The loss itself has a record.
 fn check_set_aside(report: &mut Report, reports: &Reports<'_>) {
     let ids = brokers(reports, |it| it.totals().set_aside_files > 0);
     if ids.is_empty() {
@@ -130,7 +172,7 @@ fn check_set_aside(report: &mut Report, reports: &Reports<'_>) {
         named("broker", &ids)
     );
     report.add(
-        Status::Degraded,
+        Status::Healthy,
         brief,
         finding(Cause::RecordsSetAside, &text, ids),
     );

@@ -1,6 +1,7 @@
 //! The verdict on damaged and set-aside records.
 
-use ottla_types::{Offset, PartitionIndex};
+use ottla_protocol::scrub_report::OpenLoss;
+use ottla_types::{Offset, PartitionIndex, loss::Loss};
 
 use super::*;
 use crate::admin::scrub::{DamagedRange, ScrubReport, SetAsideRecords};
@@ -89,10 +90,36 @@ fn lost_offsets_of_hidden_topics_count() {
 }
 
 #[test]
-fn damage_under_repair_and_set_aside_records_are_warnings() {
+fn a_recorded_loss_is_named_once_and_counts_for_a_hidden_topic() {
+    let (mut seen, headline) = (scanned(), "Degraded: records were lost.");
+    for id in 1..=3 {
+        let key = format!("ottla.loss.MkU3OEVBNTcwNTJENDM2Qg.0.10.20.3.election.{id}000.open");
+        let loss = Loss::parse(&key).unwrap();
+        report(&mut seen, id).losses = vec![OpenLoss {
+            topic: "t".into(),
+            loss,
+            is_stored: true,
+        }];
+    }
+    let text = seen.expect(headline, &[Cause::RecordsLost]);
+    assert_eq!(text.matches("t-0 has lost offsets 10 to 19").count(), 1);
+    assert_contains(&text, "--acknowledge-losses 1970-01-01T00:00:03Z");
+    for id in 1..=3 {
+        let report = report(&mut seen, id);
+        report.retain_topics(|_| false);
+        *report = ScrubReport::decode(&report.encode()).unwrap();
+    }
+    assert_contains(
+        &seen.expect(headline, &[Cause::RecordsLost]),
+        "1 lost range unnamed",
+    );
+}
+
+#[test]
+fn damage_under_repair_is_a_warning_and_set_aside_records_are_a_notice() {
     let mut seen = scanned();
     report(&mut seen, 3).set_aside = vec![SetAsideRecords::new("t".into(), PartitionIndex(1), 2)];
-    let headline = "Degraded: committed records were set aside on broker 3.";
+    let headline = "Healthy.";
     let text = seen.expect(headline, &[Cause::RecordsSetAside]);
     assert_contains(&text, "2 files of t-1 on broker 3.");
     report(&mut seen, 2).damaged.push(range(10, 19, false));

@@ -1,0 +1,112 @@
+//! Withdraws the recorded holes whose records are back, as after a temporary read error or a restored file.
+
+use std::{collections::BTreeMap, ops::Range};
+
+use ottla_records::any_batches;
+use ottla_storage::{Log, StorageError};
+use ottla_types::{Mono, Offset, loss::Loss};
+use tracing::{debug, info};
+
+use crate::{
+    partitions::{HostedPartitions, Output, Partition, output::DiskTask, scrub::without},
+    support::with_causes,
+};
+
+const READ_BYTES: usize = 1 << 20;
+
+impl HostedPartitions {
+    /// Has each leader read the lost offsets at which it knows no damage, unless it has read the same ones before.
+    pub(super) fn search_returned(&self, out: &mut Vec<Output>) {
+        let ids = self.losses.0.lock().partitions();
+        let hosted = ids.into_iter().filter_map(|id| self.in_service(id));
+        let mut found = Vec::new();
+        for partition in hosted.filter(|it| it.is_led() && it.log().suspect_segment().is_none()) {
+            for loss in self
+                .recorded_holes(&partition)
+                .into_iter()
+                .filter(Loss::is_open)
+            {
+                found.push((undamaged(&partition, &loss), loss, partition.clone()));
+            }
+        }
+        let mut state = self.losses.0.lock();
+        let before: BTreeMap<_, _> = std::mem::take(&mut state.searched);
+        for (ranges, loss, partition) in found {
+            let is_new = !ranges.is_empty() && before.get(&loss) != Some(&ranges);
+            state.searched.insert(loss.clone(), ranges);
+            if is_new {
+                out.push(DiskTask::background(
+                    &partition,
+                    move |hosted, partition, now, out| {
+                        if let Err(error) = hosted.withdraw(now.mono, partition, &loss, out) {
+                            debug!(
+                                "Cannot look for the lost records of {} yet: {}",
+                                partition.name(),
+                                with_causes(&error)
+                            );
+                            hosted.losses.0.lock().searched.remove(&loss);
+                        }
+                        hosted.check_suspects(now.mono, partition, out);
+                    },
+                ));
+            }
+        }
+    }
+
+    /// Replaces a record by those for its offsets that are still lost. Waits for the disk.
+    fn withdraw(
+        &self,
+        now: Mono,
+        partition: &Partition,
+        loss: &Loss,
+        out: &mut Vec<Output>,
+    ) -> Result<(), StorageError> {
+        let mut returned = Vec::new();
+        for range in undamaged(partition, loss) {
+            returned.extend(readable(&partition.log(), &range)?);
+        }
+        let mut state = self.losses.0.lock();
+        if !returned.is_empty() && state.of(loss.id).contains(loss) {
+            let rest = without(&[loss.offsets()], &returned);
+            let part = if rest.is_empty() { "all" } else { "some" };
+            info!(
+                "{} can read {part} of its lost {loss} again.",
+                partition.name()
+            );
+            state.remove(loss);
+            for offsets in rest {
+                state.add(
+                    now,
+                    Loss::new(loss.id, offsets, loss.epoch, &loss.cause, loss.time),
+                );
+            }
+            state.advance(now, out);
+        }
+        Ok(())
+    }
+}
+
+/// The offsets of `loss` that are in the local log, and in none of its known holes.
+fn undamaged(partition: &Partition, loss: &Loss) -> Vec<Range<Offset>> {
+    let log = partition.log();
+    let local = loss.start.max(log.local_start_offset())..loss.end.min(log.log_end_offset());
+    let holes = log.damaged_segments().into_iter().flat_map(|it| it.holes);
+    without(&[local], &Vec::from_iter(holes))
+}
+
+/// The intact parts of `range`. A mere gap has none, since it may stand for records that were given up.
+fn readable(log: &Log, range: &Range<Offset>) -> Result<Vec<Range<Offset>>, StorageError> {
+    let (mut parts, mut has_batch, mut next) = (Vec::new(), false, range.start);
+    while next < range.end {
+        let patch = log.read_intact(next, READ_BYTES)?;
+        if patch.offsets.end <= next {
+            break;
+        }
+        let mut batches = any_batches(&patch.records).map_while(Result::ok);
+        has_batch |= batches.any(|it| range.contains(&it.header().last_offset()));
+        next = patch.offsets.end;
+        parts.push(patch.offsets.start..next.min(range.end));
+    }
+    parts.retain(|it| has_batch && !it.is_empty());
+    Ok(parts)
+}
