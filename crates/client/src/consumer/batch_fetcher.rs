@@ -1,5 +1,7 @@
 //! Single Fetch requests, for callers that track positions themselves.
 
+mod sequence;
+
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_protocol::{
@@ -70,7 +72,7 @@ pub struct FetchOutcome {
 }
 
 /// Fetches batches from brokers that the caller chooses. It keeps no positions, and repeats no
-/// request. Clones share their connections.
+/// failed request. Clones share their connections.
 #[derive(Clone, Debug)]
 pub struct BatchFetcher {
     pub(crate) cluster: Arc<Cluster>,
@@ -131,6 +133,10 @@ impl BatchFetcher {
     /// Fetches up to `max_bytes` from `broker`, or the first batch if that is larger. Topic ids and
     /// leader epochs are taken from `metadata`. Returns a result for each of `wanted`, in order.
     ///
+    /// No checksum covers the base offset of a batch, so batches are compared with their neighbours. At a gap in the
+    /// offsets, that can take further requests. A result ends before a batch whose offsets are damaged, or is
+    /// [`ClientError::Records`].
+    ///
     /// # Errors
     /// The errors of [`Connection::call`](crate::Connection::call), and an error of the whole response.
     pub async fn fetch(
@@ -144,7 +150,26 @@ impl BatchFetcher {
             fetch_max_bytes: max_bytes.min(self.config.fetch_max_bytes),
             ..self.config.clone()
         };
-        let reply = request(&self.cluster, metadata, &config, broker, wanted).await?;
+        let outcomes = self
+            .fetch_unchecked(metadata, &config, broker, wanted)
+            .await?;
+        let source = sequence::Source {
+            fetcher: self,
+            metadata,
+            config: &config,
+            broker,
+        };
+        Ok(source.check_all(wanted, outcomes).await)
+    }
+
+    async fn fetch_unchecked(
+        &self,
+        metadata: &ClusterMetadata,
+        config: &ConsumerConfig,
+        broker: i32,
+        wanted: &[FetchPosition],
+    ) -> Result<Vec<Result<FetchOutcome, ClientError>>, ClientError> {
+        let reply = request(&self.cluster, metadata, config, broker, wanted).await?;
         let response = reply.decode(FetchResponse::decode)?;
         ClientError::check(response.error_code, None)?;
         let mut answers = BTreeMap::new();

@@ -55,6 +55,8 @@ pub(crate) struct Partition {
     pub(crate) epoch: i32,
     /// The leader epoch and the value of each record.
     pub(crate) log: Vec<(i32, String)>,
+    /// Encoded batches by the base offset of their segment, and their end. If there are any, they are served in place of `log`.
+    pub(crate) segments: (BTreeMap<i64, Vec<Vec<u8>>>, i64),
     /// The next sequence number of each producer id.
     pub(crate) sequences: BTreeMap<i64, i32>,
 }
@@ -294,6 +296,24 @@ impl Partition {
         self.log.extend(records);
     }
 
+    /// The batches of one segment, from the first that claims to reach the offset.
+    fn read_segment(&self, asked: &FetchPartition<'_>) -> Option<Vec<u8>> {
+        let (segments, offset) = (&self.segments.0, asked.fetch_offset);
+        let (first, _) = segments.range(..=offset).next_back()?;
+        let reaches = |it: &Vec<u8>| BatchView::parse(it).unwrap().0.last_offset().0 >= offset;
+        let found = segments.range(first..).find_map(|(_, batches)| {
+            let rest = &batches[batches.iter().position(reaches)?..];
+            let mut bytes = rest.concat();
+            bytes.truncate(
+                rest[0]
+                    .len()
+                    .max(asked.partition_max_bytes.try_into().unwrap()),
+            );
+            Some(bytes)
+        });
+        Some(found.unwrap_or_default())
+    }
+
     pub(crate) fn elect(&mut self, leader: i32) {
         self.leader = leader;
         self.epoch += 1;
@@ -511,6 +531,11 @@ impl State {
             && (epoch < asked.last_fetched_epoch || end < asked.fetch_offset)
         {
             (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) = (epoch, end);
+            return Ok(());
+        }
+        if let Some(bytes) = partition.read_segment(asked) {
+            data.high_watermark = partition.segments.1;
+            data.records = Some(Records::View(&bytes).into_owned());
             return Ok(());
         }
         let from = usize::try_from(asked.fetch_offset).unwrap();

@@ -6,6 +6,7 @@ use ottla_client::{
     Admin, ClientConfig, ClusterMetadata, ConsumerConfig, ErrorCode, OffsetSpec, Uuid,
     relay::{BatchFetcher, Context as _, Endpoint, PartitionReader},
 };
+use ottla_records::{BatchBuilder, Offset, RecordDraft};
 
 use crate::{TOPIC, consuming::partition, model::Model};
 
@@ -78,4 +79,70 @@ async fn partitions_of_one_leader_share_a_request_and_fail_separately() {
         [Ok(true), Ok(false), Err(ErrorCode::OFFSET_OUT_OF_RANGE)]
     );
     assert_eq!(model.with(|it| it.fetches), 2);
+}
+
+/// A batch of two records.
+fn pair(base: i64) -> Vec<u8> {
+    let (mut builder, value) = (
+        BatchBuilder::new().base_offset(Offset(base)),
+        base.to_be_bytes(),
+    );
+    for _ in 0..2 {
+        builder.append(&RecordDraft {
+            value: Some(&value),
+            ..RecordDraft::default()
+        });
+    }
+    builder.build().unwrap()
+}
+
+/// Reads a log that ends at offset 14 and has its second segment at 8, and adds its batches to `copy` until a read fails.
+async fn copy_log(
+    model: &Model,
+    reader: PartitionReader<'_>,
+    log: &[Vec<u8>],
+    (copy, offset): &mut (Vec<Vec<u8>>, i64),
+) {
+    let (old, new) = log.split_at(log.len().div_ceil(2));
+    model.with(|it| it.first().segments = ([(0, old.to_vec()), (8, new.to_vec())].into(), 14));
+    while let Ok((read, next)) = reader.read(*offset).await {
+        copy.extend(read.batches().map(|it| it.unwrap().0.bytes().to_vec()));
+        *offset = next;
+    }
+}
+
+#[tokio::test]
+async fn a_copy_crosses_gaps_but_keeps_no_damaged_base_offset() {
+    let (model, client) = Model::start(&[1]);
+    let (intact, name) = ([0, 2, 4, 6, 8, 10, 12].map(pair), partition(0));
+    let size = i32::try_from(intact[0].len()).unwrap();
+    for max_partition_fetch_bytes in [1, size * 2, size * 3 - 1, 1 << 20] {
+        let config = ConsumerConfig {
+            fetch_max_wait: std::time::Duration::ZERO,
+            max_partition_fetch_bytes,
+            ..ConsumerConfig::default()
+        };
+        let fetcher = BatchFetcher::new(client.clone(), config);
+        let metadata = fetcher.metadata(&[TOPIC.into()]).await.unwrap();
+        let reader = PartitionReader::new(&fetcher, &metadata, &name, None).unwrap();
+        let (compacted, mut copy) = ([1, 5, 9, 12].map(pair), (Vec::new(), 0));
+        copy_log(&model, reader, &compacted, &mut copy).await;
+        assert_eq!(copy.0, compacted);
+        for (index, base) in (0_i64..14).step_by(2).enumerate() {
+            for wrong in [-100, -4, -2, -1, 1, 2, 3, 4, 256, 1 << 62].map(|it| base + it) {
+                // No fetch returns a first batch that ends before its segment.
+                if base % 8 == 0 && wrong + 2 <= base {
+                    continue;
+                }
+                let (mut damaged, mut copy) = (intact.clone(), (Vec::new(), 0));
+                damaged[index][..8].copy_from_slice(&wrong.to_be_bytes());
+                copy_log(&model, reader, &damaged, &mut copy).await;
+                copy_log(&model, reader, &intact, &mut copy).await;
+                assert!(
+                    copy.0 == intact,
+                    "{base} as {wrong}, {max_partition_fetch_bytes} bytes"
+                );
+            }
+        }
+    }
 }

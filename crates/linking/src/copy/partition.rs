@@ -228,8 +228,13 @@ impl Partition {
             .is_some_and(|it| std::mem::replace(&mut self.connection, it.clone()).ptr_eq(it));
         let outcome = match answer {
             Answer::Failed(error) => {
-                // A source that was restored from older files may return with the same epochs.
-                self.is_checked = at.end == 0;
+                // A new check would succeed between the failures at a damaged batch, and hide them from the report.
+                let is_damage = matches!(error, ClientError::Records(_))
+                    || error.code() == Some(ErrorCode::CORRUPT_MESSAGE);
+                if !is_damage || !is_same_connection {
+                    // A source that was restored from older files may return with the same epochs.
+                    self.is_checked = at.end == 0;
+                }
                 return Err(source_error(error));
             }
             _ if self.is_checked && at.end > 0 && !is_same_connection => {
