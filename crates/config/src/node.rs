@@ -11,6 +11,7 @@ pub(crate) mod rules;
 pub(crate) mod sasl;
 mod scrub;
 pub(crate) mod sections;
+pub(crate) mod threads;
 pub(crate) mod tiering;
 pub(crate) mod tls;
 pub(crate) mod topic_policy;

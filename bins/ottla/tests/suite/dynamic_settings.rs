@@ -276,6 +276,19 @@ fn a_controller_checks_what_it_can_know() {
                 "16",
                 ErrorCode::INVALID_REQUEST,
             ),
+            (
+                BROKERS,
+                "num.replica.fetchers",
+                "65",
+                ErrorCode::INVALID_REQUEST,
+            ),
+            (BROKERS, "log.retention.bytes", "5", ErrorCode::NONE),
+            (
+                BROKER,
+                "log.local.retention.bytes",
+                "6",
+                ErrorCode::INVALID_REQUEST,
+            ),
             (BROKER, "log.retention.ms", "0", ErrorCode::INVALID_REQUEST),
             (BROKER, "cordoned.log.dirs", &own, ErrorCode::INVALID_CONFIG),
         ] {

@@ -8,7 +8,10 @@ use std::fmt;
 use super::validate::group_bound;
 use crate::{
     error::ConfigError,
-    node::{broker::BrokerConfig, protection::check_dynamic, values::number},
+    node::{
+        broker::BrokerConfig, protection::check_dynamic, threads::check_thread_limit,
+        values::number,
+    },
     schema::table::{base_name, find},
     terms::{ConfigMap, Scope},
     topic::{CleanupPolicy, Resolved, TopicConfig, inherited},
@@ -226,6 +229,7 @@ pub fn entries_to_validate(
         entries.retain(|key, text| {
             current.get(key) != Some(&*text)
                 || check_dynamic(&[(key.clone(), text.clone())].into()).is_ok()
+                    && check_thread_limit(key, text).is_ok()
         });
     }
     entries

@@ -6,7 +6,13 @@ use super::{
 };
 use crate::{
     error::{ConfigError, ListenerError, Reason, ThreadBound},
-    node::{broker::BrokerConfig, listeners::split_endpoint, protection, rules, values::number},
+    node::{
+        broker::BrokerConfig,
+        listeners::split_endpoint,
+        protection, rules,
+        threads::{THREADS, check_thread_limit, thread_limit},
+        values::number,
+    },
     schema::{
         key::{Key, UpdateMode},
         table::{base_name, find, keys},
@@ -298,6 +304,7 @@ fn check_values(
     for (name, text) in configs {
         if let Some(key) = find(Scope::Broker, base_name(name)) {
             key.parse(text)?;
+            check_thread_limit(name, text)?;
         }
     }
     let is_own =
@@ -327,7 +334,14 @@ fn check_on_node(
     }?;
     // The same keys are skipped as in `next`, so that only the change makes a difference.
     let current = node.with_dynamic_unchecked(&shared, &without_listeners(&own))?;
-    check_threads(&current, &next)?;
+    // A number of threads can always be deleted, and one beyond its limit can be replaced in one step.
+    let is_excessive = |key| node.value(key).and_then(number) > Some(thread_limit(key).into());
+    let keys = THREADS.iter().copied();
+    check_threads(
+        &current,
+        &next,
+        keys.filter(|key| configs.contains_key(*key) && !is_excessive(*key)),
+    )?;
     check_default_retention(&current, &next)
 }
 
@@ -379,8 +393,12 @@ fn check_listeners(configs: &ConfigMap) -> Result<(), ListenerError> {
 }
 
 /// A number of threads changes by a factor of two at most.
-fn check_threads(node: &BrokerConfig, next: &BrokerConfig) -> Result<(), ConfigError> {
-    for key in THREADS {
+fn check_threads(
+    node: &BrokerConfig,
+    next: &BrokerConfig,
+    keys: impl Iterator<Item = &'static str>,
+) -> Result<(), ConfigError> {
+    for key in keys {
         let (Some(Value::Int(current)), Some(&Value::Int(value))) =
             (node.value(key), next.value(key))
         else {
@@ -443,19 +461,6 @@ const PER_LISTENER: &[&str] = &[
     "ssl.truststore.location",
     "ssl.truststore.password",
     "ssl.truststore.type",
-];
-
-const THREADS: &[&str] = &[
-    "background.threads",
-    "log.cleaner.threads",
-    "num.io.threads",
-    "num.network.threads",
-    "num.recovery.threads.per.data.dir",
-    "num.replica.fetchers",
-    "remote.log.manager.copier.thread.pool.size",
-    "remote.log.manager.expiration.thread.pool.size",
-    "remote.log.manager.follower.thread.pool.size",
-    "remote.log.reader.threads",
 ];
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use ottla_types::BrokerId;
 
 use super::{
     directories::is_same_dir,
+    threads::{MAX_THREADS, threads},
     values::{Values, number},
 };
 use crate::{
@@ -15,6 +16,7 @@ use crate::{
 /// reading, how.
 macro_rules! sections {
     (@read $values:ident, $key:literal) => { $values.get($key) };
+    (@read $values:ident, $key:literal threads) => { threads($values, $key) };
     (@read $values:ident, $key:literal $function:ident) => { $function($values) };
     ($($(#[$doc:meta])* $section:ident {
         $($field:ident: $type:ty = $key:literal $(via $function:ident)?,)*
@@ -162,13 +164,13 @@ sections! {
         flush_offset_checkpoint_interval_ms: i32 = "log.flush.offset.checkpoint.interval.ms",
         flush_start_offset_checkpoint_interval_ms: i32 = "log.flush.start.offset.checkpoint.interval.ms",
         dir_failure_timeout_ms: i64 = "log.dir.failure.timeout.ms",
-        recovery_threads: i32 = "num.recovery.threads.per.data.dir",
+        recovery_threads: i32 = "num.recovery.threads.per.data.dir" via threads,
         move_threads: i32 = "num.replica.alter.log.dirs.threads" via move_threads,
         move_max_bytes_per_second: i64 = "replica.alter.log.dirs.io.max.bytes.per.second" via move_rate,
         decompressed_max_bytes: i32 = "ottla.batch.decompressed.max.bytes",
         journal_bytes: i64 = "ottla.journal.bytes",
         cleaner_enable: bool = "log.cleaner.enable",
-        cleaner_threads: i32 = "log.cleaner.threads",
+        cleaner_threads: i32 = "log.cleaner.threads" via threads,
         cleaner_backoff_ms: i64 = "log.cleaner.backoff.ms",
         cleaner_dedupe_buffer_bytes: i64 = "log.cleaner.dedupe.buffer.size",
         cleaner_io_buffer_bytes: i32 = "log.cleaner.io.buffer.size",
@@ -184,7 +186,7 @@ sections! {
         fetch_min_bytes: i32 = "replica.fetch.min.bytes",
         fetch_wait_max_ms: i32 = "replica.fetch.wait.max.ms",
         fetch_backoff_ms: i32 = "replica.fetch.backoff.ms",
-        fetchers: i32 = "num.replica.fetchers",
+        fetchers: i32 = "num.replica.fetchers" via threads,
         socket_timeout_ms: i32 = "replica.socket.timeout.ms",
         socket_receive_buffer_bytes: i32 = "replica.socket.receive.buffer.bytes",
         high_watermark_checkpoint_interval_ms: i64 = "replica.high.watermark.checkpoint.interval.ms",
@@ -322,7 +324,9 @@ fn nearest_replica(values: &Values) -> bool {
 /// The number of threads that move replicas between log directories; by default one for each directory.
 fn move_threads(values: &Values) -> i32 {
     let threads: Option<i32> = values.get("num.replica.alter.log.dirs.threads");
-    threads.unwrap_or_else(|| i32::try_from(log_dirs(values).len()).unwrap_or(i32::MAX))
+    threads
+        .unwrap_or_else(|| i32::try_from(log_dirs(values).len()).unwrap_or(i32::MAX))
+        .min(MAX_THREADS)
 }
 
 fn move_rate(values: &Values) -> i64 {

@@ -142,6 +142,10 @@ fn count(values: &Values, key: &str) -> usize {
     usize::try_from(unsigned(values, key)).unwrap_or(usize::MAX)
 }
 
+fn pool_size(values: &Values, key: &str) -> usize {
+    usize::try_from(super::threads::threads(values, key)).unwrap_or(1)
+}
+
 fn url(values: &Values) -> Option<String> {
     let url: Option<String> = values.get(URL);
     url.filter(|it| !it.is_empty())
@@ -170,10 +174,10 @@ impl TieringConfig {
             retry_backoff: millis("remote.log.manager.task.retry.backoff.ms"),
             retry_backoff_max: millis("remote.log.manager.task.retry.backoff.max.ms"),
             retry_jitter: values.get("remote.log.manager.task.retry.jitter"),
-            max_copies: count(values, "remote.log.manager.copier.thread.pool.size"),
-            max_deletions: count(values, "remote.log.manager.expiration.thread.pool.size"),
-            max_follower_tasks: count(values, "remote.log.manager.follower.thread.pool.size"),
-            max_reads: count(values, "remote.log.reader.threads"),
+            max_copies: pool_size(values, "remote.log.manager.copier.thread.pool.size"),
+            max_deletions: pool_size(values, "remote.log.manager.expiration.thread.pool.size"),
+            max_follower_tasks: pool_size(values, "remote.log.manager.follower.thread.pool.size"),
+            max_reads: pool_size(values, "remote.log.reader.threads"),
             max_pending_reads: count(values, "remote.log.reader.max.pending.tasks"),
             copy_quota: RemoteQuota::of(values, "copy"),
             fetch_quota: RemoteQuota::of(values, "fetch"),

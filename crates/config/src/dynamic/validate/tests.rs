@@ -319,8 +319,37 @@ fn the_bounds_of_threads_apply_to_the_value_in_effect() {
     // The broker's own value hides the default.
     assert_eq!(validate_dynamic_broker(&node, false, &threads("4")), Ok(()));
     assert_eq!(validate_dynamic_broker(&node, true, &threads("16")), Ok(()));
-    let (deleted, _) = refusal(validate_dynamic_broker(&node, true, &map(&[])));
-    assert!(deleted.contains("half the current value 32"), "{deleted}");
+    let (lowered, _) = refusal(validate_dynamic_broker(&node, true, &threads("8")));
+    assert!(lowered.contains("half the current value 32"), "{lowered}");
+    assert_eq!(validate_dynamic_broker(&node, true, &map(&[])), Ok(()));
+}
+
+#[test]
+fn a_stored_excess_of_threads_is_capped_and_blocks_no_change() {
+    let mut stored = ConfigMap::new();
+    for key in THREADS {
+        let excess = map(&[(key, "1000000")]);
+        assert!(
+            validate_dynamic_values(&node(&[]), false, &excess).is_err(),
+            "{key}"
+        );
+        stored.extend(excess);
+    }
+    let (node, _) = node(&[]).with_dynamic_lenient(&stored, &map(&[]));
+    assert_eq!(
+        (
+            node.replication.fetchers,
+            node.logs.recovery_threads,
+            node.tiering().max_reads
+        ),
+        (64, 1024, 1024)
+    );
+    let mut changed = stored.clone();
+    changed.extend(map(&[("num.replica.fetchers", "8")]));
+    for next in [changed, map(&[])] {
+        let entries = entries_to_validate(&node, Scope::Broker, &stored, &next);
+        assert_eq!(validate_dynamic_broker(&node, false, &entries), Ok(()));
+    }
 }
 
 #[test]

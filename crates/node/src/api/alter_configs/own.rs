@@ -61,14 +61,50 @@ fn check(
     };
     if call.is_controller_listener() && !call.is_forwarded() {
         check_no_new_cordon(current, &next)?;
+        let inherited =
+            (!resource.name.is_empty()).then(|| stored_config(&image, resource.kind, ""));
+        check_local_retention(inherited, current, &next)?;
     }
+    // A forwarded request was checked by the broker that received it.
+    let is_first_broker = node.config().identity.roles.broker && !call.is_forwarded();
     if resource.name.parse() == Ok(node.node_id().0) {
         node.check_own_config(current, &next, named)
-    } else if resource.name.is_empty() && !call.is_controller_listener() {
+    } else if resource.name.is_empty() && is_first_broker {
         node.check_default_config(current, &next)
     } else {
         Ok(())
     }
+}
+
+/// A change must not leave the local retention above the total one. A controller knows both only if they are dynamic.
+fn check_local_retention(
+    inherited: Option<&ConfigMap>,
+    current: &ConfigMap,
+    next: &ConfigMap,
+) -> Result<(), Refusal> {
+    for keys @ [local_key, total_key] in [
+        ["log.local.retention.ms", "log.retention.ms"],
+        ["log.local.retention.bytes", "log.retention.bytes"],
+    ] {
+        let limits = |own: &ConfigMap| {
+            keys.map(|key| {
+                own.get(key)
+                    .or_else(|| inherited?.get(key))?
+                    .trim()
+                    .parse::<i64>()
+                    .ok()
+            })
+        };
+        if let [Some(local), Some(total @ 0..)] = limits(next)
+            && (local == -1 || local > total)
+            && limits(next) != limits(current)
+        {
+            let message =
+                format!("{local_key}={local} must not keep more than {total_key}={total}.");
+            return Err(Refusal::new(ErrorCode::INVALID_REQUEST, message));
+        }
+    }
+    Ok(())
 }
 
 /// A controller does not know the paths of a broker, so a request that no broker has checked can only remove cordons.
