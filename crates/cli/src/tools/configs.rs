@@ -1,6 +1,7 @@
 //! `kafka-configs`: describes and changes the settings of topics, brokers and groups, client quotas, and
 //! SCRAM credentials.
 
+mod absent;
 mod changes;
 mod clients;
 mod entities;
@@ -13,7 +14,7 @@ use ottla_client::Admin;
 
 use crate::{
     args::{options::Parsed, syntax::Syntax},
-    io::{Io, Sink, lossy},
+    io::{Io, lossy},
     java::exception::Exception,
     print::{output::Format, report},
     shared::{connect, runtime},
@@ -49,11 +50,14 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     let admin = connect::admin_of(parsed, &io.err)?;
     if parsed.has("alter") {
         format.require_text("--describe")?;
-        return alter(&admin, &entities, parsed, &io.out).await;
+        return alter(&admin, &entities, parsed, io).await;
     }
     match entities.first_type().resource_kind() {
         Some(kind) => {
             let (name, all) = (entities.names.first(), parsed.has("all"));
+            if let Some(name) = name {
+                absent::check_describable(&admin, kind, name, all, &io.err).await?;
+            }
             let query = resources::Query {
                 entity_type: entities.first_type(),
                 kind,
@@ -70,13 +74,16 @@ async fn alter(
     admin: &Admin,
     entities: &Entities,
     parsed: &Parsed,
-    out: &Sink,
+    io: &Io,
 ) -> Result<(), Exception> {
-    let name = entities.first_name()?;
+    let (name, out) = (entities.first_name()?, &io.out);
     let entity_type = entities.first_type();
     let changes = Changes::of(parsed, entity_type)?;
     match entity_type.resource_kind() {
-        Some(kind) => resources::alter(admin, kind, name, &changes).await?,
+        Some(kind) => {
+            absent::announce_wait(admin, kind, name, &io.err).await?;
+            resources::alter(admin, kind, name, &changes).await?;
+        }
         None => clients::alter(admin, entities, &changes).await?,
     }
     if name.is_empty() {
