@@ -1,4 +1,4 @@
-//! The background services of a broker: automatic balancing, the backup, and the links to other clusters.
+//! The background services of a broker: automatic balancing, the backup, links, and the check of the controllers' disks.
 //!
 //! Each is a client of the cluster with the node's credentials. It runs on a [`ServiceThread`], needs no HTTP port, and is
 //! idle until the node serves clients.
@@ -6,6 +6,7 @@
 #[cfg(feature = "backup")]
 mod backup;
 mod balancer;
+mod controller_disks;
 #[cfg(feature = "linking")]
 mod linking;
 
@@ -34,6 +35,10 @@ impl Services {
         let balancer = balancer::start(shared, &dispatch.failed);
         let balancer = balancer.map_err(StartError::system("start the balancer"))?;
         services.others.push(balancer);
+        let disks = controller_disks::start(shared, dispatch);
+        services
+            .others
+            .push(disks.map_err(StartError::system("start the check of the controllers"))?);
         #[cfg(feature = "backup")]
         services.others.extend(backup::start(shared)?);
         #[cfg(feature = "linking")]

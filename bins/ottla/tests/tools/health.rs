@@ -2,12 +2,13 @@
 
 use std::{fs, net::TcpListener};
 
+use ottla_client::{Admin, ClientConfig, TopicPartition, admin::groups::CommittedOffset};
 use ottla_test_wait as wait;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::{
-    replicas::{create, tool},
+    replicas::{block_on, create, tool},
     server::{cluster::Cluster, tool::run},
 };
 
@@ -214,4 +215,76 @@ fn the_probe_neither_blocks_a_drain_nor_undoes_it() {
             .ends_with("1 of 1 broker"),
         "{after:#}"
     );
+}
+
+#[test]
+fn a_group_offset_beyond_the_log_end_is_reported_until_its_reset() {
+    let cluster = Cluster::up_with("--nodes 1", "offsets.topic.num.partitions=1");
+    create(&cluster, "t", &[&[1], &[1]]);
+    block_on(async {
+        let admin = Admin::new(ClientConfig::new(cluster.bootstrap()).unwrap());
+        let offsets = [0, 1].map(|it| {
+            (
+                TopicPartition::new("t", it),
+                CommittedOffset::new(it.into()),
+            )
+        });
+        admin
+            .alter_group_offsets("g", &offsets.into())
+            .await
+            .unwrap();
+    });
+    let (_, found) = verdict(
+        cluster.bootstrap(),
+        "",
+        "Degraded: 1 group offset lies beyond the log end.",
+    );
+    let command = found["findings"][0]["steps"][0]["command"]
+        .as_str()
+        .unwrap();
+    cluster
+        .run(
+            &command
+                .replace("ottla ", "")
+                .replace("--dry-run", "--execute"),
+        )
+        .ok();
+    verdict(cluster.bootstrap(), "", "Healthy.");
+}
+
+#[test]
+fn configs_says_why_a_broker_cannot_be_asked() {
+    crate::server::separate::run(|| {
+        let cluster = Cluster::start(2);
+        let controller = crate::server::separate::controller().unwrap();
+        let ran = run(
+            &controller,
+            "configs --bootstrap-controller {B} --describe --broker 2",
+        );
+        assert!(
+            ran.code == Some(1) && ran.err.contains("not a controller"),
+            "{ran:?}"
+        );
+        cluster.control("kill 2");
+        verdict(cluster.bootstrap(), "", "Degraded: broker 2 is down.");
+        fs::write(
+            cluster.directory().join("quick"),
+            "default.api.timeout.ms=1000\nrequest.timeout.ms=1000",
+        )
+        .unwrap();
+        for action in [
+            "--describe",
+            "--alter --add-config num.io.threads=9 --command-config quick",
+        ] {
+            wait::retry(|| {
+                let ran = cluster.run(&format!(
+                    "configs --broker 2 {action} --bootstrap-server {}",
+                    cluster.bootstrap()
+                ));
+                let is_explained =
+                    ran.code == Some(1) && ran.err.contains("Broker 2 is stopped or fenced");
+                is_explained.then_some(()).ok_or(ran.err)
+            });
+        }
+    });
 }

@@ -1,4 +1,4 @@
-//! The Kafka clients with which the exporter, the console and the services connect to this node.
+//! The Kafka clients with which the exporter, the console and the services connect to this node or to controllers.
 
 use std::sync::Arc;
 
@@ -54,6 +54,19 @@ pub(crate) fn of_node(shared: &Shared) -> Result<Connector, String> {
     })
 }
 
+/// A client of the controllers' `listener`, with the node's key and login.
+pub(crate) fn for_controllers(
+    shared: &Shared,
+    listener: &str,
+    address: (&str, u16),
+) -> Result<Connector, String> {
+    let connector = connector_to(shared, listener, address, |_, _| ())?;
+    Ok(match &shared.parts.sasl.to_controllers {
+        Some(login) => connector.with_sasl(login.client()),
+        None => connector,
+    })
+}
+
 /// A client of `listener` without a key or a login (A1).
 pub(super) fn anonymous(shared: &Shared, listener: &str) -> Result<Connector, String> {
     connector(shared, listener, |settings, context| {
@@ -78,13 +91,20 @@ fn connector(
         .and_then(|it| it.listener(listener));
     let endpoint = endpoint
         .ok_or_else(|| format!("The broker does not advertise the listener {listener}."))?;
+    let connector = connector_to(shared, listener, (&endpoint.host, endpoint.port), adjust)?;
+    let own = OwnAddress::new(&node, listener);
+    Ok(connector.with_resolver(move |host, port| own.resolve(host, port)))
+}
+
+fn connector_to(
+    shared: &Shared,
+    listener: &str,
+    (host, port): (&str, u16),
+    adjust: impl FnOnce(&mut Settings, &Context),
+) -> Result<Connector, String> {
+    let node = shared.node().ok_or("The node is not running.")?;
     let create = || -> Result<_, Box<dyn std::error::Error>> {
-        let connector = Connector::from(ClientConfig::new(&format!(
-            "[{}]:{}",
-            endpoint.host, endpoint.port
-        ))?);
-        let own = OwnAddress::new(&node, listener);
-        let connector = connector.with_resolver(move |host, port| own.resolve(host, port));
+        let connector = Connector::from(ClientConfig::new(&format!("[{host}]:{port}"))?);
         let Some(context) = shared.parts.tls.client(listener) else {
             return Ok(connector);
         };

@@ -9,7 +9,7 @@ use ottla_metrics::{
 };
 use ottla_node::Node;
 use ottla_quorum::QuorumMetrics as Member;
-use ottla_types::{Mono, Offset, Saturate, WallMs};
+use ottla_types::{BrokerId, Mono, Offset, Saturate, WallMs};
 use parking_lot::Mutex;
 
 use super::{Collector, NodeMetrics, Subject};
@@ -35,6 +35,7 @@ pub(super) struct QuorumMetrics(Mutex<Observed>);
 #[derive(Debug, Default)]
 struct Observed {
     member: Option<Member>,
+    voters: Vec<BrokerId>,
     totals: Totals,
     elections: SlidingWindow,
     event_waits: SlidingWindow,
@@ -52,6 +53,14 @@ struct Totals {
     request_bytes: u64,
     responses: u64,
     response_bytes: u64,
+}
+
+#[cfg(feature = "console")]
+impl NodeMetrics {
+    /// The voters of the metadata quorum.
+    pub(crate) fn voters(&self) -> Vec<BrokerId> {
+        self.0.quorum.0.lock().voters.clone()
+    }
 }
 
 /// Derives the metrics from the state of the quorum after each turn. Owned by the metadata thread.
@@ -99,6 +108,12 @@ impl QuorumObserver {
             shared.event_waits.record(now, began.since(queued), 1);
             shared.event_times.record(now, now.since(began), 1);
         }
+    }
+
+    pub(crate) fn set_voters(&self, voters: impl Iterator<Item = BrokerId>) {
+        let known = &mut self.shared().lock().voters;
+        known.clear();
+        known.extend(voters);
     }
 
     /// Publishes the state after a turn. The thread has worked since `began`.

@@ -208,6 +208,7 @@ impl QuorumThread {
         while !self.must_end {
             self.turn()?;
             let now = self.clock.now();
+            self.observer.set_voters(self.quorum.voters());
             self.observer.turned(
                 (woken_at, now.mono),
                 self.quorum.metrics(),

@@ -10,6 +10,8 @@ mod compat;
 mod compat_node;
 mod embedded;
 mod hanging_disk;
+#[cfg(feature = "console")]
+mod metadata_disks;
 mod metrics;
 #[cfg(feature = "schemas")]
 mod registry;

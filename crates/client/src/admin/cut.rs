@@ -11,7 +11,7 @@
 
 mod brokers;
 mod proof;
-mod reads;
+pub(super) mod reads;
 mod stamps;
 mod uploads;
 

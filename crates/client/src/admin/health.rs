@@ -22,6 +22,7 @@
 //! - H1: a check ends within its time limit, whatever the brokers do.
 //! - H2: the status is [`Status::Healthy`] only if every check was made. The exceptions are the reports that
 //!   Apache Kafka lacks: the details of [`Check::Disks`] and [`Check::Services`] name the brokers without one.
+//!   The latter also says if missing rights hide the offsets of groups.
 //! - H3: metadata counts as current only if its broker has fetched from the quorum's leader during the check, and a
 //!   majority of the voters has too.
 //! - H4: an answer about a node is [`Answer::Yes`] only if it follows from current metadata.

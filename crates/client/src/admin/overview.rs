@@ -248,7 +248,8 @@ impl Admin {
         health: Option<&Health>,
         earlier: Option<&Overview>,
     ) -> Overview {
-        let absent = &health.map(Health::absent_brokers).unwrap_or_default();
+        let mut absent = health.map(Health::absent_brokers).unwrap_or_default();
+        absent.retain(|id| !health.is_some_and(|it| it.may_be_running(*id)));
         let Readings {
             offsets,
             offsets_taken: taken,
@@ -296,7 +297,7 @@ impl Admin {
             taken,
             positions,
         };
-        overview.sum_up(metadata, absent, &sizes, earlier);
+        overview.sum_up(metadata, &absent, &sizes, earlier);
         overview.add_groups(groups, earlier);
         overview
     }

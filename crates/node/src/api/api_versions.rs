@@ -67,6 +67,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Re
                 ..FinalizedFeatureKey::default()
             })
             .collect(),
+        unknown_tags: super::metadata_disk::answer(call, &request.unknown_tags),
         ..ApiVersionsResponse::default()
     };
     call.respond(response)

@@ -41,6 +41,7 @@ pub(crate) mod list_partition_reassignments;
 pub(crate) mod list_transactions;
 pub(crate) mod members;
 pub(crate) mod metadata;
+mod metadata_disk;
 pub(crate) mod newer_groups;
 pub(crate) mod offset_commit;
 pub(crate) mod offset_delete;

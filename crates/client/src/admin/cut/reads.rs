@@ -45,7 +45,7 @@ impl Brokers<'_> {
             .collect();
         let metadata = Arc::clone(&self.metadata);
         self.ask_about(step, items, |to, batch| {
-            list_offsets(to, batch, spec, &metadata)
+            list_offsets(to, batch, spec, |it| epoch_of(&metadata, it))
         })
         .await
     }
@@ -174,16 +174,16 @@ pub(super) fn epoch_of(metadata: &ClusterMetadata, partition: &TopicPartition) -
     found.map_or(-1, |it| it.leader_epoch)
 }
 
-async fn list_offsets(
+pub(in crate::admin) async fn list_offsets(
     leader: Arc<Connection>,
     partitions: Vec<TopicPartition>,
     spec: OffsetSpec,
-    metadata: &ClusterMetadata,
+    leader_epoch: impl Fn(&TopicPartition) -> i32,
 ) -> Result<PartitionResults<i64>, ClientError> {
     let entries = partitions.iter().map(|it| {
         let entry = ListOffsetsPartition {
             partition_index: it.partition.0,
-            current_leader_epoch: epoch_of(metadata, it),
+            current_leader_epoch: leader_epoch(it),
             timestamp: spec.wire(),
             ..ListOffsetsPartition::default()
         };
@@ -217,7 +217,10 @@ async fn list_offsets(
     Ok(offsets)
 }
 
-async fn list_groups(broker: Arc<Connection>, is_share: bool) -> Result<Vec<String>, ClientError> {
+pub(in crate::admin) async fn list_groups(
+    broker: Arc<Connection>,
+    is_share: bool,
+) -> Result<Vec<String>, ClientError> {
     let reply = broker.call(&ListGroupsRequest::default()).await?;
     let response = reply.decode(ListGroupsResponse::decode)?;
     ClientError::check(response.error_code, None)?;
@@ -229,7 +232,7 @@ async fn list_groups(broker: Arc<Connection>, is_share: bool) -> Result<Vec<Stri
 }
 
 /// Sends all requests before it waits for the first response.
-async fn fetch(
+pub(in crate::admin) async fn fetch(
     broker: Arc<Connection>,
     ids: Vec<String>,
     is_share: bool,

@@ -6,6 +6,7 @@
 //! A check has three phases, each with a deadline of its own, so that a silent broker cannot use up the time of a later
 //! one: all brokers are asked at once, then the quorum is watched, and then the most current broker lists the topics.
 
+mod groups;
 mod pool;
 mod quorum;
 mod survey;
@@ -18,14 +19,14 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::join3;
+use futures_util::future::join4;
 use tokio::time::Instant;
 
 use self::pool::{Address, Pool};
 use super::{
     Expiring, Health,
     judge::judge,
-    observations::{Observations, QuorumView, Transactions},
+    observations::{Groups, Observations, QuorumView, Transactions},
     probe,
 };
 use crate::{Admin, ClientError, Connector, Notices, admin::why::bootstrap_servers, clock};
@@ -39,7 +40,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Checks the health of a cluster. Clones share their connections and their memory.
 ///
-/// A monitor has connections of its own, up to three for each broker. It remembers the addresses of brokers and
+/// A monitor has connections of its own, up to four for each broker. It remembers the addresses of brokers and
 /// voters, and repeats expensive requests only once a minute, so keep one for repeated checks.
 #[derive(Clone, Debug)]
 pub struct Monitor {
@@ -58,6 +59,8 @@ struct Memory {
     /// The time of the last search for topics that the ACLs hide, and its result.
     hidden: Option<(Instant, Option<ClientError>)>,
     transactions: transactions::History,
+    /// The time at which the offsets of groups are due to be read again, and the last result.
+    groups: Option<(Instant, Groups)>,
     expiring: Vec<Expiring>,
 }
 
@@ -147,6 +150,7 @@ impl Monitor {
             topology: Err(survey.failure()),
             quorum,
             transactions: Transactions::default(),
+            groups: Groups::default(),
             expiring: Vec::new(),
             probe: None,
         };
@@ -194,13 +198,14 @@ impl Monitor {
                 _ => BTreeMap::new(),
             }
         };
-        let (details, transactions, configured) = join3(
+        let (details, transactions, groups, configured) = join4(
             source.details(seen, has_replicas),
             transactions::search(self, seen, source.deadline),
+            groups::search(source, seen),
             configured,
         )
         .await;
-        seen.transactions = transactions;
+        (seen.transactions, seen.groups) = (transactions, groups);
         if let QuorumView::Leaderless(voters) = &mut seen.quorum {
             *voters = configured;
         }

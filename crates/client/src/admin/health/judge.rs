@@ -4,6 +4,7 @@ mod brokers;
 mod certificates;
 mod disks;
 mod followers;
+mod groups;
 mod partitions;
 mod probe;
 mod quorum;
@@ -27,7 +28,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 39] = [
+const ORDER: [Cause; 40] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -57,6 +58,7 @@ const ORDER: [Cause; 39] = [
     Cause::CatalogueLoading,
     Cause::Restoring,
     Cause::HangingTransaction,
+    Cause::OffsetOutOfRange,
     Cause::RequestsFail,
     Cause::ProbeFailed,
     Cause::TieredPartition,
@@ -240,7 +242,9 @@ fn unanswered(seen: &Observations, error: &ClientError) -> Vec<Report> {
 }
 
 fn headline(status: Status, problems: &[Problem], checks: &[CheckResult]) -> String {
-    let first = problems.iter().find(|it| it.status != Status::Healthy);
+    let first = problems
+        .iter()
+        .find(|it| it.status >= status.clamp(Status::Unknown, Status::Degraded));
     let brief = first.map(|it| it.brief.clone());
     let brief = brief.unwrap_or_else(|| {
         let skipped = checks.iter().filter(|it| it.skipped.is_some());

@@ -67,26 +67,32 @@ impl Health {
         let (mut last, mut below, mut unread) = (Vec::new(), Vec::new(), None);
         let mut damaged = Vec::new();
         let peers = self.replicas_of(node).flat_map(|it| &it.metadata.isr);
-        let peers = BTreeSet::from_iter(
-            peers
-                .copied()
-                .filter(|id| *id != node && self.brokers.get(id) == Some(&BrokerState::Running)),
-        );
+        let peers = BTreeSet::from_iter(peers.copied().filter(|id| {
+            *id != node
+                && (self.brokers.get(id) == Some(&BrokerState::Running)
+                    || self.silence(*id).is_some())
+        }));
         let (blocked, peers): (Vec<_>, Vec<_>) =
             peers.into_iter().partition(|id| self.has_blocked_disk(*id));
-        gaps.extend(peers.iter().find_map(|id| {
-            let error = self
-                .observations
-                .brokers
-                .get(id)?
-                .directories
-                .as_ref()
-                .err()?;
-            Some(format!(
-                "The disks of broker {id} were not checked: {}",
-                reason(error)
-            ))
-        }));
+        gaps.extend(peers.iter().filter_map(|id| self.silence(*id)));
+        gaps.extend(
+            peers
+                .iter()
+                .filter(|id| self.is_running(**id))
+                .find_map(|id| {
+                    let error = self
+                        .observations
+                        .brokers
+                        .get(id)?
+                        .directories
+                        .as_ref()
+                        .err()?;
+                    Some(format!(
+                        "The disks of broker {id} were not checked: {}",
+                        reason(error)
+                    ))
+                }),
+        );
         for partition in self.replicas_of(node) {
             let stays = |id: &&i32| peers.contains(id) && !partition.offline.contains(id);
             let remaining = partition.metadata.isr.iter().filter(stays).count();
@@ -158,7 +164,10 @@ impl Health {
         let seen = &self.observations;
         let mut findings = Vec::from_iter(self.lost_quorum());
         let broker = self.brokers.get(&node);
-        if broker.is_some_and(|state| *state != BrokerState::Running) {
+        let mut gaps = self.gaps(node);
+        if let Some(silence) = self.silence(node) {
+            gaps.push(silence);
+        } else if broker.is_some_and(|state| *state != BrokerState::Running) {
             let faults = [
                 Cause::BrokerDown,
                 Cause::BrokerUnreachable,
@@ -201,13 +210,20 @@ impl Health {
             let finding = Finding::new(Cause::UnderReplicated, text).about([node]);
             findings.push(finding.step("See whether it catches up", "why under-replicated", &[]));
         }
-        self.answer(findings, self.gaps(node), |answer| match answer {
+        self.answer(findings, gaps, |answer| match answer {
             Answer::Yes => format!("Yes: node {node} is in sync."),
             Answer::No => format!("No: node {node} is not in sync."),
             Answer::Unknown => {
                 format!("Unknown: it could not be checked whether node {node} is in sync.")
             }
         })
+    }
+
+    /// A note about `broker`, if its state is unknown because its answer may only be late.
+    fn silence(&self, broker: i32) -> Option<String> {
+        let seen = &self.observations;
+        (seen.is_unobserved(broker) && seen.may_be_out_of_reach(broker))
+            .then(|| format!("Broker {broker} has not answered this client."))
     }
 
     /// Whether a disk of `broker` is full or hangs. Its replicas may stay in their ISRs until the next write.

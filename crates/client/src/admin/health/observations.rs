@@ -31,6 +31,7 @@ pub(super) struct Observations {
     pub(super) quorum: QuorumView,
     pub(super) topology: Result<Topology, ClientError>,
     pub(super) transactions: Transactions,
+    pub(super) groups: Groups,
     /// The certificates that brokers presented, and those that the caller added.
     pub(super) expiring: Vec<Expiring>,
     /// The outcome of each step of a probe, if one was asked for.
@@ -115,6 +116,24 @@ pub(super) struct Transactions {
     pub(super) age: Duration,
 }
 
+/// The result of comparing the committed offsets of groups with the ends of their logs.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Groups {
+    pub(super) beyond_end: Vec<OffsetBeyondEnd>,
+    /// The failure because of which some offsets were not compared.
+    pub(super) omission: Option<ClientError>,
+    /// Whether some offsets were not compared because of missing rights, or of a fault that another check reports.
+    pub(super) is_partial: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct OffsetBeyondEnd {
+    pub(super) group: String,
+    pub(super) partition: TopicPartition,
+    pub(super) committed: i64,
+    pub(super) end: i64,
+}
+
 /// The reason for skipping a check for which late answers have left too little time.
 pub(super) fn too_slow() -> ClientError {
     let text = "Answers came too late, as in an election or under overload. Check again, or raise --timeout-ms of ottla health.";
@@ -184,6 +203,28 @@ impl Observations {
 
     pub(super) fn is_running(&self, broker: i32) -> bool {
         self.answers(broker) && self.is_unfenced(broker)
+    }
+
+    /// Whether this client gets no answer from an unfenced broker, although nothing shows that the broker has failed.
+    pub(super) fn is_unobserved(&self, broker: i32) -> bool {
+        let silence = self.brokers.get(&broker).and_then(|it| it.silence.as_ref());
+        matches!(
+            silence,
+            Some(ClientError::Timeout(_) | ClientError::Disconnected)
+        ) && self.state_of_broker(broker) == BrokerState::Unreachable
+            && match self.quorum {
+                QuorumView::Skipped(_) => self.may_be_out_of_reach(broker),
+                _ => self.quorum.progress(broker) == Some(Progress::CaughtUp),
+            }
+    }
+
+    /// Whether the silence of `broker` may be due to the time limit, or to a port mapping that hides all brokers.
+    pub(super) fn may_be_out_of_reach(&self, broker: i32) -> bool {
+        self.times_out(broker) || !self.brokers.keys().any(|id| self.answers(*id))
+    }
+
+    pub(super) fn may_be_running(&self, broker: i32) -> bool {
+        self.is_running(broker) || self.is_unobserved(broker)
     }
 
     /// Discards the answers that came from another broker at a broker's address, as after the replacement of a machine.
@@ -276,7 +317,7 @@ impl Observations {
     }
 
     pub(super) fn state_of(&self, partition: &Partition) -> PartitionState {
-        PartitionState::of(&partition.metadata, |id| self.is_running(id))
+        PartitionState::of(&partition.metadata, |id| self.may_be_running(id))
     }
 
     pub(super) fn tiering(&self, broker: i32) -> Option<&TieringReport> {

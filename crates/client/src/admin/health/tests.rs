@@ -14,7 +14,9 @@ use tokio::time::Instant;
 use super::{
     Answer, BrokerState, Check, Expiring, Health, Status,
     judge::judge,
-    observations::{Broker, Observations, Partition, Progress, QuorumView, Topology, Transactions},
+    observations::{
+        Broker, Groups, Observations, Partition, Progress, QuorumView, Topology, Transactions,
+    },
 };
 use crate::{
     BrokerNode, ClientError, PartitionMetadata,
@@ -129,6 +131,7 @@ fn cluster() -> Observations {
             omission: None,
         }),
         transactions: Transactions::default(),
+        groups: Groups::default(),
         expiring: Vec::new(),
         probe: None,
     }
@@ -542,7 +545,7 @@ fn a_check_on_one_end_of_a_broken_link_names_the_link() {
     seen.broker(3).directories = Err(timeout());
     assert_eq!(
         seen.health().headline(),
-        "Failing: broker 3 does not answer."
+        "Unknown: broker 3 does not answer."
     );
     seen.topology().partitions[1].metadata.isr = vec![2, 1];
     seen.topology().partitions[2].metadata.isr = vec![3, 1];

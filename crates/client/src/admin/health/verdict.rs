@@ -95,6 +95,7 @@ pub enum Check {
     /// The object store, the catalogue of remote segments, uploads and the backup.
     Tiering,
     /// The brokers' own reports: coordinators, share groups, the schema registry, login providers, listeners and lasting errors.
+    /// Also the disks of the metadata log, and the offsets of groups.
     Services,
     /// The requests of [`Monitor::probe`](super::Monitor::probe).
     Probe,
@@ -204,6 +205,13 @@ impl Health {
     #[must_use]
     pub fn is_running(&self, broker: i32) -> bool {
         self.observations.is_running(broker)
+    }
+
+    /// Whether `broker` is running, or is not known to have failed. Its partitions do not count as offline then.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_be_running(&self, broker: i32) -> bool {
+        self.observations.may_be_running(broker)
     }
 
     /// The address and the rack of `broker`, if it is registered.

@@ -8,7 +8,8 @@ use ottla_protocol::health_report::{self, HealthReport};
 
 use crate::{
     admission::{Operation, Resource},
-    health::{Problem, Subject},
+    api::metadata_disk,
+    health::{Problem, Severity, Subject},
     request::Call,
 };
 
@@ -17,6 +18,7 @@ const MAX_ALIKE: usize = 3;
 
 pub(super) fn report(call: &Call<'_>) -> HealthReport {
     let mut all = call.node.current_problems(call.now.mono);
+    all.extend(metadata_disk::problem(call.node));
     all.sort_by(|a, b| {
         let [a, b] = [&a.content, &b.content].map(|it| (Reverse(it.severity), &it.brief, &it.text));
         a.cmp(&b)
@@ -27,7 +29,12 @@ pub(super) fn report(call: &Call<'_>) -> HealthReport {
         if let (more @ 1.., Some(last)) =
             (alike.len().saturating_sub(MAX_ALIKE), problems.last_mut())
         {
-            last.text += &format!(" The broker has {more} more such problem(s).");
+            let noun = if last.severity == Severity::Notice {
+                "notice"
+            } else {
+                "problem"
+            };
+            last.text += &format!(" The broker has {more} more such {noun}(s).");
         }
     }
     HealthReport {

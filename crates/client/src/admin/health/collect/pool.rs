@@ -15,7 +15,7 @@ use super::REFRESH_INTERVAL;
 use crate::{BrokerNode, ClientError, Connection, Connector, Reply};
 
 /// The most idle connections to one address.
-const IDLE_LIMIT: usize = 3;
+const IDLE_LIMIT: usize = 4;
 
 pub(super) type Address = (String, u16);
 

@@ -24,7 +24,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
         detail: format!("{running} of {} running", counted(states.len(), "broker")),
         ..Report::default()
     };
-    let status = match states.keys().any(|id| seen.is_running(*id)) {
+    let status = match states.keys().any(|id| seen.may_be_running(*id)) {
         true => Status::Degraded,
         false => Status::Failing,
     };
@@ -61,6 +61,8 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     }
     let brief = clause(&unreachable, "does not answer", "do not answer");
     for broker in unreachable {
+        let is_unknown = seen.is_unobserved(broker) && seen.may_be_out_of_reach(broker);
+        let status = if is_unknown { Status::Unknown } else { status };
         report.add(status, brief.clone(), is_unreachable(seen, broker));
     }
     for broker in with(BrokerState::CutOff) {
@@ -140,6 +142,10 @@ fn is_unreachable(seen: &Observations, broker: i32) -> Finding {
         None if !seen.brokers.keys().any(|id| seen.answers(*id)) => {
             "A bootstrap address has answered, but no advertised one. Unless the machines are overloaded, check that \
              this client can reach the addresses in advertised.listeners."
+        }
+        _ if seen.is_unobserved(broker) && seen.times_out(broker) => {
+            "It is not fenced, and may only be slow. Raise --timeout-ms of ottla health, and check its load, its \
+             advertised.listeners, and the network between it and this client."
         }
         None | Some(Progress::Silent) => "Check its process, its host and the network.",
         Some(_) => {

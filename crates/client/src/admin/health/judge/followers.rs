@@ -30,7 +30,7 @@ pub(super) fn check(
     let (moving, lacking): (Vec<&Partition>, Vec<_>) = lacking.iter().partition(|it| {
         let is_expected = |id: &i32| it.metadata.isr.contains(id) || it.adding.contains(id);
         let mut replicas = it.metadata.replicas.iter();
-        replicas.all(|id| is_expected(id) && seen.is_running(*id))
+        replicas.all(|id| is_expected(id) && seen.may_be_running(*id))
     });
     if !moving.is_empty() {
         let finding = Finding::new(Cause::Reassignment, moves(seen, &moving));

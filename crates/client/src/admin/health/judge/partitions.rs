@@ -35,7 +35,7 @@ fn is_under_min_isr(seen: &Observations, partition: &Partition) -> bool {
         .metadata
         .isr
         .iter()
-        .filter(|id| seen.is_running(**id));
+        .filter(|id| seen.may_be_running(**id));
     partition
         .required_isr()
         .is_ok_and(|it| working.count() < it)
@@ -68,6 +68,13 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     if (states.keys()).any(|id| seen.is_unfenced(*id) && seen.shares_address_with(*id).is_some()) {
         let text = "The partitions of brokers that share an address may be unreachable.";
         report.skipped.get_or_insert_with(|| text.to_owned());
+    }
+    let unobserved = Vec::from_iter(states.keys().copied().filter(|id| seen.is_unobserved(*id)));
+    if !unobserved.is_empty() {
+        let brokers = named("broker", &unobserved);
+        report.skipped.get_or_insert_with(|| {
+            format!("The partitions of {brokers} were checked only in the metadata.")
+        });
     }
     let in_state = |state| {
         let all = topology.partitions.iter();
@@ -209,7 +216,7 @@ fn no_leader(seen: &Observations, offline: &[&Partition]) -> Finding {
         let emptied = named("broker", &emptied);
         text += &format!(" The copies on {emptied} are lost, as after the replacement of a disk.");
     }
-    let absent = brokers(&|_, id| !seen.is_running(id));
+    let absent = brokers(&|_, id| !seen.may_be_running(id));
     if !absent.is_empty() {
         text += &format!(" Start {} first.", named("broker", &absent));
     }

@@ -42,20 +42,24 @@ pub(super) fn check(seen: &Observations) -> Report {
     }
     check_problems(&mut report, &reports);
     check_clocks(&mut report, &reports, seen.at_ms);
-    let count = report
+    super::groups::check(&mut report, &seen.groups);
+    let notices = report
         .problems
         .iter()
-        .filter(|it| it.status != Status::Healthy)
+        .filter(|it| it.status == Status::Healthy)
         .count();
+    let found = match (report.problems.len() - notices, notices) {
+        (problems, 0) => counted(problems, "problem"),
+        (0, _) => "only notices".to_owned(),
+        (problems, _) => format!("notices and {}", counted(problems, "problem")),
+    };
     let clauses = [
-        (!reports.is_empty()).then(|| {
-            format!(
-                "{} on {}",
-                counted(count, "problem"),
-                counted(reports.len(), "broker")
-            )
-        }),
+        (!reports.is_empty()).then(|| format!("{found} on {}", counted(reports.len(), "broker"))),
+        (!seen.groups.beyond_end.is_empty()).then(|| "offsets beyond the log end".to_owned()),
         (!unchecked.is_empty()).then(|| format!("not checked on {}", named("broker", &unchecked))),
+        seen.groups
+            .is_partial
+            .then(|| "offsets of some groups not checked".to_owned()),
     ];
     report.detail = Vec::from_iter(clauses.into_iter().flatten()).join("; ");
     report

@@ -124,3 +124,46 @@ fn the_disks_of_a_slow_broker_are_unknown() {
     assert_eq!(seen.health().can_stop(2).answer, Answer::Unknown);
     assert!(seen.health().hangs_on_directories(3));
 }
+
+#[test]
+fn a_timeout_makes_partitions_offline_only_if_the_quorum_misses_the_broker_too() {
+    let mut seen = cluster();
+    seen.pause(3);
+    assert_eq!(seen.health().partitions.unwrap().offline, 1);
+    for quorum in [quorum(&[1, 2, 3], &[]), QuorumView::Skipped(timeout())] {
+        seen.quorum = quorum;
+        seen.expect(
+            "Unknown: broker 3 does not answer.",
+            &[Cause::BrokerUnreachable],
+        );
+        assert_eq!(status(&seen, Check::Partitions), Status::Unknown);
+        assert_eq!(seen.health().can_stop(2).answer, Answer::Unknown);
+        assert_eq!(seen.health().is_in_sync(3).answer, Answer::Unknown);
+    }
+}
+
+#[test]
+fn brokers_behind_a_mapped_port_are_not_failing() {
+    let mut seen = cluster();
+    seen.broker(3).silence = Some(ClientError::Disconnected);
+    seen.expect(
+        "Degraded: broker 3 does not answer.",
+        &[Cause::BrokerUnreachable],
+    );
+    for id in [1, 2] {
+        seen.broker(id).silence = Some(ClientError::Disconnected);
+    }
+    seen.quorum = QuorumView::Skipped(ClientError::Disconnected);
+    seen.topology = Err(ClientError::Disconnected);
+    assert_eq!(seen.health().status, Status::Unknown);
+}
+
+#[test]
+fn unread_group_offsets_are_named_and_only_a_failure_changes_the_status() {
+    let mut seen = cluster();
+    seen.groups.is_partial = true;
+    seen.expect("Healthy.", &[]);
+    assert_contains(&seen.health().checks[7].detail, "some groups not checked");
+    seen.groups.omission = Some(timeout());
+    seen.expect("Unknown: services could not be checked.", &[]);
+}

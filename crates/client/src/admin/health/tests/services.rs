@@ -42,7 +42,7 @@ fn problems_of_any_subsystem_decide_the_status_with_causes_first() {
     );
     assert_eq!(
         seen.health().checks[7].detail,
-        "0 problems on 2 brokers; not checked on broker 3"
+        "only notices on 2 brokers; not checked on broker 3"
     );
     report(&mut seen, 1)
         .problems

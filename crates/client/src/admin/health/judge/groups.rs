@@ -1,0 +1,48 @@
+//! The verdict on the committed offsets of groups.
+
+use ottla_types::text::Quoted;
+
+use super::Report;
+use crate::admin::{
+    health::{Status, observations::Groups},
+    why::{
+        Cause, Finding,
+        text::{counted, listed},
+    },
+};
+
+pub(super) fn check(report: &mut Report, groups: &Groups) {
+    if let Some(error) = &groups.omission {
+        report.skip("The offsets of some groups were not checked", error);
+    }
+    let Some(first) = groups.beyond_end.first() else {
+        return;
+    };
+    let count = groups.beyond_end.len();
+    let verb = if count == 1 { "lies" } else { "lie" };
+    let brief = format!(
+        "{} {verb} beyond the log end",
+        counted(count, "group offset")
+    );
+    let offsets = groups.beyond_end.iter().map(|it| {
+        format!(
+            "{} at {} in {} (end {})",
+            Quoted(&it.group),
+            it.committed,
+            it.partition,
+            it.end
+        )
+    });
+    let text = format!(
+        "{brief}: {}. The log has lost records or was replaced, or the commit was wrong. If the log grows past such an \
+         offset, its group skips the records before it. Reset or delete the offset.",
+        listed(offsets)
+    );
+    let scope = format!("{}:{}", first.partition.topic, first.partition.partition);
+    let finding = Finding::new(Cause::OffsetOutOfRange, text).step(
+        "Preview a reset, once the consumers are stopped",
+        "consumer-groups --group {} --reset-offsets --topic {} --to-earliest --dry-run",
+        &[&first.group, &scope],
+    );
+    report.add(Status::Degraded, brief, finding);
+}
