@@ -10,7 +10,7 @@ use ottla_types::{Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::{
     RecordError, RemoteLog, RemoteSegment, SegmentState,
-    record::{Event, decode},
+    record::{Event, Renewal, decode},
 };
 
 /// The step that a record has made.
@@ -45,7 +45,9 @@ impl Catalogue {
     pub fn apply(&mut self, value: &[u8]) -> Result<Option<Change>, RecordError> {
         Ok(match decode(value)? {
             Event::Started(segment) => self.start(segment),
-            Event::Updated(change, custom_metadata) => self.update(change, custom_metadata),
+            Event::Updated(change, custom_metadata, renewal) => {
+                self.update(change, custom_metadata, renewal)
+            }
             Event::PartitionDeletion => None,
         })
     }
@@ -85,7 +87,12 @@ impl Catalogue {
         log.start(segment).then_some(change)
     }
 
-    fn update(&mut self, change: Change, custom_metadata: Option<Bytes>) -> Option<Change> {
+    fn update(
+        &mut self,
+        change: Change,
+        custom_metadata: Option<Bytes>,
+        renewal: Option<Renewal>,
+    ) -> Option<Change> {
         let key = (change.topic_id, change.partition);
         let log = self.partitions.get_mut(&key)?;
         if change.state == SegmentState::DeleteStarted
@@ -94,7 +101,7 @@ impl Catalogue {
             let end = self.deleted_ends.entry(key).or_insert(Offset(0));
             *end = segment.next_offset().max(*end);
         }
-        let is_applied = log.update(change.id, change.state, custom_metadata);
+        let is_applied = log.update(change.id, change.state, custom_metadata, renewal);
         if log.is_empty() {
             self.partitions.remove(&key);
         }

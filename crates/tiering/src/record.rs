@@ -142,6 +142,15 @@ pub fn update_record(
     if state == SegmentState::CopyStarted {
         return Err(RecordError::Invalid("an update cannot start an upload"));
     }
+    let mut unknown_tags = UnknownTags::default();
+    if let Some(((ms, bytes), epoch)) = segment.retention.zip(segment.renewed_in) {
+        let field = [
+            &ms.to_be_bytes()[..],
+            &bytes.to_be_bytes(),
+            &epoch.0.to_be_bytes(),
+        ];
+        unknown_tags.push(tags::RETENTION, &field.concat());
+    }
     let record = UpdateRecord {
         remote_log_segment_id: update::RemoteLogSegmentIdEntry {
             topic_id_partition: update::TopicIdPartitionEntry {
@@ -157,7 +166,7 @@ pub fn update_record(
         event_timestamp_ms: now.0,
         custom_metadata: segment.custom_metadata.as_deref().map(Cow::Borrowed),
         remote_log_segment_state: state_id(state),
-        ..Default::default()
+        unknown_tags,
     };
     let mut writer = begin(UpdateRecord::TYPE);
     record.encode(&mut writer, 0)?;
@@ -172,11 +181,14 @@ fn begin(record_type: i16) -> Writer {
     writer
 }
 
+/// The `retention.ms` and `retention.bytes` that a leader has recorded after an upload, and its leader epoch.
+pub(crate) type Renewal = ((i64, i64), LeaderEpoch);
+
 /// A decoded record.
 pub(crate) enum Event {
     Started(RemoteSegment),
     /// A later state, with the custom metadata.
-    Updated(Change, Option<Bytes>),
+    Updated(Change, Option<Bytes>, Option<Renewal>),
     /// A step in the deletion of a whole partition.
     PartitionDeletion,
 }
@@ -246,6 +258,7 @@ fn read_start(reader: &mut Reader<'_>) -> Result<Event, RecordError> {
         custom_metadata: (record.custom_metadata.as_deref()).map(Bytes::copy_from_slice),
         last_checksum: None,
         retention: None,
+        renewed_in: None,
     };
     for (tag, bytes) in record.unknown_tags.iter() {
         let mut field = Reader::new(bytes);
@@ -269,7 +282,14 @@ fn read_update(reader: &mut Reader<'_>) -> Result<Event, RecordError> {
         state: state_of(record.remote_log_segment_state)?,
     };
     let custom_metadata = (record.custom_metadata.as_deref()).map(Bytes::copy_from_slice);
-    Ok(Event::Updated(change, custom_metadata))
+    let mut renewal = None;
+    for (tag, bytes) in record.unknown_tags.iter() {
+        if tag == tags::RETENTION {
+            let mut field = Reader::new(bytes);
+            renewal = Some(((field.i64()?, field.i64()?), LeaderEpoch(field.i32()?)));
+        }
+    }
+    Ok(Event::Updated(change, custom_metadata, renewal))
 }
 
 fn read_partition_deletion(reader: &mut Reader<'_>) -> Result<Event, RecordError> {

@@ -18,7 +18,7 @@ use std::{
 use bytes::Bytes;
 use ottla_types::{LeaderEpoch, Offset, Uuid};
 
-use crate::{History, RemoteSegment, SegmentState, history::segment_epoch_run};
+use crate::{History, RemoteSegment, SegmentState, history::segment_epoch_run, record::Renewal};
 
 /// A part of a log that one remote segment holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -201,6 +201,7 @@ impl RemoteLog {
         id: Uuid,
         state: SegmentState,
         custom_metadata: Option<Bytes>,
+        renewal: Option<Renewal>,
     ) -> bool {
         use SegmentState::{CopyFinished, CopyStarted, DeleteFinished, DeleteStarted};
         let mut segment = match (self.segment(id), state) {
@@ -213,6 +214,11 @@ impl RemoteLog {
         if state != DeleteFinished {
             if segment.custom_metadata != custom_metadata {
                 Arc::make_mut(&mut segment).custom_metadata = custom_metadata;
+            }
+            if let Some((retention, epoch)) = renewal {
+                let renewed = Arc::make_mut(&mut segment);
+                renewed.retention = Some(retention);
+                renewed.renewed_in = renewed.renewed_in.max(Some(epoch));
             }
             self.insert(segment, state);
         }

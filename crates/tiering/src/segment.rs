@@ -39,9 +39,12 @@ pub struct RemoteSegment {
     /// has not recorded it, or compaction may have changed that batch.
     #[doc(hidden)]
     pub last_checksum: Option<u32>,
-    /// The `retention.ms` and `retention.bytes` that the uploader applied; `None` if it has not recorded them.
+    /// The `retention.ms` and `retention.bytes` that a leader last applied; `None` if none has recorded them.
     #[doc(hidden)]
     pub retention: Option<(i64, i64)>,
+    /// The highest leader epoch in which a leader has recorded `retention` again, after the upload.
+    #[doc(hidden)]
+    pub renewed_in: Option<LeaderEpoch>,
 }
 
 impl RemoteSegment {
@@ -69,7 +72,15 @@ impl RemoteSegment {
             custom_metadata: None,
             last_checksum: None,
             retention: None,
+            renewed_in: None,
         }
+    }
+
+    /// The highest leader epoch in which the segment is known to have been in use.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn last_used_in(&self) -> Option<LeaderEpoch> {
+        self.epochs.last().map(|it| it.0).max(self.renewed_in)
     }
 
     /// The offset after the segment.

@@ -92,3 +92,47 @@ fn segments_of_adopted_unknown_and_kept_topics_stay_until_they_are_purged() {
         "Degraded: broker 1 cannot find the cluster's bucket.",
     );
 }
+
+#[test]
+fn a_deletion_in_older_metadata_spares_an_undeleted_topic_without_new_uploads() {
+    let cluster = Cluster::up("--nodes 1 --tiered");
+    create(&cluster, "quiet", "retention.ms=-1");
+    produce(cluster.bootstrap(), ("quiet", 1), RECORD_BYTES, |it| it < 1);
+    await_offset(&cluster, "quiet", "earliest-local", 1);
+    let ok = |line: &str| tool(&cluster, line).ok();
+    let catalogue_ends = || tool(&cluster, "get-offsets --topic __remote_log_metadata").out;
+    let before = catalogue_ends();
+    ok("topics --delete --topic quiet");
+    let metadata = || {
+        files(cluster.directory())
+            .into_iter()
+            .filter(|it| it.parent().unwrap().ends_with("__cluster_metadata-0"))
+    };
+    cluster.control("kill 1");
+    let copy = Vec::from_iter(metadata().map(|it| (fs::read(&it).unwrap(), it)));
+    cluster.control("restart 1");
+    ok("topics --undelete --topic quiet --accept-loss --execute");
+    until(|| {
+        let ends = catalogue_ends();
+        (ends.len() == before.len() && ends != before)
+            .then_some(())
+            .ok_or(ends)
+    });
+
+    cluster.control("kill 1");
+    metadata().for_each(|it| fs::remove_file(it).unwrap());
+    for (contents, path) in copy {
+        fs::write(path, contents).unwrap();
+    }
+    cluster.control("restart 1");
+    ok(
+        "configs --alter --entity-type brokers --entity-default --add-config ottla.deleted.topic.retention.ms=0",
+    );
+    until(|| {
+        let log = fs::read_to_string(cluster.directory().join("node-1.log")).unwrap();
+        log.contains("Keeping 1 remote segment(s)")
+            .then_some(())
+            .ok_or(log)
+    });
+    assert_eq!(segments(&cluster), 1);
+}

@@ -7,7 +7,7 @@
 //! segments, then asks the controller for the end of the metadata log, and decides when the image has reached it (U3).
 //!
 //! A topic's absence is no evidence of its deletion, since the metadata may come from an older copy. For the same reason,
-//! the note of a deletion does not count if the topic has uploaded segments in a later leader epoch: it was undeleted.
+//! the note of a deletion does not count if the topic has used its segments in a later leader epoch: it was undeleted.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -236,9 +236,7 @@ fn last_epochs(image: &Image, catalogue: &SharedCatalogue) -> BTreeMap<TopicId, 
     let mut highest = BTreeMap::new();
     let logs = catalogue.segments.partitions();
     for ((id, _), log) in logs.filter(|((id, _), _)| image.topics().by_id(*id).is_none()) {
-        let epochs = log
-            .segments()
-            .filter_map(|(it, _)| Some(it.epochs.last()?.0));
+        let epochs = log.segments().filter_map(|(it, _)| it.last_used_in());
         let last = epochs.chain(highest.get(&id).copied()).max();
         highest.extend(last.map(|it| (id, it)));
     }

@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_config::TopicTiering;
 use ottla_storage::SegmentSummary;
-use ottla_tiering::{History, METADATA_TOPIC, RemoteLog, StoreError};
+use ottla_tiering::{History, METADATA_TOPIC, RemoteLog, SegmentState, StoreError};
 use ottla_types::{LeaderEpoch, Mono, Offset, Uuid};
 use tracing::{info, warn};
 
@@ -303,6 +303,11 @@ impl Replica {
                     retention::new_log_start(turn.now.wall, &view, catalogue, &mut self.hold);
                 self.gap = start.as_ref().err().cloned();
                 work.log_start = start.ok().flatten().map(|start| (start, epoch));
+                if let Some(segment) = retention::renewal(turn.image, &view, &self.hold, epoch) {
+                    services
+                        .writer
+                        .write(turn, catalogue, &segment, SegmentState::CopyFinished);
+                }
             }
             report.problem = self.gap.clone().or_else(|| report.problem.take());
             let own = self.upload.segment_id();

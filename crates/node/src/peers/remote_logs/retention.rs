@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use ottla_metadata::{Image, deleted};
 use ottla_tiering::{
     METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreRequest, retained_start,
 };
@@ -133,14 +134,14 @@ fn limits_of(partition: &Partition) -> Limits {
 
 /// The hold of total retention after a start with metadata that may come from an older copy.
 ///
-/// Each upload records the retention. A shorter one that this replica has not seen being set, and that no leader has applied
+/// The catalogue records the retention. A shorter one that this replica has not seen being set, and that no leader has applied
 /// yet, may be such an old value. It waits for `ottla.deleted.topic.retention.ms`, or until an operator changes it.
 #[derive(Debug)]
 pub(super) struct ExpiryHold {
     /// The first retention that this replica has seen, and the time of that.
     first: (Limits, Mono),
     is_trusted: bool,
-    /// The retention of the last upload, while the hold lasts.
+    /// The recorded retention, while the hold lasts.
     held: Option<Limits>,
 }
 
@@ -169,11 +170,11 @@ impl ExpiryHold {
         self.held.unwrap_or_else(|| limits_of(partition))
     }
 
-    /// Fails during the hold. `longer` is the retention of the last upload, if it keeps segments that would now expire.
-    fn check(&mut self, longer: Option<Limits>) -> Result<(), String> {
+    /// Fails if the hold keeps segments that would now expire. `longer` is the recorded retention, if it is longer.
+    fn check(&mut self, longer: Option<Limits>, keeps_more: bool) -> Result<(), String> {
         self.held = longer.filter(|_| !self.is_trusted);
         self.is_trusted = self.held.is_none();
-        self.held.map_or(Ok(()), |(ms, bytes)| {
+        self.held.filter(|_| keeps_more).map_or(Ok(()), |(ms, bytes)| {
             Err(format!(
                 "no remote segment expires, since its retention became shorter while this broker was down, as with \
                  older metadata. It was retention.ms={ms} and retention.bytes={bytes}. Change either one to end the \
@@ -181,6 +182,26 @@ impl ExpiryHold {
             ))
         })
     }
+}
+
+/// The last remote segment with the current retention and leader epoch, if the catalogue lacks a change of the retention
+/// or an undelete. Its repeated COPY_SEGMENT_FINISHED record protects a partition without new uploads against older metadata.
+pub(super) fn renewal(
+    image: &Image,
+    view: &View<'_>,
+    hold: &ExpiryHold,
+    epoch: LeaderEpoch,
+) -> Option<RemoteSegment> {
+    let last = all_spans(view).pop()?.segment;
+    let unconfirmed = last.retention.filter(|_| !hold.is_trusted);
+    let limits = unconfirmed.unwrap_or_else(|| limits_of(view.partition));
+    let lacks_undelete = deleted::note(image, last.topic_id)
+        .is_some_and(|it| last.last_used_in() <= Some(it.leader_epoch) && it.leader_epoch < epoch);
+    (lacks_undelete || last.retention != Some(limits)).then(|| {
+        let mut renewed = RemoteSegment::clone(&last);
+        (renewed.retention, renewed.renewed_in) = (Some(limits), Some(epoch));
+        renewed
+    })
 }
 
 /// The treatment of a segment whose largest timestamp lies in the future.
@@ -258,7 +279,9 @@ pub(super) fn new_log_start(
         let start_under = |(ms, bytes)| retained_start(&spans, local_bytes, ms, bytes, now);
         let mut retained = start_under((ms, bytes));
         let recorded = spans.last().and_then(|it| it.segment.retention);
-        hold.check(recorded.filter(|it| start_under(*it) < retained))?;
+        let exceeds = |old: i64, new: i64| new >= 0 && (old < 0 || old > new);
+        let longer = recorded.filter(|it| exceeds(it.0, ms) || exceeds(it.1, bytes));
+        hold.check(longer, longer.is_some_and(|it| start_under(it) < retained))?;
         if view.tiering.is_copy_disabled && spans.is_empty() {
             retained = Some(expired_end(now, view, (ms, bytes), FutureTime::Stays));
         }

@@ -16,10 +16,10 @@ use ottla_protocol::{
 };
 use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_tiering::{METADATA_TOPIC, RemoteSegment, SegmentState, started_record, update_record};
-use ottla_types::{BrokerId, ErrorCode, Mono, PartitionIndex, Uuid};
+use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, PartitionIndex, Uuid};
 use tracing::{error, warn};
 
-use super::{Purpose, Sent, Turn};
+use super::{Purpose, Sent, Turn, retention::Limits};
 use crate::remote::SharedCatalogue;
 
 /// The time that the leader waits for its followers.
@@ -31,7 +31,8 @@ const ECHO_TIME: Duration = Duration::from_secs(10);
 /// The time for which writes may fail before a warning, and between two warnings.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-type Key = (Uuid, SegmentState);
+/// The segment, state, retention and epoch of renewal in a record.
+type Key = (Uuid, SegmentState, Option<Limits>, Option<LeaderEpoch>);
 
 /// The records of a request, by metadata partition.
 #[derive(Debug)]
@@ -66,7 +67,10 @@ impl CatalogueWriter {
         segment: &RemoteSegment,
         state: SegmentState,
     ) {
-        let (now, key) = (turn.now, (segment.id, state));
+        let (now, key) = (
+            turn.now,
+            (segment.id, state, segment.retention, segment.renewed_in),
+        );
         let Some(place) = catalogue.place_of((segment.topic_id, segment.partition)) else {
             return;
         };
