@@ -286,10 +286,12 @@ impl Controller {
             current.get(HIGHEST_SCHEMA_ID).map(String::as_str),
             &mut next,
         );
+        let noted = self.note_takeover(current, &mut next);
         let next = &next;
         // Brokers reload keys whose value points to something, such as a key store, that changed.
         let always = resource.kind == ConfigKind::BROKER;
         let changed: Vec<&str> = altered
+            .chain(noted)
             .filter(|key| always || current.get(*key) != next.get(*key))
             .collect();
         self.check_min_isr(resource, next, &changed)?;

@@ -7,9 +7,10 @@
 use ottla_config::Scope;
 use ottla_types::{
     ErrorCode,
-    cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
+    cluster_mirror::{CopyOf, FAILOVER, LINK, MirrorState, STATE},
     system_topics::{
-        HIGHEST_SCHEMA_ID, OWNER, OwnSetting, REGISTRY, RESTORE_IN_PROGRESS, Rule, SystemTopic,
+        HIGHEST_SCHEMA_ID, OWNER, OwnSetting, REGISTRY, REGISTRY_COPY, RESTORE_IN_PROGRESS, Rule,
+        SystemTopic,
     },
 };
 
@@ -114,6 +115,26 @@ impl Controller {
             .or_insert_with(|| kept.to_owned());
         keep_highest_id(Some(kept), configs);
         Some(config_record(ConfigKind::BROKER, "", &key, None))
+    }
+
+    /// Notes a failover in `next` if the topic stops being a mirror's copy of a registry, so that the registry skips the
+    /// ids that the source may have given out. Returns the changed key.
+    pub(super) fn note_takeover(
+        &self,
+        current: &ConfigMap,
+        next: &mut ConfigMap,
+    ) -> Option<&'static str> {
+        let is_copy = |configs: &ConfigMap| {
+            configs
+                .get(OWNER)
+                .is_some_and(|it| it.trim() == REGISTRY_COPY)
+        };
+        let has_link = next.get(LINK).is_some_and(|it| !it.starts_with(FAILOVER));
+        (is_copy(current) && !is_copy(next) && !has_link).then(|| {
+            let time = self.image.position().timestamp;
+            next.insert(LINK.to_owned(), format!("{FAILOVER}{}", time.0));
+            LINK
+        })
     }
 
     /// Checks that a topic may be deleted, and returns the record that keeps its highest schema id (P3).

@@ -50,6 +50,8 @@ pub(crate) struct View {
     pub(super) is_ours: bool,
     /// Whether a change of Ottla's registry has the raised producer id of a restore.
     pub(super) is_restored: bool,
+    /// Whether the last change is in a transaction. Mirrors write those, and registries do not.
+    pub(super) is_transactional: bool,
     /// The sequence of the last batch.
     pub(super) sequence: Sequence,
     /// Whether the topic has records in another registry's format, whose ids the state lacks.
@@ -69,6 +71,7 @@ impl View {
             end: 0,
             is_ours: false,
             is_restored: false,
+            is_transactional: false,
             sequence: Sequence::default(),
             has_foreign_format: false,
             recent: VecDeque::new(),
@@ -300,6 +303,7 @@ impl Reader {
                 (record.key, record.value).hash(&mut hasher);
                 if !record.key.is_some_and(is_registry_noop) {
                     self.state.is_ours = is_registry_producer(header.producer_id().0);
+                    self.state.is_transactional = header.is_transactional();
                     self.state.is_restored |= self.state.is_ours && sequence == Sequence::Foreign;
                 }
                 if let Err(error) = self.state.subjects.apply(

@@ -58,6 +58,11 @@ impl TopicSettings {
         self.value(HIGHEST_SCHEMA_ID)?.parse().ok()
     }
 
+    /// Whether the cluster could protect the topic, and nobody has marked or released it. Only Ottla describes the floor.
+    pub(super) fn lacks_mark(&self) -> bool {
+        self.entries.contains_key(SCHEMA_ID_FLOOR) && self.value(OWNER).is_none()
+    }
+
     pub(super) fn inherits_policy(&self) -> bool {
         !self
             .entries
@@ -110,8 +115,11 @@ impl TopicSettings {
 
     /// Whether the topic comes from a backup or from a mirror, and its ids have no gap yet.
     pub(super) fn needs_gap(&self, view: &View) -> bool {
-        // An operator ends a copy by giving it to the registry, or by releasing it.
-        let was_mirrored = self.value(OWNER).is_some()
+        // An operator ends a copy by giving it to the registry, or by releasing it. Ottla's controller notes that as a
+        // failover. Without that note, the mark or the mirror's transactions show it.
+        let link = self.value(cluster_mirror::LINK).unwrap_or_default();
+        let was_mirrored = (self.value(OWNER).is_some() || view.is_transactional)
+            && !link.starts_with(cluster_mirror::FAILOVER)
             && self.highest_id().is_none()
             && !view.is_ours
             && view.subjects.version_count() > 0;

@@ -12,7 +12,7 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{
     Saturate,
-    system_topics::{OFFSETS_TOPIC, OWNER, REGISTRY},
+    system_topics::{HIGHEST_SCHEMA_ID, OFFSETS_TOPIC, OWNER, REGISTRY, set_command},
     text::Escaped,
 };
 use tokio::time::Instant;
@@ -84,7 +84,12 @@ impl Checks {
                      If that registry does not use the topic {name}, set ottla.schema.registry.other.group.id to another name."
                 ),
             )),
-            None => Ok(Some(stored)),
+            None => {
+                if is_change && stored.lacks_mark() && view.subjects.highest_applied_id() == 0 {
+                    check_may_mark(connections, name).await?;
+                }
+                Ok(Some(stored))
+            }
         }
     }
 
@@ -142,6 +147,23 @@ impl Checks {
                 .map(|it| it.id));
         }
         Ok(None)
+    }
+}
+
+/// Checks the right to mark a topic before its first id. Without it, the registry could neither protect the ids, nor
+/// know those of a deleted topic with this name.
+async fn check_may_mark(connections: &Connections, name: &str) -> Result<(), Failure> {
+    let topic = ConfigResource::topic(name);
+    match connections.admin.alter_configs(&topic, &[]).await {
+        Err(error) if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+            let message = format!(
+                "The registry lacks AlterConfigs on the empty topic {name}, so it could repeat the ids of a deleted one. If \
+                 there was one, undelete it, or set {HIGHEST_SCHEMA_ID} to its highest id. Then grant the right, or run: {}",
+                set_command(name, OWNER, REGISTRY)
+            );
+            Err(Failure::refusal(50001, message))
+        }
+        result => Ok(result?),
     }
 }
 

@@ -149,6 +149,37 @@ fn a_mirrored_registry_is_read_only_until_it_takes_over_after_a_gap() {
 }
 
 #[test]
+fn a_copy_has_a_gap_even_before_its_first_schema() {
+    for change in [
+        AlterConfig::set(OWNER, "schema-registry"),
+        AlterConfig::delete(OWNER),
+    ] {
+        let copy = Topic::new("_schemas", 1).set(OWNER, "schema-registry-copy");
+        let site = Site::start(Broker::builder().topic_with(copy));
+        site.alter(&ConfigResource::topic("_schemas"), change)
+            .unwrap();
+        assert_eq!(site.register("a", "a"), 10_001);
+    }
+}
+
+#[test]
+fn a_copy_that_has_lost_its_settings_has_a_gap() {
+    let [source, target] = [(); 2].map(|()| Site::start(Broker::builder()));
+    source.register("a", "age");
+    source.mirror_to(&target, IDENTITY, |_| {
+        target.await_output("schemas show --id 1", "age")
+    });
+    erase_notes(&target);
+    target
+        .alter(
+            &ConfigResource::topic("_schemas"),
+            AlterConfig::delete("ottla.mirror.link"),
+        )
+        .unwrap();
+    assert!(target.register("b", "b") > 10_001);
+}
+
+#[test]
 fn a_mirror_that_has_missed_the_takeover_overwrites_no_version() {
     let [source, target] = [(); 2].map(|()| Site::start(Broker::builder()));
     source.register("a", "age");

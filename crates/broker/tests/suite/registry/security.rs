@@ -9,7 +9,7 @@ use ottla_client::{
 use ottla_tls::{Authority, TrustStore};
 use serde_json::{Value, json};
 
-use super::{Client, block_on};
+use super::{Client, admin, block_on};
 
 #[test]
 fn clients_log_in_over_tls_and_have_the_rights_of_their_topics() {
@@ -105,4 +105,31 @@ fn clients_log_in_over_tls_and_have_the_rights_of_their_topics() {
     ] {
         assert_eq!(guest.call(method, path, body).0, 403, "{method} {path}");
     }
+}
+
+#[test]
+fn a_registry_that_cannot_protect_its_ids_gives_out_no_first_one() {
+    let cluster = Broker::builder()
+        .schema_registry()
+        .set(
+            "authorizer.class.name",
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        )
+        .set("allow.everyone.if.no.acl.found", true)
+        .start()
+        .unwrap();
+    let pattern = (ResourceType::TOPIC, "_schemas", PatternType::LITERAL);
+    let acls = [
+        (AclOperation::ALL, Permission::ALLOW),
+        (AclOperation::ALTER_CONFIGS, Permission::DENY),
+    ]
+    .map(|(operation, permission)| Acl::new(pattern, ("User:*", "*"), operation, permission));
+    block_on(async { admin(&cluster).create_acls(&acls).await.unwrap() });
+    let client = Client::of(&cluster, 1);
+    let mut answers = (0..8).map(|_| client.register("a", "x").1);
+    let answer = answers.find(|it| it["error_code"] != 50002).unwrap();
+    assert!(
+        answer.to_string().contains("lacks AlterConfigs"),
+        "{answer}"
+    );
 }
