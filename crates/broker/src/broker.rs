@@ -623,6 +623,9 @@ pub(crate) fn open_node(
     )
     .inspect_err(|_| abandon_start(&directories, BrokerEpoch::NONE))?;
     directories.use_removals(quorum.removals());
+    if directories.may_have_outdated_metadata() {
+        quorum.doubt_log();
+    }
     if directories.had_partitions() {
         quorum.expect_existing_log();
     }

@@ -1,5 +1,8 @@
 //! Precautions of a node that has lost its metadata log or some of its replicas.
 
+use ottla_types::extensions::files::DIRECTORIES;
+use tracing::warn;
+
 use crate::Quorum;
 
 impl Quorum {
@@ -8,6 +11,20 @@ impl Quorum {
     /// first [`Self::turn`].
     pub const fn expect_existing_log(&mut self) {
         self.raft.expect_existing_log();
+    }
+
+    /// Declares that the directories are missing that would show whether the metadata log is outdated. Call it before
+    /// the first [`Self::turn`].
+    #[doc(hidden)]
+    pub fn doubt_log(&mut self) {
+        if self.raft.doubt_log() {
+            warn!(
+                "All other log directories of this node are missing, so nothing shows whether its metadata log is \
+                 outdated. It does not stand for election until it has caught up with a leader. If the quorum finds \
+                 none, mount the disks. If they are lost and this is the log that the node used last, delete \
+                 {DIRECTORIES} in the metadata log directory and restart the node."
+            );
+        }
     }
 
     /// Sets whether the broker asks the controller not to unfence it yet. It has no effect on an unfenced broker.

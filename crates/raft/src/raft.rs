@@ -83,6 +83,8 @@ pub struct Raft {
     halted: bool,
     /// Whether the quorum is known to have a log, although the local one may be empty.
     expects_log: bool,
+    /// Whether the local log may be an outdated one, until it has caught up with a leader.
+    doubts_log: bool,
     /// The records that the log has lost, until they are fetched again.
     lost: Option<LostRecords>,
     /// The search for a safe epoch, after the loss of the election state.
@@ -135,6 +137,7 @@ impl Raft {
             outputs: VecDeque::new(),
             halted: false,
             expects_log: false,
+            doubts_log: false,
             lost,
             survey: None,
             detection: Detection::default(),

@@ -37,6 +37,7 @@ mod log;
 mod machine;
 pub mod mistakes;
 mod network;
+mod older_version;
 mod operator;
 mod outage;
 mod plant;

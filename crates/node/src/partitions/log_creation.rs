@@ -29,7 +29,9 @@ use std::{
 use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
 use ottla_replication::LeaderUpdate;
 use ottla_storage::{ReplicaState, directory::PartitionDirectory};
-use ottla_types::{BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid};
+use ottla_types::{
+    BrokerId, Now, Offset, PartitionIndex, Saturate, TopicId, TopicPartition, Uuid, text::Escaped,
+};
 use parking_lot::Mutex;
 use tracing::{error, warn};
 
@@ -42,7 +44,10 @@ use super::{
     tiered::Tiering,
     topic_changes::{TopicConfigs, update_of},
 };
-use crate::support::Summary;
+use crate::{
+    health::{Problem, Raised, Severity},
+    support::{Summary, with_causes},
+};
 
 type Id = (TopicId, PartitionIndex);
 
@@ -90,6 +95,8 @@ struct State {
     finished: Vec<Finished>,
     /// Partitions whose creation is to be repeated, usually because it lacked space.
     lacking_space: BTreeSet<Id>,
+    /// The health problems of the partitions whose own files keep them from opening.
+    unopened: BTreeMap<Id, Raised>,
 }
 
 #[derive(Debug)]
@@ -162,6 +169,11 @@ impl PendingCreations {
         self.state.lock().pending.contains_key(&(topic, index))
     }
 
+    /// Ends the health problem of a replica that this node no longer has.
+    pub(super) fn forget_failure(&self, id: Id) {
+        self.state.lock().unopened.remove(&id);
+    }
+
     fn queue(&self, creation: Creation) {
         let directory = creation.plan.directory;
         let pending = Pending {
@@ -169,6 +181,7 @@ impl PendingCreations {
             stage: Stage::Unfinished,
         };
         let mut state = self.state.lock();
+        state.unopened.remove(&creation.id());
         state.pending.insert(creation.id(), pending);
         state.queued.entry(directory).or_default().push(creation);
     }
@@ -222,6 +235,7 @@ impl PendingCreations {
     /// were opened but not hosted.
     fn cancel(&self, topic: TopicId) -> (Vec<Creation>, Vec<Arc<Partition>>) {
         let mut state = self.state.lock();
+        state.unopened.retain(|(id, _), _| *id != topic);
         state.lacking_space.retain(|(id, _)| *id != topic);
         let is_of_topic = |creation: &Creation| creation.image.topic.id == topic;
         let queued = state.queued.values_mut();
@@ -441,6 +455,7 @@ impl HostedPartitions {
                     lacking_space.push(creation.id());
                 }
                 Err(source) => {
+                    self.raise_unopened(&creation, &source);
                     lacking_space.extend(source.is_shortage().then(|| creation.id()));
                     faults.push(ApplyFault::of(&of_topic.topic, creation.index, source));
                 }
@@ -485,6 +500,26 @@ impl HostedPartitions {
         faults
     }
 
+    /// Raises a health problem for an existing log that cannot be opened. Failed and full disks have their own.
+    fn raise_unopened(&self, creation: &Creation, error: &DirectoryError) {
+        let (plan, topic) = (creation.plan, &creation.image.topic.name);
+        if plan.is_new()
+            || error.is_shortage()
+            || self.directories.fault_of(plan.directory).is_some()
+        {
+            return;
+        }
+        let text = format!(
+            "The replica of {topic}-{} is offline: {}. Correct that, and restart the broker.",
+            creation.index.0,
+            Escaped(with_causes(error))
+        );
+        let problem = Problem::new(Severity::Degraded, "a replica cannot be opened", text);
+        let raised = self.context.problems().raise(problem.of_topic(topic));
+        let mut state = self.pending_creations.state.lock();
+        state.unopened.insert(creation.id(), raised);
+    }
+
     /// Applies the changes of newer images to a new partition (C3).
     fn apply_newer_image(
         &self,
@@ -501,6 +536,9 @@ impl HostedPartitions {
         };
         let local = self.context.node_id();
         let has_left = record.adding_replicas.contains(&local)
+            && !self
+                .directories
+                .was_adding_in(partition, record.leader_epoch)
             || self.directories.is_outdated(partition.directory());
         if has_left
             && !record.isr.contains(&local)

@@ -55,6 +55,7 @@ impl HostedPartitions {
                         retired.extend(self.retire(partition, out));
                     }
                 }
+                None if !is_replica => self.pending_creations.forget_failure((topic.id, *index)),
                 None if !self.pending_creations.contains(topic.id, *index)
                     && self.must_host(image, topic, *index, record) =>
                 {

@@ -2,6 +2,9 @@
 //!
 //! `ottla_testkit::world::mistakes` enumerates combinations of the first.
 
+mod outdated;
+mod unopened;
+
 use std::{path::Path, sync::Arc, time::Duration};
 
 use ottla_storage::{

@@ -39,6 +39,15 @@ impl Raft {
         self.lost.is_some()
     }
 
+    /// Declares that this node may have run with another log since it wrote this one. It then votes, but does not stand
+    /// for election until it has caught up with a leader. Call it before the first input. Returns false, and has no effect,
+    /// on an observer, the only voter or an empty log.
+    #[doc(hidden)]
+    pub fn doubt_log(&mut self) -> bool {
+        self.doubts_log = self.is_voter() && !self.is_sole_voter() && self.log.end() > Offset(0);
+        self.doubts_log
+    }
+
     /// Continues with a log that the caller has rebuilt, which must be synced. A leader resigns. `voters` and
     /// `voter_changes` are as in [`RaftStart`](super::RaftStart).
     pub fn replace_log(
@@ -86,6 +95,10 @@ impl Raft {
 
     /// Ends the loss once the log is as up to date as before, or has all that a leader has committed.
     pub(super) fn check_lost_records(&mut self) {
+        if self.doubts_log && self.log.is_synced() && self.is_caught_up() {
+            self.doubts_log = false;
+            self.on_voters_changed();
+        }
         let Some(lost) = self.lost.filter(|_| self.log.is_synced()) else {
             return;
         };

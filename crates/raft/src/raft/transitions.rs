@@ -71,7 +71,8 @@ impl Raft {
     /// Starts a pre-vote: asks whether this node would be elected before it begins a new epoch, which would
     /// depose the leader.
     pub(super) fn become_prospective(&mut self) {
-        if !self.is_voter() || self.awaits_existing_log() || self.lacks_records() {
+        if !self.is_voter() || self.awaits_existing_log() || self.lacks_records() || self.doubts_log
+        {
             self.switch(Role::Unattached(Unattached {
                 election_deadline: None,
             }));

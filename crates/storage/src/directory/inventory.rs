@@ -5,13 +5,13 @@
 //! also appended without a sync.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     io::{self, IoSlice},
     path::{Path, PathBuf},
 };
 
 use ottla_records::crc32c;
-use ottla_types::{PartitionIndex, TopicId, Uuid, extensions::files};
+use ottla_types::{LeaderEpoch, PartitionIndex, TopicId, Uuid, extensions::files};
 
 use super::{DirectoryError, read};
 use crate::fs::{Access, FileSystem};
@@ -36,6 +36,9 @@ pub type ReplicaId = (TopicId, PartitionIndex);
 pub struct ReplicaList {
     /// The replicas. A power cut cannot remove their directories.
     pub replicas: BTreeSet<ReplicaId>,
+    /// The compacted replicas that a reassignment is adding, each with a leader epoch in which its copy was valid.
+    #[doc(hidden)]
+    pub adding: BTreeMap<ReplicaId, LeaderEpoch>,
 }
 
 /// The log directories with which a node has run. Each of them has a copy.
@@ -77,10 +80,13 @@ impl ReplicaList {
     /// When the version is unknown.
     pub fn parse(path: &Path, bytes: &[u8]) -> Result<Self, DirectoryError> {
         let mut list = Self::default();
-        for_each_entry(path, bytes, |words| {
-            if let ["replica", topic, index] = words {
-                list.replicas.extend(replica(topic, index));
+        for_each_entry(path, bytes, |words| match words {
+            ["replica", topic, index] => list.replicas.extend(replica(topic, index)),
+            ["adding", topic, index, epoch] => {
+                let epoch = epoch.parse().ok().map(LeaderEpoch);
+                list.adding.extend(replica(topic, index).zip(epoch));
             }
+            _ => {}
         })?;
         Ok(list)
     }
@@ -89,7 +95,14 @@ impl ReplicaList {
     #[must_use]
     pub fn encode(&self) -> String {
         let lines = self.replicas.iter().map(|id| replica_line(*id));
-        std::iter::once(HEADER.to_owned()).chain(lines).collect()
+        let adding = self
+            .adding
+            .iter()
+            .map(|((topic, index), epoch)| format!("adding {topic} {} {}\n", index.0, epoch.0));
+        std::iter::once(HEADER.to_owned())
+            .chain(lines)
+            .chain(adding)
+            .collect()
     }
 
     /// Replaces the file of a log directory, durably.

@@ -164,6 +164,9 @@ impl TestNode {
             now,
         )?;
         directories.use_removals(quorum.removals());
+        if directories.may_have_outdated_metadata() {
+            quorum.doubt_log();
+        }
         if directories.had_partitions() {
             quorum.expect_existing_log();
         }

@@ -1,15 +1,19 @@
 //! The offset checkpoint files of a log directory: recovery points, log start offsets and high watermarks.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, io::ErrorKind, sync::Arc};
 
 use ottla_storage::directory::{
     DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint, PartitionDirectory,
     PartitionOffsets, Role,
 };
 use ottla_types::{Offset, TopicPartition};
+use tracing::warn;
 
 use super::Directory;
-use crate::partitions::{map::Partitions, partition::Partition};
+use crate::{
+    partitions::{map::Partitions, partition::Partition},
+    support::with_causes,
+};
 
 /// The offsets in the checkpoint files of one log directory.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,10 +25,30 @@ pub(super) struct Checkpoints {
     pub(super) is_stale: bool,
 }
 
+/// Reads a checkpoint that the logs can rebuild. One that the disk cannot read is replaced with an empty one, so that
+/// its offsets cannot return when they are out of date.
+pub(super) fn read_or_reset(
+    handle: &LogDirectory,
+    which: OffsetCheckpoint,
+) -> Result<PartitionOffsets, StorageDirectoryError> {
+    handle.checkpoint_or_none(which).or_else(|error| {
+        let fault = error.fault();
+        if fault.is_none_or(|it| it.is_shortage() || it.kind() == ErrorKind::PermissionDenied) {
+            return Err(error);
+        }
+        warn!(
+            "Rebuilding an unreadable checkpoint. Check the disk: {}",
+            with_causes(&error)
+        );
+        let none = PartitionOffsets::new();
+        handle.write_checkpoint(which, &none).map(|()| none)
+    })
+}
+
 impl Checkpoints {
     pub(super) fn read(handle: &LogDirectory) -> Result<Self, StorageDirectoryError> {
-        let read = |which| handle.checkpoint_or_none(which);
-        let mut log_starts = read(OffsetCheckpoint::LogStart)?;
+        let read = |which| read_or_reset(handle, which);
+        let mut log_starts = handle.checkpoint_or_none(OffsetCheckpoint::LogStart)?;
         let is_stale = handle.check_log_starts(&mut log_starts)?;
         Ok(Self {
             recovery_points: read(OffsetCheckpoint::RecoveryPoint)?,

@@ -1,8 +1,8 @@
 //! Takes log directories offline after disk errors, and tells which ones are offline.
 
-use std::path::PathBuf;
+use std::{io::ErrorKind, path::PathBuf};
 
-use ottla_storage::Fault;
+use ottla_storage::{Fault, directory::PartitionDirectory};
 use ottla_types::{TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
@@ -66,6 +66,25 @@ impl Directories {
         let ids = std::mem::take(&mut *self.failed.lock());
         let failed = |directory: &&Directory| ids.contains(&directory.id);
         self.all.iter().filter(failed).collect()
+    }
+
+    /// Like [`Self::report_error`], for the opening of an existing partition. A file of that partition with an unknown
+    /// version, wrong rights or the wrong type is no failure of the disk.
+    pub(super) fn report_open_error<T>(
+        &self,
+        directory: &Directory,
+        found: &PartitionDirectory,
+        outcome: Result<T, impl Into<DirectoryError>>,
+    ) -> Result<T, DirectoryError> {
+        use ErrorKind::{IsADirectory, PermissionDenied, Unsupported};
+        let is_confined = |fault: Fault| {
+            fault.path().starts_with(&found.path)
+                && matches!(fault.kind(), Unsupported | PermissionDenied | IsADirectory)
+        };
+        match outcome.map_err(Into::<DirectoryError>::into) {
+            Err(error) if error.fault().is_some_and(is_confined) => Err(error),
+            outcome => self.report_error(directory, outcome),
+        }
     }
 
     /// Returns `outcome`, and takes the directory offline if it is a disk error.

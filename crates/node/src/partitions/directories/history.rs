@@ -73,6 +73,18 @@ impl History {
 }
 
 impl Directories {
+    /// Whether the node has had directories besides that of the metadata log, and all that are configured are empty or
+    /// unreadable. Only they could show that the node has run with another metadata log since.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_have_outdated_metadata(&self) -> bool {
+        let is_other = |id: Uuid| Some(id) != self.history.metadata_id;
+        let mut others = self.all.iter().filter(|it| is_other(it.id)).peekable();
+        (others.peek().is_some() || !self.unopened.is_empty())
+            && others.all(|it| !it.is_online() || it.is_mount_point())
+            && self.history.stored.data.iter().any(|id| is_other(*id))
+    }
+
     /// Whether the node has run without this directory, and has created its replicas again elsewhere.
     pub(crate) fn is_outdated(&self, id: Uuid) -> bool {
         self.history.stored.former_data.contains(&id)

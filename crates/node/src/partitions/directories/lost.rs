@@ -8,10 +8,12 @@
 //! M2  a lost replica that cannot be copied from another one starts empty only after the operator has confirmed it
 //! M3  no lost replica is created again while a directory is offline or unconfirmed
 //! M4  a partition directory without segments counts as missing, in any log directory
+//! M5  below `metadata.version` 3.7, nothing keeps a lost replica from being elected. So a confirmation does not count
+//!     while the partition has other replicas, unless the topic itself allows unclean elections
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_metadata::{Image, Partition as PartitionRecord};
+use ottla_metadata::{ConfigKind, Image, Partition as PartitionRecord};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid, extensions::ids};
 use tracing::error;
@@ -30,6 +32,8 @@ pub(super) enum Hold {
     Unreported,
     /// The partition has no other replica to copy from (M2).
     OnlyCopy,
+    /// The replica would lead, and make the other replicas truncate their logs (M5).
+    AwaitsElection,
     /// The replica's disk may come back (M3).
     AwaitsDisk,
 }
@@ -67,6 +71,10 @@ impl Directories {
         lost.images = (lost.images + 1).min(2);
         lost.has_directory_ids = image.features().metadata_version().has_directories();
         lost.held.retain(|id, _| is_assigned(image, *id, self.node));
+        if !lost.has_directory_ids {
+            lost.confirmed
+                .retain(|id| may_lead_empty(image, *id, self.node));
+        }
         if !lost.is_first_image() {
             lost.vanished.clear();
         }
@@ -170,17 +178,29 @@ impl Directories {
         // The broker reports the directory of a new log only after it has begun to serve it.
         let may_be_on_missing_disk =
             lost.is_first_image() && assigned.is_reserved() && self.history.lacks_directory();
-        if !may_be_on_missing_disk && !self.may_have_had_records(&lost, id, assigned) {
+        // Without directory ids, only the ISR shows that a node with new disks has run before.
+        let has_lost_all_disks = !lost.has_directory_ids
+            && lost.is_first_image()
+            && record.isr.contains(&self.node)
+            && self.history.stored.data.is_empty()
+            && !self.had_partitions();
+        if !may_be_on_missing_disk
+            && !has_lost_all_disks
+            && !self.may_have_had_records(&lost, id, assigned)
+        {
             return true;
         }
-        // A replica that a reassignment adds has nothing to copy from either.
-        let is_source = |id: &BrokerId| *id != self.node && !record.adding_replicas.contains(id);
+        let has_others = has_other_copy(record, self.node);
         let has_source = record.leader.is_some_and(|leader| leader != self.node)
-            || lost.has_directory_ids && record.replicas.iter().any(is_source);
+            || lost.has_directory_ids && has_others;
         let hold = if lost.has_directory_ids && !self.was_in_lost_directory(assigned) {
             Hold::Unreported
         } else if !has_source && !lost.confirmed.contains(&id) {
-            Hold::OnlyCopy
+            if has_others {
+                Hold::AwaitsElection
+            } else {
+                Hold::OnlyCopy
+            }
         } else if self.has_offline() || self.all.iter().any(Directory::is_unconfirmed) {
             Hold::AwaitsDisk
         } else {
@@ -234,6 +254,26 @@ impl Directories {
         let assigned = record.directory_of(self.node);
         assigned.unwrap_or(Uuid::UNASSIGNED_DIR)
     }
+}
+
+/// Whether another broker has a replica. One that a reassignment adds does not count, since it has nothing to copy from.
+fn has_other_copy(record: &PartitionRecord, node: BrokerId) -> bool {
+    record
+        .replicas
+        .iter()
+        .any(|id| *id != node && !record.adding_replicas.contains(id))
+}
+
+/// Whether a confirmed loss may give the partition an empty leader (M5).
+fn may_lead_empty(image: &Image, (topic, index): ReplicaId, node: BrokerId) -> bool {
+    image.topics().by_id(topic).is_none_or(|topic| {
+        let key = "unclean.leader.election.enable";
+        let unclean = image.configs().value(ConfigKind::TOPIC, &topic.name, key);
+        unclean.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+            || topic
+                .partition(index)
+                .is_none_or(|it| !has_other_copy(it, node))
+    })
 }
 
 /// Whether the metadata has `node` as a replica of the partition.

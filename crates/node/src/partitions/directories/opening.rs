@@ -160,7 +160,11 @@ impl Directories {
             }
             Ok::<_, DirectoryError>(Some((log, recovered)))
         };
-        let opened = self.report_error(directory, open());
+        let opened = if is_new {
+            self.report_error(directory, open())
+        } else {
+            self.report_open_error(directory, &found, open())
+        };
         match opened {
             Ok(None) => Ok(None),
             Ok(Some((log, recovered))) => {

@@ -5,6 +5,8 @@
 //! L1  a replica is listed only once no power cut can remove its directory or its segment file: after a sync of its
 //!     records, or after a checkpoint, which syncs the log directory, and a sync of the partition's directory
 //! L2  a replica stays listed until this node removes it, moves it, or creates it again
+//! L3  a compacted replica that is being added is noted with its leader epoch. The removal of a replica raises that
+//!     epoch, so an equal one at the next start proves that the other replicas have kept their tombstones for it
 
 use std::io;
 
@@ -12,7 +14,7 @@ use ottla_storage::directory::{
     DirectoryError as StorageDirectoryError,
     inventory::{ReplicaId, ReplicaList},
 };
-use ottla_types::Offset;
+use ottla_types::{LeaderEpoch, Offset};
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -59,13 +61,24 @@ impl ListedReplicas {
     pub(super) fn remove(&self, id: ReplicaId) {
         let mut state = self.state.lock();
         state.is_dirty |= state.list.replicas.remove(&id);
+        state.is_dirty |= state.list.adding.remove(&id).is_some();
     }
 
     pub(super) fn retain(&self, keep: impl Fn(&ReplicaId) -> bool) {
         let mut state = self.state.lock();
         let before = state.list.replicas.len();
+        state.list.adding.retain(|id, _| keep(id));
         state.list.replicas.retain(keep);
         state.is_dirty |= state.list.replicas.len() < before;
+    }
+
+    fn set_adding(&self, id: ReplicaId, epoch: Option<LeaderEpoch>) {
+        let mut state = self.state.lock();
+        let before = match epoch {
+            Some(epoch) => state.list.adding.insert(id, epoch),
+            None => state.list.adding.remove(&id),
+        };
+        state.is_dirty |= before != epoch;
     }
 
     /// Lists a hosted partition. Returns whether it was missing.
@@ -100,6 +113,25 @@ impl Directories {
         }
     }
 
+    /// Whether the log of a replica that is being added was a valid copy in this leader epoch (L3).
+    pub(crate) fn was_adding_in(&self, partition: &Partition, epoch: LeaderEpoch) -> bool {
+        self.log_dir_of(partition).is_some_and(|it| {
+            it.listed.state.lock().list.adding.get(&id_of(partition)) == Some(&epoch)
+        })
+    }
+
+    /// The leader epoch to note for a partition (L3).
+    fn adding_epoch(&self, partition: &Partition) -> Option<LeaderEpoch> {
+        let latest = self
+            .latest()
+            .filter(|_| partition.config().cleanup.compact)?;
+        let (topic, index) = id_of(partition);
+        let record = latest.image.topics().partition(topic, index)?;
+        let is_valid = record.adding_replicas.contains(&self.node)
+            && !partition.lacks_deletions(Offset(i64::MAX));
+        is_valid.then(|| partition.leader_epoch())
+    }
+
     /// Removes a replica from the lists of all directories (L2).
     pub(super) fn unlist(&self, id: ReplicaId) {
         self.all.iter().for_each(|it| it.listed.remove(id));
@@ -116,7 +148,10 @@ impl Directories {
         for partition in hosted.iter() {
             if partition.directory() != directory.id {
                 listed.remove(id_of(partition));
-            } else if partition.high_watermark() > Offset(0) && !listed.contains(id_of(partition)) {
+                continue;
+            }
+            listed.set_adding(id_of(partition), self.adding_epoch(partition));
+            if partition.high_watermark() > Offset(0) && !listed.contains(id_of(partition)) {
                 let log = partition.log();
                 let synced = match log.recovery_point() {
                     Offset(0) => self.fs.sync_dir(log.dir()),

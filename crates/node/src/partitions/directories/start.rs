@@ -25,9 +25,16 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::{
-    Directories, Directory, DirectoryError, checkpoints::Checkpoints, clean_shutdown,
-    condition::Responsiveness, cuts::Cuts, history::History, lost::LostReplicas,
-    metrics::DirectoryCounters, replica_list::ListedReplicas, unclaimed::UnclaimedReplicas,
+    Directories, Directory, DirectoryError,
+    checkpoints::{Checkpoints, read_or_reset},
+    clean_shutdown,
+    condition::Responsiveness,
+    cuts::Cuts,
+    history::History,
+    lost::LostReplicas,
+    metrics::DirectoryCounters,
+    replica_list::ListedReplicas,
+    unclaimed::UnclaimedReplicas,
 };
 use crate::{
     partitions::partition::DirectorySpace,
@@ -58,7 +65,7 @@ impl Directory {
     ) -> Result<DirectoryContents, StorageDirectoryError> {
         // A file of an unknown version must stop the start before anything is changed.
         let mut checkpoints = Checkpoints::read(handle)?;
-        let first_dirty = handle.checkpoint_or_none(OffsetCheckpoint::Cleaner)?;
+        let first_dirty = read_or_reset(handle, OffsetCheckpoint::Cleaner)?;
         let listed = ReplicaList::read(fs, handle.path())?;
         let history = DirectoryHistory::read(fs, handle.path())?;
         let scrub_state = ScrubState::read(fs, handle.path())?;

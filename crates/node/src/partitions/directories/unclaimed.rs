@@ -18,7 +18,7 @@ use ottla_storage::{
 };
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use super::{Directories, Directory, DirectoryError, unclaimed_index::UnclaimedIndex};
 use crate::support::with_causes;
@@ -261,7 +261,7 @@ impl Directories {
                 return Err(DirectoryError::Offline(log_dir.path().to_owned()));
             }
             let owner = partition_metadata::read(&*self.fs, &directory.path);
-            let owner = self.report_error(log_dir, owner)?;
+            let owner = self.report_open_error(log_dir, &directory, owner)?;
             if owner == Some(topic.id) {
                 owned.push((dir_index, directory));
             } else if owner.is_none()
@@ -333,7 +333,7 @@ impl Directories {
     /// when this node has caught up with the metadata.
     ///
     /// # Errors
-    /// When a directory has invalid contents. Disk errors take the log directory offline instead.
+    /// When a directory cannot be renamed. Disk errors take the log directory offline instead.
     pub fn mark_strays(
         &self,
         image: &Image,
@@ -367,7 +367,14 @@ impl Directories {
                         marked => strays.extend(marked?),
                     },
                     Err(_) if !log_dir.is_online() => {}
-                    Err(error) => return Err(error),
+                    Err(error) => {
+                        error!(
+                            "{} is not used, since its topic id cannot be read: {}",
+                            directory.path.display(),
+                            with_causes(&error)
+                        );
+                        self.unclaimed.add(dir_index, directory);
+                    }
                 }
             }
         }
@@ -395,7 +402,7 @@ impl Directories {
         node: BrokerId,
     ) -> Result<bool, DirectoryError> {
         let owner = partition_metadata::read(&*self.fs, &directory.path);
-        let owner = self.report_error(log_dir, owner)?;
+        let owner = self.report_open_error(log_dir, directory, owner)?;
         Ok(is_replica(image, owner, &directory.partition, node))
     }
 }

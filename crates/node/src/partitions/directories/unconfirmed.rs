@@ -85,18 +85,21 @@ impl Directories {
                 .retain(|id| is_assigned(image, *id, self.node));
         }
         let (mut only_copies, mut awaiting) = (Summary::default(), Summary::default());
-        let mut withheld = Vec::new();
+        let (mut last_in_sync, mut withheld) = (Summary::default(), Vec::new());
         for (id, (name, hold)) in &self.lost.lock().held {
-            if *hold == Hold::OnlyCopy {
-                only_copies.add(name);
-                withheld.push(*id);
-            } else {
-                awaiting.add(name);
+            match hold {
+                Hold::OnlyCopy => only_copies.add(name),
+                Hold::AwaitsElection => last_in_sync.add(name),
+                Hold::Unreported | Hold::AwaitsDisk => {
+                    awaiting.add(name);
+                    continue;
+                }
             }
+            withheld.push(*id);
         }
         let markers = self.update_markers(!withheld.is_empty());
         let files: Vec<PathBuf> = markers.iter().map(|(_, path)| path.clone()).collect();
-        log_losses(&only_copies, &awaiting, &files);
+        log_losses(&only_copies, &last_in_sync, &awaiting, &files);
         let with_markers = |replica| markers.iter().map(move |(id, _)| (replica, *id));
         let withheld: BTreeSet<_> = withheld.into_iter().flat_map(with_markers).collect();
         self.write_history(withheld);
@@ -141,7 +144,12 @@ impl Directories {
     }
 }
 
-fn log_losses(only_copies: &Summary, awaiting: &Summary, markers: &[PathBuf]) {
+fn log_losses(
+    only_copies: &Summary,
+    last_in_sync: &Summary,
+    awaiting: &Summary,
+    markers: &[PathBuf],
+) {
     let remedy = if markers.is_empty() {
         "repair or remove the log directory that has failed, and restart the node".to_owned()
     } else {
@@ -155,6 +163,15 @@ fn log_losses(only_copies: &Summary, awaiting: &Summary, markers: &[PathBuf]) {
              empty."
         );
     }
+    if let Some(count) = last_in_sync.count() {
+        error!(
+            "{count} partition(s) have no other leader, and this broker has lost its copy of them ({last_in_sync}). It \
+             does not start them empty, because the other replicas would truncate their logs. Put the files back, or \
+             start the other replicas' brokers. If the partitions stay offline, stop this broker, and run 'ottla \
+             leader-election --election-type unclean' for these partitions only. If all replicas are lost, set \
+             unclean.leader.election.enable=true on the topics, then {remedy}."
+        );
+    }
     if let Some(count) = awaiting.count() {
         error!(
             "{count} replica(s) stay offline, because they are in a log directory that is gone ({awaiting}). If a \
@@ -162,7 +179,8 @@ fn log_losses(only_copies: &Summary, awaiting: &Summary, markers: &[PathBuf]) {
              copied from their leaders."
         );
     }
-    if only_copies.count().or_else(|| awaiting.count()).is_none() && !markers.is_empty() {
+    let all = [only_copies, last_in_sync, awaiting];
+    if all.iter().all(|it| it.count().is_none()) && !markers.is_empty() {
         warn!(
             "An empty log directory gets no partitions, because it may be the mount point of a disk that this node \
              has had. If a disk is not mounted, stop this node and mount it. If the directory is new, {remedy}."
