@@ -254,11 +254,16 @@ fn a_later_broker_removes_only_the_files_of_a_killed_one() {
     let foreign = temporary.path().join("ottla-test-mine");
     fs::create_dir(&foreign).unwrap();
     fs::write(foreign.join("owner"), "somebody").unwrap();
-    let (mut killed, mut living) = (start(), start());
+    // The living broker may still be searching for leftovers, so the killed one's directory is put beside it later.
+    let elsewhere = TempDir::new().unwrap();
+    let (mut killed, mut living) = (Running::start(&mut command(elsewhere.path(), &[])), start());
     killed.process.kill().unwrap();
     killed.process.wait().unwrap();
     let log = Path::new(killed.first_line["log_file"].as_str().unwrap());
-    let saved = log.parent().unwrap().with_extension("saved");
+    let leftover = temporary
+        .path()
+        .join(log.parent().unwrap().file_name().unwrap());
+    let saved = leftover.with_extension("saved");
     fs::create_dir(&saved).unwrap();
     fs::copy(log.with_file_name("owner"), saved.join("owner")).unwrap();
     let inside = [
@@ -267,19 +272,19 @@ fn a_later_broker_removes_only_the_files_of_a_killed_one() {
         "--",
         "true",
     ];
-    let refusal = command(temporary.path(), &inside).output().unwrap().stderr;
+    let refusal = command(elsewhere.path(), &inside).output().unwrap().stderr;
     assert!(
         String::from_utf8(refusal)
             .unwrap()
             .contains("move the data")
             && log.exists()
     );
+    fs::rename(log.parent().unwrap(), &leftover).unwrap();
     start().stop();
-    assert!(saved.exists());
-    let exists = |it: &Running| Path::new(it.first_line["directory"].as_str().unwrap()).exists();
-    assert!(!exists(&killed) && exists(&living) && foreign.exists());
+    assert!(Path::new(living.first_line["directory"].as_str().unwrap()).exists());
     living.must(&json!({"command": "create_topic", "name": "a"}));
     living.stop();
+    assert!(!leftover.exists() && saved.exists() && foreign.exists());
 }
 
 #[test]
