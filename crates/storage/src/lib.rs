@@ -156,7 +156,7 @@ pub use log::{
 };
 #[doc(hidden)]
 pub use log::{
-    ConsumerRead, DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, is_empty_batch,
+    DamagedSegment, FetchRead, Patch, ReplicaState, SegmentCheck, SetAside, is_empty_batch,
     last_empty_batch, suspicions, without_empty_batches,
 };
 // Re-exports, so that programs need only this crate.

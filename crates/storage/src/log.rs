@@ -88,7 +88,8 @@ use producers::{ProducerTable, snapshot_offsets::Snapshots};
 use published::{Published, View};
 pub use read::{
     LogSlice,
-    consumer::{ConsumerRead, is_empty_batch, last_empty_batch, without_empty_batches},
+    consumer::{is_empty_batch, last_empty_batch, without_empty_batches},
+    fetch::FetchRead,
 };
 pub(crate) use segment::Segment;
 use segment_list::ListState;
@@ -123,6 +124,7 @@ pub struct Log {
     syncs: Syncs,
     pending: PendingWork,
     is_replicated: AtomicBool,
+    marker_searches: Mutex<Vec<read::outcomes::MarkerSearch>>,
     incomplete: Mutex<Option<Box<Incomplete>>>,
     /// Set when the journal of the log directory is first used.
     journal: OnceLock<Box<Membership>>,

@@ -379,6 +379,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
     let mut parts = Vec::with_capacity(state.plan.partitions.len());
     for (index, asked) in state.plan.partitions.iter().enumerate() {
         let request = ReadRequest {
+            now: call.now.mono,
             offset: asked.fetch_offset,
             max_bytes: asked
                 .max_bytes

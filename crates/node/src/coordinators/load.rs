@@ -9,6 +9,7 @@
 use std::{error::Error, sync::Arc, time::Duration};
 
 use ottla_records::{AnyBatch, Decompressor, any_batches, control::EndTxnMarker};
+use ottla_storage::FetchRead;
 use ottla_types::{ErrorCode, Now, Offset, ProducerId, RequestToken};
 use tracing::{error, info, warn};
 
@@ -191,17 +192,20 @@ impl<M: Machine> PartitionCoordinator<M> {
         let mut decompressor = Decompressor::new();
         let mut skipped = 0;
         while next < end && !self.state.lock().is_stopped {
-            let slice = log
-                .read(next, read_bytes, end, true)
+            let (data, _) = log
+                .read_checked(&FetchRead::new(next, read_bytes, end))
                 .map_err(|error| LoadError {
-                    code: ErrorCode::KAFKA_STORAGE_ERROR,
+                    code: match error.code() {
+                        ErrorCode::CORRUPT_MESSAGE => ErrorCode::CORRUPT_MESSAGE,
+                        _ => ErrorCode::KAFKA_STORAGE_ERROR,
+                    },
                     offset: next,
                     cause: error.into(),
                 })?;
-            if slice.data.is_empty() {
+            if data.is_empty() {
                 break;
             }
-            for batch in any_batches(&slice.data) {
+            for batch in any_batches(&data) {
                 let corrupt = |cause| LoadError {
                     code: ErrorCode::CORRUPT_MESSAGE,
                     offset: next,

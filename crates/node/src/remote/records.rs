@@ -199,7 +199,7 @@ impl RemoteLogs {
         (offset, max_bytes, bound): (Offset, usize, ReadBound),
         waiter: Option<RequestToken>,
     ) -> Result<Poll<SharedRead>, ErrorCode> {
-        match partition.read_shared(offset, max_bytes, bound) {
+        match partition.read_shared(now, offset, max_bytes, bound) {
             Err(ErrorCode::OFFSET_OUT_OF_RANGE) if partition.is_remote(offset) => {}
             local => return local.map(Poll::Ready),
         }
@@ -219,7 +219,7 @@ impl RemoteLogs {
             None => partition
                 .index_batches(offset, found.records, found.aborted)
                 .map(Poll::Ready),
-            Some(local) => match partition.read_shared(local, max_bytes, bound) {
+            Some(local) => match partition.read_shared(now, local, max_bytes, bound) {
                 Err(ErrorCode::OFFSET_OUT_OF_RANGE) => Ok(Poll::Pending),
                 local => local.map(Poll::Ready),
             },

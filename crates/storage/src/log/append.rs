@@ -1,5 +1,6 @@
 //! Appending batches: as the leader, as a follower, or for the coordinators of this broker.
 
+pub(super) mod fresh;
 pub(super) mod grouped;
 pub(super) mod positions;
 
@@ -319,6 +320,7 @@ impl Log {
         })?;
         // The file must stay open until the segment counts as unsynced.
         let _file = self.write_bytes(&segment, position, parts)?;
+        self.published.fresh.lock().note(now.mono, &segment);
         let aborted = {
             let mut producers = self.producers.lock();
             let aborted = producers.commit(change);

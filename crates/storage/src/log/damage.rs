@@ -16,11 +16,13 @@
 mod check;
 mod incomplete;
 mod indexes;
+mod lost_markers;
 mod missing;
 mod patch;
 mod set_aside;
 mod tolerant;
-mod walk;
+mod versions;
+pub(super) mod walk;
 
 use std::{
     ops::Range,
@@ -33,6 +35,7 @@ use std::{
 pub use check::SegmentCheck;
 pub use incomplete::ReplicaState;
 pub(super) use incomplete::UncheckedFields;
+pub(super) use lost_markers::replay_around_holes;
 use ottla_records::BatchError;
 use ottla_types::Offset;
 use parking_lot::Mutex;
@@ -45,6 +48,10 @@ const SUSPECT: u8 = 1;
 const HAS_FINDINGS: u8 = 2;
 /// A gap at the end of the segment is no damage, as far as the other replicas know.
 const GAP_ACCEPTED: u8 = 4;
+/// No other replica has confirmed the doubts of a check.
+const DOUBTS_DISMISSED: u8 = 8;
+/// A read has found a marker that contradicts the transaction index.
+const INDEX_DISPUTED: u8 = 16;
 
 static SUSPICIONS: AtomicU64 = AtomicU64::new(0);
 
@@ -56,9 +63,9 @@ pub fn suspicions() -> u64 {
 
 /// A part of a segment without intact batches.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Hole {
-    bytes: Range<u64>,
-    offsets: Range<Offset>,
+pub(super) struct Hole {
+    pub(super) bytes: Range<u64>,
+    pub(super) offsets: Range<Offset>,
 }
 
 /// The result of a check that has found something.
@@ -106,7 +113,7 @@ impl Health {
         };
     }
 
-    fn order_check(&self) {
+    pub(super) fn order_check(&self) {
         if self.flags.fetch_or(SUSPECT, Ordering::AcqRel) & SUSPECT == 0 {
             SUSPICIONS.fetch_add(1, Ordering::AcqRel);
         }
@@ -114,14 +121,21 @@ impl Health {
 
     /// Notes that the segment has none of its `offsets`, and orders the check that starts the repair.
     pub(super) fn note_missing(&self, offsets: Range<Offset>) {
-        self.set(Findings {
-            holes: vec![Hole {
-                bytes: 0..0,
-                offsets,
-            }],
-            ..Findings::default()
-        });
-        self.order_check();
+        self.note_holes(vec![Hole {
+            bytes: 0..0,
+            offsets,
+        }]);
+    }
+
+    /// Notes the holes that recovery has found, and orders the check that starts their repair.
+    pub(super) fn note_holes(&self, holes: Vec<Hole>) {
+        if !holes.is_empty() {
+            self.set(Findings {
+                holes,
+                ..Findings::default()
+            });
+            self.order_check();
+        }
     }
 
     /// Orders a check, unless known damage can explain a failed read.
@@ -150,6 +164,10 @@ impl Health {
             findings.drop_doubts();
             self.set(findings);
         }
+    }
+
+    pub(super) fn are_doubts_dismissed(&self) -> bool {
+        self.has(DOUBTS_DISMISSED)
     }
 
     pub(super) fn is_gap_accepted(&self) -> bool {
@@ -247,7 +265,14 @@ impl DamagedSegment {
     /// Drops the doubts until the next check, since no other replica has confirmed them.
     pub fn dismiss_doubts(&self) {
         let health = &self.segment.health;
-        health.flags.fetch_or(GAP_ACCEPTED, Ordering::AcqRel);
+        let dismissed = if self.findings.doubts.is_empty() {
+            0
+        } else {
+            DOUBTS_DISMISSED
+        };
+        health
+            .flags
+            .fetch_or(GAP_ACCEPTED | dismissed, Ordering::AcqRel);
         if let Some(mut findings) = health.findings().map(Arc::unwrap_or_clone) {
             findings.drop_doubts();
             health.set(findings);
@@ -272,6 +297,21 @@ impl Log {
         let view = self.view();
         if let Some(segment) = view.segments.get(view.floor(offset)) {
             segment.health.suspect();
+        }
+    }
+
+    /// Orders one check of the segment whose transaction index contradicts the marker at `offset`.
+    pub(super) fn dispute_index(&self, offset: Offset) {
+        let view = self.view();
+        if let Some(segment) = view.segments.get(view.floor(offset))
+            && segment
+                .health
+                .flags
+                .fetch_or(INDEX_DISPUTED, Ordering::AcqRel)
+                & INDEX_DISPUTED
+                == 0
+        {
+            segment.health.order_check();
         }
     }
 

@@ -7,7 +7,7 @@ use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
 use super::{
     Log, View,
-    append::scan_failed,
+    append::{fresh::FreshStart, scan_failed},
     damage::missing_at,
     error::StorageError,
     index::{OffsetEntry, TimeEntry, TxnEntry},
@@ -15,6 +15,7 @@ use super::{
     segment::Segment,
     segment_list::Mark,
 };
+use crate::file_names::Kind;
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -143,7 +144,7 @@ impl Log {
         start: Offset,
         end: Offset,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
-        self.consistently(|view| aborted_in(view, start, end))
+        self.consistently(|view| aborted_in(view, start, end, None))
     }
 
     /// The aborted transactions with a record in `[from, to)` whose marker is in a local segment.
@@ -170,6 +171,16 @@ impl Log {
         offset: Offset,
         size: u64,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
+        self.aborted_since(None, offset, size)
+    }
+
+    /// The same. A read of fresh batches needs no index entry from before their start, so it meets no damaged one.
+    pub(super) fn aborted_since(
+        &self,
+        fresh: Option<FreshStart>,
+        offset: Offset,
+        size: u64,
+    ) -> Result<Vec<AbortedTransaction>, StorageError> {
         self.consistently(|view| {
             let mut rest = view.segments.iter().skip(view.floor(offset));
             if size == 0
@@ -185,7 +196,7 @@ impl Log {
             {
                 view.check_ended_before((offset, end), first)?;
             }
-            aborted_in(view, offset, end)
+            aborted_in(view, offset, end, fresh)
         })
     }
 }
@@ -205,6 +216,7 @@ fn aborted_in(
     view: &View,
     start: Offset,
     end: Offset,
+    fresh: Option<FreshStart>,
 ) -> Result<Vec<AbortedTransaction>, StorageError> {
     let mut found = Vec::new();
     for (index, segment) in view.segments.iter().enumerate().skip(view.floor(start)) {
@@ -212,7 +224,9 @@ fn aborted_in(
         if segment.marks.has(Mark::Short) && start.0 < segment.base() {
             view.check_ended_before((start, end), index)?;
         }
-        let entries = segment.aborted_transactions();
+        // A sealed segment may be the replacement of the one with the fresh batches.
+        let fresh = fresh.filter(|it| it.place.0 == segment.base() && !segment.is_sealed());
+        let entries = segment.aborted_from(fresh.map_or(0, |it| it.aborts));
         let entries = entries.map_err(|error| scan_failed(segment, error.into()))?;
         for entry in entries {
             if entry.last_offset >= start.0 && entry.first_offset < end.0 {
@@ -338,6 +352,7 @@ impl Segment {
                 error,
             };
             let batch = scan.whole(&found)?;
+            batch.check_crc().map_err(bad)?;
             if matches!(&batch, ottla_records::AnyBatch::V2(it) if it.max_timestamp() < timestamp) {
                 continue;
             }
@@ -366,9 +381,22 @@ impl Segment {
 
     /// All entries of the transaction index.
     pub(super) fn aborted_transactions(&self) -> std::io::Result<Vec<TxnEntry>> {
-        let disk = self.open_aborted()?;
-        let mut entries = disk.entries(0, disk.count)?;
-        entries.extend_from_slice(self.aborted.lock().tail());
+        self.aborted_from(0)
+    }
+
+    /// The entries of the transaction index after the first `skipped`.
+    fn aborted_from(&self, skipped: usize) -> std::io::Result<Vec<TxnEntry>> {
+        // One lock for both, since a flush moves entries from the tail to the file.
+        let (on_disk, tail) = {
+            let index = self.aborted.lock();
+            let tail = index.tail().get(skipped.saturating_sub(index.on_disk())..);
+            (index.on_disk(), tail.unwrap_or_default().to_vec())
+        };
+        let count = on_disk.saturating_sub(skipped);
+        let mut entries = self
+            .open_index(Kind::TxnIndex, count)?
+            .entries(skipped, count)?;
+        entries.extend(tail);
         Ok(entries)
     }
 }

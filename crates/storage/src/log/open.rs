@@ -29,6 +29,7 @@ use super::{
 };
 use crate::{directory::incomplete::Incomplete, fault::Fault, file_names::Kind, fs::FileSystem};
 
+mod holes;
 mod missing;
 mod remote_start;
 mod segments;
@@ -104,11 +105,12 @@ impl Cut {
 /// The ways of opening a log.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum OpenMode {
-    /// The log has no other replica. `committed` is its stored high watermark, or 0.
-    Sole {
+    /// Nobody repairs the log, so it ends at its first damage.
+    Plain {
         is_tiered: bool,
-        committed: Offset,
     },
+    /// The log has no other replica.
+    Sole(ReplicaState),
     Replica(ReplicaState),
     Unlisted,
 }
@@ -133,7 +135,13 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_sole(fs, dir, config.into(), start, (false, Offset(0)))
+        Self::open_as(
+            fs,
+            dir,
+            config.into(),
+            start,
+            OpenMode::Plain { is_tiered: false },
+        )
     }
 
     /// Like [`open`](Self::open), without a segment list. For the metadata log, whose owner checks and moves the files itself.
@@ -164,31 +172,12 @@ impl Log {
         config: impl Into<Arc<LogConfig>>,
         start: OpenState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_sole(fs, dir, config.into(), start, (true, Offset(0)))
-    }
-
-    /// Opens a log without other replicas. If its last segments are missing, it ends no earlier than at the stored high
-    /// watermark `committed`.
-    ///
-    /// # Errors
-    /// The errors of [`open`](Self::open).
-    #[doc(hidden)]
-    pub fn open_sole(
-        fs: Arc<dyn FileSystem>,
-        dir: PathBuf,
-        config: Arc<LogConfig>,
-        start: OpenState,
-        (is_tiered, committed): (bool, Offset),
-    ) -> Result<(Self, Recovered), StorageError> {
         Self::open_as(
             fs,
             dir,
-            config,
+            config.into(),
             start,
-            OpenMode::Sole {
-                is_tiered,
-                committed,
-            },
+            OpenMode::Plain { is_tiered: true },
         )
     }
 
@@ -199,13 +188,11 @@ impl Log {
         start: OpenState,
         mode: OpenMode,
     ) -> Result<(Self, Recovered), StorageError> {
-        let (is_tiered, committed, replica) = match mode {
-            OpenMode::Unlisted => (false, Offset(0), None),
-            OpenMode::Sole {
-                is_tiered,
-                committed,
-            } => (is_tiered, committed, None),
-            OpenMode::Replica(it) => (it.is_tiered, it.committed, Some(it)),
+        let (is_tiered, sole, replica) = match mode {
+            OpenMode::Unlisted => (false, None, None),
+            OpenMode::Plain { is_tiered } => (is_tiered, None, None),
+            OpenMode::Sole(it) => (it.is_tiered, Some(it), None),
+            OpenMode::Replica(it) => (it.is_tiered, None, Some(it)),
         };
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
@@ -225,6 +212,7 @@ impl Log {
         };
         let mut opening = Opening {
             replica,
+            sole,
             incomplete,
             list_state: match (mode, listing.list.checksum) {
                 (OpenMode::Unlisted, _) => ListState::Disabled,
@@ -260,8 +248,9 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
-        opening.replace_missing(committed)?;
+        opening.replace_missing(sole.or(replica).map_or(Offset(0), |it| it.committed))?;
         opening.open_segments()?;
+        opening.keep_synced_end()?;
         opening.judge_end()?;
         opening.note_missing()?;
         let local_start = opening.settle_start()?;
@@ -309,6 +298,8 @@ pub(super) struct Opening {
     pub(super) has_lost_snapshot: bool,
     /// Set if the log has other replicas.
     pub(super) replica: Option<ReplicaState>,
+    /// Set if it has none, and a broker looks after its holes.
+    pub(super) sole: Option<ReplicaState>,
     pub(super) incomplete: Option<Box<Incomplete>>,
     /// The files that this recovery has quarantined, each with whether it is the rest of a segment.
     pub(super) quarantined: Vec<(String, bool)>,
@@ -385,7 +376,8 @@ impl Opening {
     ) -> Result<(), StorageError> {
         self.epochs.truncate_start(log_start);
         self.epochs.truncate_end(self.end);
-        if !self.start.clean || self.has_lost_epochs {
+        let lacks_file = self.replica.or(self.sole).is_some() && !self.has_epoch_file;
+        if !self.start.clean || self.has_lost_epochs || lacks_file {
             self.find_first_epochs(local_start)?;
         }
         Ok(())
@@ -489,6 +481,7 @@ impl Opening {
             status: Status::default(),
             is_replicated: self.replica.is_some().into(),
             incomplete: Mutex::new(self.incomplete),
+            marker_searches: Mutex::default(),
             journal: OnceLock::new(),
             own_directory: None,
         };

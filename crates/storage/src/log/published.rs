@@ -16,7 +16,10 @@ use std::sync::{
 use ottla_types::Offset;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{append::positions::AppendPositions, segment::Segment};
+use super::{
+    append::{fresh::FreshStarts, positions::AppendPositions},
+    segment::Segment,
+};
 
 /// The published state of a log.
 #[derive(Debug)]
@@ -24,6 +27,7 @@ pub(super) struct Published {
     view: Mutex<View>,
     /// Where the last appends lie, so that a consumer at the end of the log needs no look into the file.
     pub(super) append_positions: Mutex<AppendPositions>,
+    pub(super) fresh: Mutex<FreshStarts>,
     pub(super) log_start: AtomicI64,
     /// The base offset of the first segment that can be read. It rises before segments are removed, and
     /// stays if their removal fails.
@@ -62,6 +66,7 @@ impl Published {
         let size = view.segments.iter().map(|segment| segment.size()).sum();
         let published = Self {
             append_positions: Mutex::default(),
+            fresh: Mutex::default(),
             log_start: AtomicI64::new(log_start.0),
             first_base: AtomicI64::new(view.segments.first().map_or(0, |first| first.base())),
             is_tiered: AtomicBool::new(is_tiered),
@@ -128,7 +133,13 @@ impl Published {
     /// after this call reads again (V3).
     pub(super) fn begin_truncation(&self, _view: &MutexGuard<'_, View>) {
         self.truncations.fetch_add(1, Ordering::AcqRel);
+        self.forget_positions();
+    }
+
+    /// Forgets where the last appends lie.
+    pub(super) fn forget_positions(&self) {
         self.append_positions.lock().clear();
+        self.fresh.lock().clear();
     }
 
     /// Publishes the truncated view, and returns the previous one.
@@ -184,6 +195,13 @@ impl View {
         self.segments
             .partition_point(|segment| segment.base() <= offset.0)
             .saturating_sub(1)
+    }
+
+    /// The offset at which the segment at `index` ends.
+    pub(super) fn end_of(&self, index: usize) -> Offset {
+        self.segments
+            .get(index + 1)
+            .map_or(self.end, |next| Offset(next.base()))
     }
 
     /// Bytes of batches in the segment at `index`.

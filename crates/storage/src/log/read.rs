@@ -1,6 +1,9 @@
 //! Reading batches, into memory or as a range of a file.
 
 pub(super) mod consumer;
+pub(super) mod fetch;
+pub(super) mod outcomes;
+mod verify;
 
 use std::{
     io,
@@ -139,8 +142,19 @@ impl Log {
     /// none.
     fn find<T>(
         &self,
-        (offset, max_bytes, upper_bound, at_least_one): (Offset, usize, Offset, bool),
+        wanted: (Offset, usize, Offset, bool),
         take: impl Fn(&Arc<Segment>, Extent, &SegmentRead) -> Result<T, ScanError>,
+    ) -> Result<Option<T>, ReadError> {
+        self.search(wanted, |segment, _, extent, wanted| {
+            extent.map(|it| take(segment, it, wanted)).transpose()
+        })
+    }
+
+    /// Like [`Self::find`], but `take` also gets the size of the segment, and the segments that have no such batches.
+    fn search<T>(
+        &self,
+        (offset, max_bytes, upper_bound, at_least_one): (Offset, usize, Offset, bool),
+        take: impl Fn(&Arc<Segment>, u64, Option<Extent>, &SegmentRead) -> Result<Option<T>, ScanError>,
     ) -> Result<Option<T>, ReadError> {
         self.consistently_at(|view, truncations| {
             let (start, end) = (self.local_start_offset(), view.end);
@@ -158,10 +172,7 @@ impl Log {
                 if segment.base() >= limit.0 {
                     break;
                 }
-                let next = view
-                    .segments
-                    .get(index + 1)
-                    .map_or(end, |next| Offset(next.base()));
+                let (next, size) = (view.end_of(index), view.size_of(index));
                 let wanted = SegmentRead {
                     // A read that comes from a gap must meet a hole at the start of this segment.
                     offset: offset.max(Offset(segment.base())),
@@ -172,16 +183,8 @@ impl Log {
                     truncations,
                 };
                 let taken = segment
-                    .extent(
-                        &wanted,
-                        view.size_of(index),
-                        &self.published.append_positions,
-                    )
-                    .and_then(|extent| {
-                        extent
-                            .map(|extent| take(segment, extent, &wanted))
-                            .transpose()
-                    });
+                    .extent(&wanted, size, &self.published.append_positions)
+                    .and_then(|extent| take(segment, size, extent, &wanted));
                 // Compaction may have removed all records after the offset from this segment.
                 if let Some(taken) = taken.map_err(|error| scan_failed(segment, error))? {
                     return Ok(Some(taken));
@@ -253,6 +256,10 @@ impl Segment {
             Some(position) => (position, None),
             None => match self.locate(wanted.offset.0, end)? {
                 Some(found) => (found.position, Some(found.size())),
+                // The hole may follow a gap.
+                None if self.health.next_hole(wanted.offset).is_some() => {
+                    return Err(missing_at(end));
+                }
                 None => return Ok(None),
             },
         };

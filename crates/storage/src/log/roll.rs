@@ -176,7 +176,11 @@ impl Log {
         {
             Err(StorageError::Io(fault)) if fault.is_shortage() => return Err(fault.into()),
             // Appends go on while the first batch waits for its repair.
-            Err(_) if self.is_replicated() => {
+            Err(error)
+                if self.is_replicated()
+                    || error.damaged_segment().is_some()
+                    || segment.health.next_hole(Offset::NONE).is_some() =>
+            {
                 segment.set_first_timestamp(Some(NO_TIMESTAMP));
                 None
             }

@@ -123,16 +123,14 @@ impl Directories {
                 return self.set_aside_emptied(directory, &found, id).map(|()| None);
             }
             let open_log = |start| {
-                if is_replicated && !is_new {
-                    let replica = ReplicaState {
-                        committed: high_watermark,
-                        ..replica
-                    };
-                    return Log::open_replica(&self.fs, &found.path, config, start, replica);
+                let replica = ReplicaState {
+                    committed: high_watermark,
+                    ..replica
+                };
+                match is_replicated && !is_new {
+                    true => Log::open_replica(&self.fs, &found.path, config, start, replica),
+                    false => Log::open_sole(&self.fs, &found.path, config, start, replica),
                 }
-                let (fs, path) = (Arc::clone(&self.fs), found.path.clone());
-                let known = (replica.is_tiered, high_watermark);
-                Log::open_sole(fs, path, Arc::clone(config), start, known)
             };
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();

@@ -1,6 +1,6 @@
 //! Copies the records of a log to its `-future` directory, and compares the two logs.
 
-use ottla_storage::{AppendError, Log, ReadError};
+use ottla_storage::{AppendError, FetchRead, Log, ReadError};
 use ottla_types::{LeaderEpoch, Now};
 
 use super::MoveFault;
@@ -34,22 +34,22 @@ pub(super) fn catch_up(
     if to.log_end_offset() >= end {
         return Ok(0);
     }
-    let slice = match from.read(to.log_end_offset(), CHUNK, end, true) {
+    let (data, _) = match from.read_checked(&FetchRead::new(to.log_end_offset(), CHUNK, end)) {
         // Retention has removed the segment meanwhile. The next step starts after it.
         Err(ReadError::OutOfRange { .. }) => return Ok(0),
         read => read?,
     };
-    if slice.data.is_empty() || has_diverged(from, to) {
+    if data.is_empty() || has_diverged(from, to) {
         return Ok(0);
     }
     let before = to.size();
-    let appended = match to.append_as_follower(now, &slice.data, epoch) {
+    let appended = match to.append_as_follower(now, &data, epoch) {
         // DeleteRecords has moved the log start into the middle of the first batch: start at the batch.
         Err(AppendError::OffsetsOutOfOrder { first, end })
             if first < end && to.log_start_offset() == end =>
         {
             to.truncate_fully_and_start_at(now, first)?;
-            to.append_as_follower(now, &slice.data, epoch)
+            to.append_as_follower(now, &data, epoch)
         }
         appended => appended,
     };

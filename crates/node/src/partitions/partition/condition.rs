@@ -69,9 +69,13 @@ impl Partition {
     }
 
     /// The high watermark for the checkpoint. A log that ends before it waits for the other replicas after a crash, so
-    /// it leaves out unsynced records that no other replica need have.
+    /// it leaves out unsynced records that no other replica need have. The only replica takes missing records before it for
+    /// damage, so it leaves out all unsynced ones.
     pub(crate) fn checkpointed_high_watermark(&self) -> Offset {
         let (committed, durable) = (self.high_watermark(), self.log().durable_end_offset());
+        if !self.log().is_replicated() {
+            return committed.min(durable);
+        }
         let commits_alone = durable < committed
             && self.progress.lock().role.leader().is_some_and(|it| {
                 let has_followers = it.followers().next().is_some();

@@ -3,7 +3,9 @@
 use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{AbortedTransaction, DamagedSegment, Log, Patch, ReadError, StorageError};
+use ottla_storage::{
+    AbortedTransaction, DamagedSegment, FetchRead, Log, Patch, ReadError, StorageError,
+};
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, WallMs};
 use ottla_wire::Chunk;
 
@@ -24,6 +26,7 @@ pub(crate) enum ReadBound {
 /// The part of a fetch request that is about one partition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadRequest {
+    pub(crate) now: Mono,
     pub(crate) offset: i64,
     pub(crate) max_bytes: usize,
     /// Whether to return the first batch even if it is larger than `max_bytes`.
@@ -205,35 +208,20 @@ impl Partition {
             return Ok(outcome);
         }
         let offset = Offset(request.offset);
-        let (max_bytes, end) = (request.max_bytes, outcome.visible_end);
-        let (min_one, copy_bytes) = (request.min_one, request.copy_bytes);
+        let mut wanted = FetchRead::new(offset, request.max_bytes, outcome.visible_end);
+        (wanted.at_least_one, wanted.copy_bytes) = (request.min_one, request.copy_bytes);
+        (wanted.is_committed, wanted.now) =
+            (request.bound == ReadBound::LastStable, Some(request.now));
         let read = match request.bound {
-            ReadBound::LogEnd => log
-                .read_to_send_within(offset, max_bytes, end, min_one, copy_bytes)
-                .map(|chunk| (chunk, None)),
-            bound => log
-                .read_for_consumer(offset, max_bytes, end, min_one, copy_bytes)
-                .map(|it| {
-                    (
-                        it.chunk,
-                        (bound == ReadBound::LastStable).then_some((it.offset, it.span)),
-                    )
-                }),
+            ReadBound::LogEnd => log.read_for_follower(&wanted).map(|it| (it, Vec::new())),
+            _ => log.read_for_consumer(&wanted),
         };
-        let (chunk, committed_read) = match read {
-            Ok(read) => read,
-            Err(_) if self.is_remote(offset) => return left_to_store(outcome, request.bound),
-            Err(ReadError::Storage(error)) => return Err(self.failed_at(offset, &error)),
-            Err(error) => return Err(self.code_of(&error)),
-        };
-        if let Some((from, span)) = committed_read {
-            let aborted = log.aborted_transactions_read(from, span);
-            // The segment may have left the disk since the read, with its transaction index.
-            if self.is_remote(offset) {
-                return left_to_store(outcome, request.bound);
-            }
-            outcome.aborted = aborted.map_err(|error| self.failed_at(offset, &error))?;
+        // The segment may have left the disk during the read, with its transaction index.
+        if (read.is_err() || wanted.is_committed) && self.is_remote(offset) {
+            return left_to_store(outcome, request.bound);
         }
+        let chunk;
+        (chunk, outcome.aborted) = read.map_err(|error| self.code_at(offset, &error))?;
         outcome.size = chunk.len();
         if outcome.size > 0 {
             outcome.records.push(chunk);
@@ -291,6 +279,14 @@ impl Partition {
     /// Sets the offsets that no replica has.
     pub(crate) fn set_lost(&self, lost: Box<[Range<Offset>]>) {
         self.progress.lock().lost = lost;
+    }
+
+    /// The error code for a failed read at `offset`.
+    pub(super) fn code_at(&self, offset: Offset, error: &ReadError) -> ErrorCode {
+        match error {
+            ReadError::Storage(error) => self.failed_at(offset, error),
+            error => self.code_of(error),
+        }
     }
 
     /// The error code for a read at `offset`, which may have failed at a later hole: after a gap, or in search of a marker.

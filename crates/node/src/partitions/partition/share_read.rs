@@ -7,8 +7,8 @@ use ottla_records::{
     AnyBatch, BatchError, BatchView, Decompressor, any_batches, control::EndTxnMarker,
 };
 use ottla_shares::LogBatch;
-use ottla_storage::AbortedTransaction;
-use ottla_types::{ErrorCode, Offset, ProducerId, Saturate};
+use ottla_storage::{AbortedTransaction, FetchRead};
+use ottla_types::{ErrorCode, Mono, Offset, ProducerId};
 use tracing::warn;
 
 use super::{Partition, ReadBound};
@@ -25,26 +25,21 @@ impl Partition {
     /// Reads from the batch with the record at `offset` on: at least one batch, if there is any.
     pub(crate) fn read_shared(
         &self,
+        now: Mono,
         offset: Offset,
         max_bytes: usize,
         bound: ReadBound,
     ) -> Result<SharedRead, ErrorCode> {
         let log = self.log();
         let _request = log.begin_request()?;
-        let end = self.visible_end(bound);
-        let slice = log.read(offset, max_bytes, end, true);
-        let data = slice.map_err(|error| self.code_of(&error))?.data;
-        let aborted = if bound == ReadBound::LastStable {
-            let size = data.len().saturate();
-            let found = log.aborted_transactions_read(offset, size);
-            // The segment may have left the disk since the read, with its transaction index.
-            if self.is_remote(offset) {
-                return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
-            }
-            found.map_err(|error| self.storage_failed(&error))?
-        } else {
-            Vec::new()
-        };
+        let mut wanted = FetchRead::new(offset, max_bytes, self.visible_end(bound));
+        (wanted.is_committed, wanted.now) = (bound == ReadBound::LastStable, Some(now));
+        let read = log.read_checked(&wanted);
+        // The segment may have left the disk during the read, with its transaction index.
+        if wanted.is_committed && self.is_remote(offset) {
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+        }
+        let (data, aborted) = read.map_err(|error| self.code_at(offset, &error))?;
         self.index_batches(offset, data, aborted)
     }
 

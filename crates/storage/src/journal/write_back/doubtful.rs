@@ -69,7 +69,14 @@ fn count_fitting(
         }
         if let Some(segment) = segment {
             let (mut old, mut new) = (Vec::new(), Vec::new());
-            segment.read_at(&mut old, piece.len.saturate(), piece.position)?;
+            if let Err(error) = segment.read_at(&mut old, piece.len.saturate(), piece.position) {
+                // The opening of the log takes the unreadable bytes for damage.
+                tracing::warn!(
+                    "Cannot compare the damaged journal with segment {}: {error}",
+                    piece.segment
+                );
+                return Ok(index);
+            }
             journal.read_at(&mut new, old.len(), piece.at)?;
             // Bytes that never reached the disk read as zeros.
             if old

@@ -119,7 +119,7 @@ impl Log {
         // Appends replace the list of segments too.
         let _writer = self.writer.lock();
         // The positions of the last appends may be those of a segment that is replaced.
-        self.published.append_positions.lock().clear();
+        self.published.forget_positions();
         let mut view = self.published.lock();
         let Some(first) = place_of(&view, old) else {
             return Ok(());

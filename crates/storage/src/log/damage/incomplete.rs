@@ -17,6 +17,7 @@ use ottla_types::{LeaderEpoch, Offset, Saturate};
 use super::{
     Patch,
     tolerant::TolerantFile,
+    versions::correct_version,
     walk::{Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
@@ -36,7 +37,7 @@ use crate::{
 /// The most attempts to open a log, each after a further unreadable file was replaced.
 const MAX_ATTEMPTS: usize = 16;
 
-/// The facts about a log that has other replicas.
+/// The facts that a broker has about its replica of a partition.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicaState {
     /// Whether its first records may be only in a remote store.
@@ -58,6 +59,8 @@ pub(crate) struct UncheckedFields {
     runs: Vec<(LeaderEpoch, u64, u64)>,
     /// The position of the last batch, if offsets are missing before it.
     after_gap: Option<u64>,
+    /// The offset after its predecessor.
+    expected: Option<Offset>,
     gaps: u64,
     last_position: u64,
     overlaps_next: bool,
@@ -72,7 +75,7 @@ impl UncheckedFields {
         self.after_gap = expected
             .filter(|it| offsets_of(header).start > *it)
             .map(|_| position);
-        self.last_position = position;
+        (self.last_position, self.expected) = (position, expected);
         self.gaps += u64::from(self.after_gap.is_some());
         match self.runs.last_mut().filter(|it| it.0 == epoch) {
             Some((.., count)) => *count += 1,
@@ -94,6 +97,11 @@ impl UncheckedFields {
     /// Whether offsets are missing before a batch, as only compaction leaves them.
     pub(crate) const fn has_gap(&self) -> bool {
         self.gaps > 0
+    }
+
+    /// The first of the offsets that are missing before the last batch.
+    pub(crate) fn last_gap(&self) -> Option<Offset> {
+        self.after_gap.and(self.expected)
     }
 
     /// Notes that the offsets after the last batch do not follow it.
@@ -250,18 +258,43 @@ impl Log {
         fs: &Arc<dyn FileSystem>,
         dir: &Path,
         config: &Arc<LogConfig>,
+        start: OpenState,
+        replica: ReplicaState,
+    ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_damaged(fs, dir, config, start, (OpenMode::Replica, replica))
+    }
+
+    /// Like [`Self::open_replica`], for a log without other replicas. Its stored high watermark must cover only synced records.
+    /// The log ends no earlier, and damage before that offset becomes a hole.
+    ///
+    /// # Errors
+    /// The errors of [`Self::open`].
+    pub fn open_sole(
+        fs: &Arc<dyn FileSystem>,
+        dir: &Path,
+        config: &Arc<LogConfig>,
+        start: OpenState,
+        replica: ReplicaState,
+    ) -> Result<(Self, Recovered), StorageError> {
+        Self::open_damaged(fs, dir, config, start, (OpenMode::Sole, replica))
+    }
+
+    /// Opens a log, and tries again after each failure that damage explains.
+    fn open_damaged(
+        fs: &Arc<dyn FileSystem>,
+        dir: &Path,
+        config: &Arc<LogConfig>,
         mut start: OpenState,
-        mut replica: ReplicaState,
+        (mode, mut replica): (fn(ReplicaState) -> OpenMode, ReplicaState),
     ) -> Result<(Self, Recovered), StorageError> {
         let mut suspects = Vec::new();
         loop {
-            let mode = OpenMode::Replica(replica);
             let error = match Self::open_as(
                 Arc::clone(fs),
                 dir.to_owned(),
                 Arc::clone(config),
                 start,
-                mode,
+                mode(replica),
             ) {
                 Ok((log, recovered)) => {
                     suspects
@@ -286,10 +319,7 @@ impl Log {
                     (start.clean, may_succeed) = (false, true);
                     suspects.push(None);
                 }
-                StorageError::Io(fault)
-                    if fault.operation() == "read"
-                        && fault.kind() != io::ErrorKind::Unsupported =>
-                {
+                StorageError::Io(fault) if fault.operation() == "read" => {
                     let base = base_of(fault.path());
                     let paths: Vec<PathBuf> = match base {
                         Some(base) => Kind::ALL
@@ -298,7 +328,15 @@ impl Log {
                         None => vec![fault.path().to_owned()],
                     };
                     for path in paths {
-                        may_succeed |= replace_unreadable(&**fs, dir, &path)?;
+                        may_succeed |= match fault.kind() {
+                            io::ErrorKind::Unsupported
+                                if path.extension().is_some_and(|it| it == "log") =>
+                            {
+                                false
+                            }
+                            io::ErrorKind::Unsupported => correct_version(&**fs, &path)?,
+                            _ => replace_unreadable(&**fs, dir, &path)?,
+                        };
                     }
                     suspects.push(base);
                 }

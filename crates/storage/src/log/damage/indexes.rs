@@ -11,7 +11,7 @@ use std::{
 use ottla_records::{AnyBatch, AnyHeader, BatchView};
 use ottla_types::Offset;
 
-use super::{tolerant::TolerantFile, walk::offsets_of};
+use super::{tolerant::TolerantFile, versions, walk::offsets_of};
 use crate::{
     file_names::Kind,
     fs::File,
@@ -59,7 +59,8 @@ impl<E: Entry> Unread<E> {
         let stored = bytes.chunks_exact(E::SIZE);
         // A file of a later release has its version in every entry.
         let is_known = |it: &[u8]| E::check_version(it).is_ok();
-        if !stored.clone().any(is_known) {
+        let is_flipped = bytes.len() == E::SIZE && versions::is_flipped(bytes[1], 0);
+        if !is_flipped && !stored.clone().any(is_known) {
             stored.clone().try_for_each(E::check_version)?;
         }
         let is_whole = stored.clone().all(is_known) && !self.file.is_some_and(|it| it.has_failed());

@@ -36,6 +36,13 @@ impl TolerantFile {
         })
     }
 
+    pub(super) const fn of(file: Arc<dyn File>) -> Self {
+        Self {
+            file: Some(file),
+            has_failed: AtomicBool::new(false),
+        }
+    }
+
     /// The view of a file that does not exist.
     pub(super) const fn missing() -> Self {
         Self {

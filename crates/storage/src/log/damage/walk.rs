@@ -1,39 +1,80 @@
 //! [`Walk`]: the intact batches of a file, and the holes between them.
 
-use std::ops::Range;
+use std::{cell::Cell, io, ops::Range, sync::Arc};
 
-use ottla_records::{AnyBatch, AnyHeader};
+use ottla_records::{AnyBatch, AnyHeader, BatchError};
 use ottla_types::{LeaderEpoch, Offset, Saturate};
 
 use super::{Hole, tolerant::TolerantFile};
-use crate::fs::File;
+use crate::{
+    fs::File,
+    log::{Segment, scan::ScanError, segment_list::Mark},
+};
 
 /// Enough bytes for the header of a batch of any format.
-pub(super) const HEADER_BYTES: usize = 61;
+pub(in crate::log) const HEADER_BYTES: usize = 61;
 const MAGIC_AT: u64 = 16;
 /// The size of a read. Writes to the same disk may have to wait for one.
 const CHUNK: u64 = 256 << 10;
 /// A larger batch is read only if another one follows it, since its size may be the damage.
 const PLAUSIBLE_BYTES: u64 = 16 << 20;
+/// The size of a read through the page cache, which fits the processor's cache.
+const CACHED_CHUNK: u64 = 64 << 10;
+/// A thread keeps no larger buffer.
+const MOST_KEPT: usize = 5 << 18;
 
-pub(super) enum Item<'a> {
+thread_local! {
+    /// The buffer of the last walk. A new one for each fetch would cost as much in page faults as the check itself.
+    static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
+
+pub(in crate::log) enum Item<'a> {
     /// An intact batch at this position.
     Batch(u64, AnyBatch<'a>),
     Hole(Hole),
 }
 
 #[derive(Debug)]
-pub(super) struct Walk {
+pub(in crate::log) struct Walk {
     pub(super) file: TolerantFile,
     /// The bytes that are left, and the offsets that their batches can have.
-    pub(super) bytes: Range<u64>,
-    pub(super) offsets: Range<Offset>,
+    pub(in crate::log) bytes: Range<u64>,
+    pub(in crate::log) offsets: Range<Offset>,
     buffer: Vec<u8>,
     buffer_at: u64,
+    chunk: u64,
+    /// Whether the offsets after the last batch are a hole.
+    is_short: bool,
+}
+
+impl Drop for Walk {
+    fn drop(&mut self) {
+        if self.buffer.capacity() <= MOST_KEPT {
+            self.buffer.clear();
+            // A thread that is exiting frees the buffer.
+            let _is_kept = BUFFER
+                .try_with(|it| it.set(std::mem::take(&mut self.buffer)))
+                .is_ok();
+        }
+    }
+}
+
+impl Segment {
+    /// A walk over the whole segment, which ends at the offset `end`. A missing end is a hole.
+    pub(super) fn walk(&self, end: Offset) -> io::Result<Walk> {
+        let mut walk = Walk::new(
+            TolerantFile::new(self.log())?,
+            0..self.size(),
+            Offset(self.base())..end,
+        );
+        walk.is_short =
+            self.marks.has(Mark::Short) || self.health.next_hole(end.plus(-1)).is_some();
+        Ok(walk)
+    }
 }
 
 /// The offsets of a batch. A legacy header has only the last one.
-pub(super) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
+pub(in crate::log) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
     let end = Offset(header.last_offset().0.saturating_add(1));
     match header {
         AnyHeader::V2(header) => header.base_offset()..end,
@@ -41,7 +82,7 @@ pub(super) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
     }
 }
 
-pub(super) fn epoch_of(header: &AnyHeader) -> Option<LeaderEpoch> {
+pub(in crate::log) fn epoch_of(header: &AnyHeader) -> Option<LeaderEpoch> {
     match header {
         AnyHeader::V2(header) => Some(header.partition_leader_epoch()),
         AnyHeader::Legacy(_) => None,
@@ -53,37 +94,83 @@ fn end_of(header: &AnyHeader, position: u64) -> u64 {
 }
 
 impl Walk {
-    pub(super) const fn new(file: TolerantFile, bytes: Range<u64>, offsets: Range<Offset>) -> Self {
+    pub(super) fn new(file: TolerantFile, bytes: Range<u64>, offsets: Range<Offset>) -> Self {
         Self {
             file,
             bytes,
             offsets,
-            buffer: Vec::new(),
+            buffer: BUFFER.take(),
             buffer_at: 0,
+            chunk: CHUNK,
+            is_short: false,
         }
     }
 
-    pub(super) fn next(&mut self) -> Option<Item<'_>> {
+    /// A walk through the page cache.
+    pub(in crate::log) fn of(
+        file: Arc<dyn File>,
+        bytes: Range<u64>,
+        offsets: Range<Offset>,
+    ) -> Self {
+        let mut walk = Self::new(TolerantFile::of(file), bytes, offsets);
+        walk.chunk = CACHED_CHUNK;
+        walk
+    }
+
+    /// Reads ahead by at most `bytes`.
+    pub(in crate::log) fn limit_reads(&mut self, bytes: u64) {
+        self.chunk = self.chunk.min(bytes.max(4096));
+    }
+
+    pub(in crate::log) fn next(&mut self) -> Option<Item<'_>> {
         let position = self.bytes.start;
-        if self.bytes.is_empty() {
+        if self.bytes.is_empty() && (!self.is_short || self.offsets.is_empty()) {
             return None;
         }
-        let Some(header) = self.intact_at(position) else {
-            return Some(Item::Hole(self.skip_hole()));
-        };
-        self.bytes.start = end_of(&header, position);
-        self.offsets.start = offsets_of(&header).end;
+        Some(match self.intact_at(position) {
+            Some(header) => Item::Batch(position, self.pass(&header)),
+            None => Item::Hole(self.skip_hole()),
+        })
+    }
+
+    /// The next batch. At a hole, the walk stays where it is.
+    pub(in crate::log) fn next_intact(&mut self) -> Option<AnyBatch<'_>> {
+        let header = self.intact_at(self.bytes.start)?;
+        Some(self.pass(&header))
+    }
+
+    /// Steps over the intact batch with this header.
+    fn pass(&mut self, header: &AnyHeader) -> AnyBatch<'_> {
+        let position = self.bytes.start;
+        self.bytes.start = end_of(header, position);
+        self.offsets.start = offsets_of(header).end;
         let parsed = AnyBatch::parse(self.read(position..self.bytes.start));
-        Some(Item::Batch(
+        parsed
+            .expect("invariant: the checked batch is in the buffer")
+            .0
+    }
+
+    /// The reason why the next batch is not intact.
+    pub(in crate::log) fn error(&mut self) -> ScanError {
+        if self.file.has_failed() {
+            return io::Error::other("the disk has refused a read").into();
+        }
+        let position = self.bytes.start;
+        let size = self
+            .header_at(position)
+            .map_or(HEADER_BYTES, |it| it.size_in_bytes());
+        let bytes = self.read(position..position + PLAUSIBLE_BYTES.min(size.saturate()));
+        let error = AnyBatch::parse(bytes).and_then(|it| it.0.check_crc()).err();
+        ScanError::Bad {
             position,
-            parsed
-                .expect("invariant: the checked batch is in the buffer")
-                .0,
-        ))
+            error: error.unwrap_or_else(|| BatchError::Size {
+                size: size.saturate(),
+            }),
+        }
     }
 
     /// Skips the current batch, and everything up to the next intact one.
-    pub(super) fn skip_hole(&mut self) -> Hole {
+    pub(in crate::log) fn skip_hole(&mut self) -> Hole {
         let (position, first) = (self.bytes.start, self.offsets.start);
         // The declared end comes first, since the value of a record may look like a batch.
         let (mut at, mut found) = (position + 1, None);
@@ -139,7 +226,7 @@ impl Walk {
     }
 
     /// The header of the batch at `position`, if the batch is intact and its offsets are possible.
-    pub(super) fn intact_at(&mut self, position: u64) -> Option<AnyHeader> {
+    pub(in crate::log) fn intact_at(&mut self, position: u64) -> Option<AnyHeader> {
         let header = self.header_at(position)?;
         let (offsets, end) = (offsets_of(&header), end_of(&header, position));
         let fits = self.offsets.start <= offsets.start
@@ -159,6 +246,22 @@ impl Walk {
         (!overlaps && batch.check_crc().is_ok()).then_some(header)
     }
 
+    /// Whether the batch at `position` begins by `offset`, and is followed without a gap.
+    pub(in crate::log) fn is_confirmed(&mut self, position: u64, offset: Offset) -> bool {
+        let Some(header) = self
+            .header_at(position)
+            .filter(|it| offsets_of(it).start <= offset)
+        else {
+            return false;
+        };
+        let end = end_of(&header, position);
+        if end - position <= PLAUSIBLE_BYTES {
+            // The batch is needed next, so it is read together with the following header.
+            self.read(position..end.saturating_add(HEADER_BYTES.saturate()));
+        }
+        self.is_followed(&header, position)
+    }
+
     /// Whether no offset is missing after the batch at `position`.
     fn is_followed(&mut self, header: &AnyHeader, position: u64) -> bool {
         let next = self
@@ -169,23 +272,29 @@ impl Walk {
         next == offsets_of(header).end || next == Offset(i64::MAX)
     }
 
-    fn header_at(&mut self, position: u64) -> Option<AnyHeader> {
+    pub(in crate::log) fn header_at(&mut self, position: u64) -> Option<AnyHeader> {
         AnyHeader::parse(self.read(position..position.saturating_add(HEADER_BYTES.saturate()))).ok()
     }
 
     /// The bytes of a range, as far as it is within the walk.
-    fn read(&mut self, range: Range<u64>) -> &[u8] {
+    pub(in crate::log) fn read(&mut self, range: Range<u64>) -> &[u8] {
         let (start, end) = (range.start, range.end.min(self.bytes.end));
         if start >= end {
             return &[];
         }
-        if start < self.buffer_at
-            || end > self.buffer_at.saturating_add(self.buffer.len().saturate())
-        {
-            let len = end.max(start + CHUNK).min(self.bytes.end) - start;
-            self.buffer.clear();
+        let buffered_end = self.buffer_at.saturating_add(self.buffer.len().saturate());
+        if start < self.buffer_at || end > buffered_end {
+            let from = if (self.buffer_at..buffered_end).contains(&start) {
+                buffered_end
+            } else {
+                start
+            };
+            let kept: usize = (from - start).saturate();
+            self.buffer.drain(..self.buffer.len() - kept);
             self.buffer_at = start;
-            let read = self.file.read_at(&mut self.buffer, len.saturate(), start);
+            let len = (end.max(start + self.chunk).min(self.bytes.end) - from).saturate();
+            self.buffer.reserve_exact(len);
+            let read = self.file.read_at(&mut self.buffer, len, from);
             read.expect("invariant: a tolerant file has no read errors");
         }
         let within: Range<usize> =

@@ -170,7 +170,7 @@ impl Opening {
         Ok(())
     }
 
-    fn create_placeholder(&mut self, base: i64) -> Result<(), Fault> {
+    pub(super) fn create_placeholder(&mut self, base: i64) -> Result<(), Fault> {
         for kind in [Kind::OffsetIndex, Kind::TimeIndex] {
             if self.listing.indexes.get(&(base, kind)) > Some(&0) {
                 self.listing.indexes.remove(&(base, kind));

@@ -59,7 +59,7 @@ impl Opening {
             if base > suspect && (is_lost || self.has_gap_before(base)) {
                 let has_snapshot = self.doubtful_snapshots.contains(&base);
                 let was_synced = has_snapshot || self.is_last_marked(Mark::Listed);
-                if is_lost || !(was_synced || self.accepts_any_gap()) {
+                if is_lost || !(was_synced || self.accepts_any_gap() || self.confine_gap(base)) {
                     if let Some(replica) = self.replica.as_mut().filter(|_| was_synced) {
                         replica.committed = replica.committed.max(Offset(base));
                     }
@@ -68,6 +68,8 @@ impl Opening {
                     break;
                 }
                 self.gap_snapshots.extend(has_snapshot.then_some(base));
+            } else if base > suspect && self.is_last_uncleaned() {
+                self.confine_gap(base);
             }
             if self.start.clean && self.len_of(base) > 0 && self.parts_of_files(base).is_none() {
                 let path = file_names::path(&self.dir, base, Kind::Log);
@@ -155,6 +157,24 @@ impl Opening {
         self.recovered.bytes_read += outcome.bytes_read;
         if outcome.bytes_read == len {
             self.recovered.segments_indexed += 1;
+        }
+        // Indexes that were rebuilt up to damage would hide the batches after it.
+        let is_confined = self.sole.is_some() && outcome.fault.is_some() && outcome.end.0 < next;
+        if is_confined || self.sole.is_some() && outcome.end.0 > next {
+            let mut outcome = outcome;
+            let holes = self.read_around_holes(base, &mut outcome)?;
+            self.correct_epochs(&outcome);
+            self.push(
+                base,
+                SegmentParts {
+                    size: len,
+                    synced: true,
+                    ..outcome.parts
+                },
+            )
+            .health
+            .note_holes(holes);
+            return Ok(());
         }
         if self.replica.is_some()
             && outcome.end.0 < next
@@ -261,8 +281,8 @@ impl Opening {
         let segment = self.push(base, parts);
         let point = self.start.recovery_point;
         let snapshot = self.listing.snapshots.last().copied();
-        // A replica reads its last batch, since an election relies on its end.
-        if self.replica.is_none()
+        // A broker reads the last batch: an election relies on the end, and an append would hide that the file is too short.
+        if self.replica.or(self.sole).is_none()
             && segment.size() > 0
             && snapshot == Some(point.0)
             && point.0 > base
@@ -278,7 +298,7 @@ impl Opening {
                     .is_none_or(|it| epoch == it || epoch == LeaderEpoch::NONE)
         };
         let found = end_of(&segment, point).and_then(|(end, epoch)| {
-            if self.replica.is_none() || is_stored(end, epoch) {
+            if self.replica.or(self.sole).is_none() || is_stored(end, epoch) {
                 Ok(end)
             } else {
                 Err(format!("its last batch has the unexpected end {end} or epoch {epoch}").into())
@@ -303,7 +323,7 @@ impl Opening {
 
     /// Reads a segment. Returns `Some` if its end is damaged or incomplete, with the error if one was
     /// found.
-    fn recover(
+    pub(super) fn recover(
         &mut self,
         base: i64,
         is_thorough: bool,
@@ -329,12 +349,13 @@ impl Opening {
                 .run(&self.listing)?;
             }
         }
+        let holes = self.read_around_holes(base, &mut outcome)?;
         self.recovered.segments_indexed += 1;
         self.end = outcome.end;
         self.has_inner_gap |= outcome.fields.has_gap();
         self.correct_epochs(&outcome);
         let (len, size) = (self.len_of(base), outcome.parts.size);
-        self.push(base, outcome.parts);
+        self.push(base, outcome.parts).health.note_holes(holes);
         Ok((size < len).then_some(outcome.fault))
     }
 
@@ -351,8 +372,18 @@ impl Opening {
     }
 
     fn correct_epochs(&mut self, outcome: &RecoveredSegment) {
-        let runs = outcome.epochs.iter().copied();
-        runs.for_each(|run| self.epochs.correct(run));
+        for (index, run) in outcome.epochs.iter().enumerate() {
+            // No checksum covers a batch's epoch, and no other replica can correct it.
+            let is_damaged = self.sole.is_some_and(|it| {
+                let next = outcome.epochs.get(index + 1).map(|next| next.epoch);
+                let is_too_high = run.epoch > next.unwrap_or(it.leader_epoch);
+                run.first == run.last
+                    && (is_too_high || Some(run.epoch) < self.epochs.epoch_at(run.first.plus(-1)))
+            });
+            if !is_damaged {
+                self.epochs.correct(*run);
+            }
+        }
     }
 
     /// Cuts the last segment to its intact batches.
@@ -384,6 +415,11 @@ impl Opening {
             && self.has_inner_gap
             && self.replica.is_none()
             && self.listing.list.checksum.is_none()
+    }
+
+    /// Whether the last opened segment was closed so recently that it is not listed, so that the cleaner cannot have changed it.
+    fn is_last_uncleaned(&self) -> bool {
+        self.listing.list.checksum.is_some() && !self.is_last_marked(Mark::Listed)
     }
 
     fn is_last_marked(&self, mark: Mark) -> bool {
@@ -431,7 +467,7 @@ impl Opening {
         self.unlist_end()
     }
 
-    fn recovery(&self, base: i64, is_thorough: bool) -> Recovery<'_> {
+    pub(super) fn recovery(&self, base: i64, is_thorough: bool) -> Recovery<'_> {
         Recovery {
             fs: &self.fs,
             dir: &self.dir,

@@ -8,27 +8,15 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_records::{AnyHeader, HEADER_LEN, any_batches, recompute_crc};
-use ottla_types::{Offset, Saturate};
+use ottla_types::Saturate;
 use ottla_wire::Chunk;
 
-use super::{Extent, HEADER_BYTES, SegmentRead};
+use super::{Extent, HEADER_BYTES, SegmentRead, fetch::FetchRead};
 use crate::log::{
-    Log, ReadError, Segment,
+    AbortedTransaction, Log, ReadError, Segment,
     damage::missing_at,
     scan::{Scan, ScanError},
 };
-
-/// The batches for a consumer.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct ConsumerRead {
-    /// The bytes to send.
-    pub chunk: Chunk,
-    /// The offset at which they were read, after any skipped batches.
-    pub offset: Offset,
-    /// The number of bytes that they span in the log, for [`Log::aborted_transactions_read`].
-    pub span: u64,
-}
 
 /// The result of reading one segment.
 enum Step {
@@ -74,44 +62,32 @@ pub fn last_empty_batch(header: &AnyHeader) -> Bytes {
 
 #[doc(hidden)]
 impl Log {
-    /// Like [`Self::read_to_send_within`], but the result has a record if there is one before `upper_bound`.
+    /// Like [`Self::read_for_follower`], but the result has a record if there is one before the upper bound. Also returns the
+    /// aborted transactions.
     ///
     /// # Errors
-    /// The errors of [`Self::read`].
+    /// The errors of [`Self::read_checked`].
     pub fn read_for_consumer(
         &self,
-        mut offset: Offset,
-        max_bytes: usize,
-        upper_bound: Offset,
-        at_least_one: bool,
-        copy_bytes: usize,
-    ) -> Result<ConsumerRead, ReadError> {
-        let mut skipped = None;
+        read: &FetchRead,
+    ) -> Result<(Chunk, Vec<AbortedTransaction>), ReadError> {
+        let (mut read, mut skipped) = (*read, None);
         loop {
-            let wanted = (offset, max_bytes, upper_bound, at_least_one);
-            let step = self.find(wanted, |segment, extent, wanted| {
-                self.step(segment, extent, wanted, copy_bytes)
+            let step = self.find_checked(&read, |segment, extent, wanted| {
+                self.step(segment, extent, wanted, read.copy_bytes)
             })?;
-            let (chunk, span) = match step {
-                Some(Step::Skip(last)) => {
-                    (offset, skipped) = (last.last_offset().next(), Some(last));
-                    continue;
+            match step {
+                Some((Step::Skip(last), _)) => {
+                    (read.offset, skipped) = (last.last_offset().next(), Some(last))
                 }
-                Some(Step::Send(chunk, span)) => (chunk, span),
-                None => (
-                    skipped
-                        .as_ref()
-                        .map(last_empty_batch)
-                        .unwrap_or_default()
-                        .into(),
-                    0,
-                ),
-            };
-            return Ok(ConsumerRead {
-                chunk,
-                offset,
-                span,
-            });
+                Some((Step::Send(chunk, span), proof)) => {
+                    return Ok((chunk, self.aborted_for(&read, span, proof)?));
+                }
+                None => {
+                    let last = skipped.as_ref().map(last_empty_batch);
+                    return Ok((last.unwrap_or_default().into(), Vec::new()));
+                }
+            }
         }
     }
 

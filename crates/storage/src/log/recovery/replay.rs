@@ -1,8 +1,8 @@
 //! Rebuilding the state of producers from a snapshot and the batches behind it.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
-use ottla_records::{AnyBatch, AnyHeader};
+use ottla_records::{AnyBatch, AnyHeader, BatchHeader, control::EndTxnMarker};
 use ottla_types::Offset;
 
 use crate::{
@@ -11,6 +11,7 @@ use crate::{
     log::{
         StorageError,
         append::{marker_of, scan_failed},
+        damage::replay_around_holes,
         index::{Entry, TxnEntry},
         open::Opening,
         producers::{AppendOrigin, Change, Producers, snapshot},
@@ -25,15 +26,22 @@ impl Opening {
     pub(in crate::log) fn replay_producers(&mut self) -> Result<Producers, StorageError> {
         let first = self.segments.first().map_or(0, |first| first.base());
         let (from, mut producers) = self.newest_snapshot(Offset(first))?;
-        // Versions that wrote no snapshots had no producers.
-        let had_none = self.listing.snapshots.is_empty() && !self.has_lost_snapshot;
+        // Versions that wrote no snapshots had no producers. No broker can have run one of them last.
+        let had_none = self.listing.snapshots.is_empty()
+            && !self.has_lost_snapshot
+            && self.replica.or(self.sole).is_none();
         if self.start.clean && had_none && from.0 == first {
             return Ok(producers);
         }
         if self.replica.is_some() {
             self.check_trusted_batches(from)?;
         }
-        let snapshots = replay(&self.segments, from, self.end, &mut producers)?;
+        let snapshots = replay_with(
+            &self.segments,
+            from..self.end,
+            &mut producers,
+            self.sole.is_some(),
+        )?;
         self.new_snapshots = snapshots
             .into_iter()
             .filter(|(offset, _)| !self.listing.snapshots.contains(offset))
@@ -74,11 +82,11 @@ impl Opening {
                 .split_off(&segment.base().saturating_add(1));
             let (from, mut producers) = self.newest_snapshot(first)?;
             self.listing.snapshots.append(&mut later);
-            replay(
+            replay_with(
                 segments.get(..=index).unwrap_or_default(),
-                from,
-                end,
+                from..end,
                 &mut producers,
+                self.sole.is_some(),
             )?;
             segment.set_sealed(false);
         }
@@ -183,6 +191,16 @@ pub(in crate::log) fn replay(
     end: Offset,
     producers: &mut Producers,
 ) -> Result<Vec<(i64, Vec<u8>)>, StorageError> {
+    replay_with(segments, from..end, producers, false)
+}
+
+/// The same. With `skips_holes`, damage is no error.
+fn replay_with(
+    segments: &[Arc<Segment>],
+    Range { start: from, end }: Range<Offset>,
+    producers: &mut Producers,
+    skips_holes: bool,
+) -> Result<Vec<(i64, Vec<u8>)>, StorageError> {
     let mut snapshots = Vec::new();
     if from >= end {
         return Ok(snapshots);
@@ -190,11 +208,18 @@ pub(in crate::log) fn replay(
     let first = segments
         .partition_point(|segment| segment.base() <= from.0)
         .saturating_sub(1);
-    for segment in segments.iter().skip(first) {
+    for (index, segment) in segments.iter().enumerate().skip(first) {
         if segment.base() > from.0 {
             snapshots.push((segment.base(), snapshot::encode(producers)));
         }
-        replay_segment(segment, from, producers).map_err(|error| scan_failed(segment, error))?;
+        let next = segments.get(index + 1).map_or(end, |it| Offset(it.base()));
+        let aborted = match skips_holes {
+            true => replay_around_holes(segment, &(from..next), producers).map_err(ScanError::Io),
+            false => replay_segment(segment, from, producers),
+        };
+        aborted
+            .and_then(|it| add_aborted(segment, it))
+            .map_err(|error| scan_failed(segment, error))?;
     }
     Ok(snapshots)
 }
@@ -224,22 +249,17 @@ fn replay_segment(
     segment: &Segment,
     from: Offset,
     producers: &mut Producers,
-) -> Result<(), ScanError> {
-    let end = segment.size();
+) -> Result<Vec<TxnEntry>, ScanError> {
+    let (end, mut aborted) = (segment.size(), Vec::new());
     let Some(start) = segment.locate(from.0, end)? else {
-        return Ok(());
+        return Ok(aborted);
     };
-    let last_aborted = last_aborted(segment)?;
     let file = segment.log()?;
     let mut scan = Scan::in_chunks(&*file, start.position, end, FULL_SCAN_BYTES);
     while let Some(found) = scan.next()? {
-        for entry in replay_batch(&mut scan, &found, producers)? {
-            if last_aborted.is_none_or(|last| entry.last_offset > last) {
-                segment.aborted.lock().push(entry);
-            }
-        }
+        aborted.extend(replay_batch(&mut scan, &found, producers)?);
     }
-    Ok(())
+    Ok(aborted)
 }
 
 fn replay_batch(
@@ -250,9 +270,6 @@ fn replay_batch(
     let AnyHeader::V2(header) = &found.header else {
         return Ok(Vec::new());
     };
-    if !header.has_producer_id() {
-        return Ok(Vec::new());
-    }
     let marker = match header.is_control() {
         true => match scan.whole(found)? {
             AnyBatch::V2(batch) => marker_of(&batch),
@@ -260,9 +277,21 @@ fn replay_batch(
         },
         false => None,
     };
+    Ok(apply(producers, header, marker))
+}
+
+/// Applies a stored batch to the producers. Returns the transaction that it aborts.
+pub(in crate::log) fn apply(
+    producers: &mut Producers,
+    header: &BatchHeader,
+    marker: Option<EndTxnMarker>,
+) -> Vec<TxnEntry> {
+    if !header.has_producer_id() {
+        return Vec::new();
+    }
     let mut change = Change::default();
     match producers.plan(&mut change, header, marker, AppendOrigin::Replication) {
-        Ok(()) => Ok(producers.commit(change)),
+        Ok(()) => producers.commit(change),
         // The batch was accepted once, so it stays in the log.
         Err(error) => {
             tracing::warn!(
@@ -270,14 +299,19 @@ fn replay_batch(
                 header.producer_id(),
                 header.base_offset()
             );
-            Ok(Vec::new())
+            Vec::new()
         }
     }
 }
 
-fn last_aborted(segment: &Segment) -> Result<Option<i64>, ScanError> {
-    Ok(segment
+/// Adds the entries that the segment's transaction index lacks.
+fn add_aborted(segment: &Segment, aborted: Vec<TxnEntry>) -> Result<(), ScanError> {
+    let last = segment
         .aborted_transactions()?
         .last()
-        .map(|entry| entry.last_offset))
+        .map(|it| it.last_offset);
+    for entry in aborted.into_iter().filter(|it| Some(it.last_offset) > last) {
+        segment.aborted.lock().push(entry);
+    }
+    Ok(())
 }

@@ -113,7 +113,7 @@ impl Recovery<'_> {
     }
 
     /// Reads the segment from its start, with empty indexes.
-    fn whole_segment(&self, listing: &Listing) -> io::Result<ResumePoint> {
+    pub(in crate::log) fn whole_segment(&self, listing: &Listing) -> io::Result<ResumePoint> {
         Ok(ResumePoint {
             position: 0,
             offsets: self.index(listing, Kind::OffsetIndex, 0),

@@ -6,6 +6,7 @@ use super::*;
 use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
 
 mod missing;
+mod serving;
 
 const FIRST: &str = "00000000000000000000.log";
 const END: Offset = Offset(16);
@@ -28,19 +29,46 @@ fn stored() -> MemoryFileSystem {
     fs
 }
 
-fn changed(
-    fs: &MemoryFileSystem,
-    name: &str,
-    change: impl FnOnce(&mut Vec<u8>),
-) -> MemoryFileSystem {
-    let (fs, mut bytes) = (fs.fork(), file(fs, name));
-    change(&mut bytes);
+fn changed(fs: &MemoryFileSystem, name: &str, edit: impl FnOnce(&mut Vec<u8>)) -> MemoryFileSystem {
+    let fs = fs.fork();
+    change(&fs, name, edit);
+    fs
+}
+
+fn change(fs: &MemoryFileSystem, name: &str, edit: impl FnOnce(&mut Vec<u8>)) {
+    let mut bytes = file(fs, name);
+    edit(&mut bytes);
     let file = fs
         .open(&PathBuf::from(DIR).join(name), Access::Write)
         .unwrap();
     file.set_len(0).unwrap();
     file.write_at(&[IoSlice::new(&bytes)], 0).unwrap();
-    fs
+}
+
+const STATE: ReplicaState = ReplicaState {
+    is_tiered: false,
+    committed: Offset(0),
+    leader_epoch: LeaderEpoch(9),
+    syncs: true,
+    has_gaps: false,
+};
+
+/// Opens the only replica, which was synced up to [`END`]. `stop` says whether the stop was clean, and has the recovery point.
+fn sole(fs: &MemoryFileSystem, stop: Option<(bool, Offset)>) -> Log {
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let (clean, recovery_point) = stop.unwrap_or((false, Offset(0)));
+    let start = OpenState {
+        clean,
+        recovery_point,
+        ..OpenState::default()
+    };
+    let state = ReplicaState {
+        committed: END,
+        ..STATE
+    };
+    Log::open_sole(&fs, DIR.as_ref(), &Arc::new(small()), start, state)
+        .unwrap()
+        .0
 }
 
 fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
@@ -50,14 +78,7 @@ fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
         recovery_point: if clean { END } else { Offset(0) },
         ..OpenState::default()
     };
-    let state = ReplicaState {
-        is_tiered: false,
-        committed: Offset(0),
-        leader_epoch: LeaderEpoch(9),
-        syncs: true,
-        has_gaps: false,
-    };
-    Log::open_replica(&fs, DIR.as_ref(), &Arc::new(small()), start, state)
+    Log::open_replica(&fs, DIR.as_ref(), &Arc::new(small()), start, STATE)
         .unwrap()
         .0
 }

@@ -18,7 +18,7 @@ use crate::{
 /// The state of all producers at an offset.
 pub(in crate::log) struct Snapshot {
     pub(super) bytes: Vec<u8>,
-    pub(super) producers: Producers,
+    pub(in crate::log) producers: Producers,
     /// Whether it is in an intact file, which no flush writes again.
     pub(in crate::log) is_written: bool,
 }

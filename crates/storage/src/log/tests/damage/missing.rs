@@ -97,8 +97,7 @@ fn a_missing_active_segment_is_reported_after_a_crash() {
     let fs = without(&fs, &[&stem(last)]);
     let (_, recovered) = open_with(&fs.fork(), small(), OpenState::default());
     assert_eq!(recovered.cut.unwrap().end, Offset(last));
-    let (disk, start) = (Arc::new(fs.fork()), OpenState::default());
-    let (log, _) = Log::open_sole(disk, DIR.into(), small().into(), start, (false, END)).unwrap();
+    let log = sole(&fs.fork(), None);
     assert_eq!(scan(&log), std::slice::from_ref(&(last..END.0)));
     assert!(replica(&fs, false).incomplete().unwrap().is_short);
 }

@@ -1,0 +1,250 @@
+//! The transactions that are open at a hole, which may have had their markers.
+//!
+//! Without its marker, a transaction would share the outcome of its producer's next one, or stay open for good. So a start
+//! ends it in the transaction index, and giving up the hole writes a marker. An outcome that is lost counts as an abort.
+
+use std::{collections::BTreeMap, io, ops::Range};
+
+use ottla_records::{AnyBatch, BatchHeader, BatchView, control::EndTxnMarker, crc32c};
+use ottla_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Saturate};
+
+use super::{
+    DamagedSegment, Hole, Patch,
+    walk::{Item, Walk},
+};
+use crate::log::{
+    CleanError, Log, ProducerState, Segment, StorageError,
+    append::{marker_of, scan_failed},
+    index::TxnEntry,
+    producers::Producers,
+    recovery::replay::apply,
+};
+
+/// The size of a batch with a transaction marker.
+const MARKER_BYTES: usize = 78;
+/// The positions of a batch's fields. The checksum covers everything after it.
+const BASE_OFFSET: Range<usize> = 0..8;
+const LENGTH: Range<usize> = 8..12;
+const LEADER_EPOCH: Range<usize> = 12..16;
+const MAGIC: usize = 16;
+const CRC: Range<usize> = 17..21;
+/// A larger hole is not examined.
+const MOST_EXAMINED: u64 = 16 << 20;
+
+/// The producer and the outcome of each marker in a hole. `None` unless its bytes are one batch that is still recognizable.
+fn markers_in(walk: &mut Walk, hole: &Hole) -> Option<Vec<(ProducerId, bool)>> {
+    if hole.bytes.end - hole.bytes.start > MOST_EXAMINED {
+        return None;
+    }
+    let mut bytes = walk.read(hole.bytes.clone()).to_vec();
+    let has_checksum = crc32c(bytes.get(CRC.end..)?).to_be_bytes() == bytes[CRC];
+    let length = u32::to_be_bytes((bytes.len() - LENGTH.end).saturate());
+    if bytes.len() != MARKER_BYTES {
+        return (has_checksum || bytes[LENGTH] == length).then(Vec::new);
+    }
+    bytes[BASE_OFFSET].fill(0);
+    bytes[LENGTH].copy_from_slice(&length);
+    bytes[MAGIC] = 2;
+    // The checksum shows which bit has flipped. The first attempt changes a bit that it does not cover.
+    let mut bits = [LEADER_EPOCH.start * 8]
+        .into_iter()
+        .chain(CRC.start * 8..MARKER_BYTES * 8);
+    bits.find_map(|bit| {
+        let mut bytes = bytes.clone();
+        bytes[bit / 8] ^= 1 << (bit % 8);
+        let (batch, _) = BatchView::parse(&bytes).ok()?;
+        batch.check_crc().ok()?;
+        Some(Vec::from_iter(
+            marker_of(&batch).map(|it| (batch.producer_id(), it.committed)),
+        ))
+    })
+}
+
+fn open_in(producers: &Producers) -> impl Iterator<Item = (ProducerId, Offset)> {
+    producers
+        .iter()
+        .filter_map(|(id, it)| Some((id, it.current_txn_first_offset?)))
+}
+
+fn marker_batch(
+    (id, state): (ProducerId, &ProducerState),
+    committed: bool,
+    offset: Offset,
+) -> Vec<u8> {
+    let marker = EndTxnMarker {
+        committed,
+        coordinator_epoch: state.coordinator_epoch.max(0),
+    };
+    let built = marker.batch(id, state.epoch.max(ProducerEpoch(0)), state.last_timestamp);
+    let mut bytes = built.expect("invariant: a marker fits a batch");
+    bytes[BASE_OFFSET].copy_from_slice(&offset.0.to_be_bytes());
+    bytes
+}
+
+/// Ends transactions with markers at `offsets`. Returns the batches of the markers, and the index entries of the aborts.
+fn end(
+    producers: &mut Producers,
+    outcomes: &[(ProducerId, bool)],
+    offsets: &Range<Offset>,
+) -> (Vec<Vec<u8>>, Vec<TxnEntry>) {
+    let (mut batches, mut entries) = (Vec::new(), Vec::new());
+    for (&(id, commits), offset) in outcomes.iter().zip(offsets.start.0..offsets.end.0) {
+        let Some(state) = producers
+            .get(id)
+            .filter(|it| it.current_txn_first_offset.is_some())
+        else {
+            continue;
+        };
+        let bytes = marker_batch((id, state), commits, Offset(offset));
+        let (batch, _) = BatchView::parse(&bytes).expect("invariant: a built batch is valid");
+        entries.extend(apply(producers, batch.header(), marker_of(&batch)));
+        batches.push(bytes);
+    }
+    (batches, entries)
+}
+
+fn replay(producers: &mut Producers, batch: &AnyBatch<'_>) -> Vec<TxnEntry> {
+    match batch {
+        AnyBatch::V2(it) => apply(producers, it.header(), marker_of(it)),
+        AnyBatch::Legacy(_) => Vec::new(),
+    }
+}
+
+/// Applies the intact batches of a segment at `offsets` to the producers, and ends the transactions whose markers may have been in
+/// its holes. Returns the aborted transactions.
+pub(in crate::log) fn replay_around_holes(
+    segment: &Segment,
+    offsets: &Range<Offset>,
+    producers: &mut Producers,
+) -> io::Result<Vec<TxnEntry>> {
+    let mut walk = segment.walk(offsets.end)?;
+    segment.seek(&mut walk, offsets.start.plus(-1))?;
+    let mut aborted = Vec::new();
+    while let Some(item) = walk.next() {
+        match item {
+            Item::Batch(_, it) if it.header().last_offset() < offsets.start => {}
+            Item::Batch(_, it) => aborted.extend(replay(producers, &it)),
+            Item::Hole(hole) => {
+                segment.health.suspect();
+                let lost = hole.offsets.start.max(offsets.start)..hole.offsets.end;
+                let outcomes = markers_in(&mut walk, &hole).unwrap_or_else(|| {
+                    let open = open_in(producers).filter(|_| !lost.is_empty());
+                    open.inspect(|it| log_lost_outcome(segment, *it))
+                        .map(|(id, _)| (id, false))
+                        .collect()
+                });
+                aborted.extend(end(producers, &outcomes, &lost).1);
+            }
+        }
+    }
+    Ok(aborted)
+}
+
+fn log_lost_outcome(segment: &Segment, (id, first): (ProducerId, Offset)) {
+    tracing::error!(
+        "The transaction of producer {id} from offset {first} may have ended in the lost part of {}. Its records before that \
+         part count as aborted",
+        segment.path(crate::file_names::Kind::Log).display()
+    );
+}
+
+#[doc(hidden)]
+impl Log {
+    /// The patch that turns the lost `offsets` of a segment into a gap. It has only the markers of the transactions that ended there.
+    ///
+    /// # Errors
+    /// When the log cannot be read, or has changed since `damaged` was taken.
+    pub fn patch_for_lost(
+        &self,
+        damaged: &DamagedSegment,
+        offsets: Range<Offset>,
+    ) -> Result<Patch, CleanError> {
+        let (segment, view) = (&damaged.segment, self.view());
+        let index = view.floor(damaged.base());
+        let mut producers = {
+            let mut flushing = self.flushing.lock();
+            self.status.check_open()?;
+            let before = view.segments.get(..index).unwrap_or_default();
+            self.snapshot_after(&mut flushing, before, segment.base())?
+                .producers
+        };
+        let walk = segment.walk(view.end_of(index));
+        let mut walk = walk.map_err(|error| scan_failed(segment, error.into()))?;
+        while let Some(item) = walk.next() {
+            let hole = match item {
+                Item::Batch(_, batch) => {
+                    replay(&mut producers, &batch);
+                    continue;
+                }
+                Item::Hole(hole) => hole,
+            };
+            let is_wanted = hole.offsets.contains(&offsets.start);
+            let lost = if is_wanted { &offsets } else { &hole.offsets };
+            let outcomes = match markers_in(&mut walk, &hole) {
+                Some(outcomes) => outcomes,
+                None => self.outcomes_at(damaged, &producers, lost)?,
+            };
+            let (mut batches, _) = end(&mut producers, &outcomes, lost);
+            if is_wanted {
+                for bytes in &mut batches {
+                    let epoch = BatchHeader::parse(bytes)
+                        .ok()
+                        .and_then(|it| self.epoch_at(it.base_offset()));
+                    bytes[LEADER_EPOCH]
+                        .copy_from_slice(&epoch.unwrap_or(LeaderEpoch::NONE).0.to_be_bytes());
+                }
+                return Ok(Patch {
+                    offsets,
+                    records: batches.concat(),
+                });
+            }
+        }
+        // The offsets are a gap already.
+        Ok(Patch {
+            offsets,
+            records: Vec::new(),
+        })
+    }
+
+    /// The open transactions of `producers` that need a marker among the `lost` offsets, each with whether it commits. The
+    /// aborts come first, since there may be fewer offsets than transactions.
+    fn outcomes_at(
+        &self,
+        damaged: &DamagedSegment,
+        producers: &Producers,
+        lost: &Range<Offset>,
+    ) -> Result<Vec<(ProducerId, bool)>, StorageError> {
+        let open = Vec::from_iter(open_in(producers));
+        if open.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (view, mut aborts) = (self.view(), BTreeMap::new());
+        for segment in view.segments.iter().skip(view.floor(lost.start)) {
+            let entries = segment
+                .aborted_transactions()
+                .map_err(|error| scan_failed(segment, error.into()))?;
+            let across = entries
+                .iter()
+                .filter(|it| it.first_offset < lost.start.0 && lost.start.0 <= it.last_offset);
+            aborts.extend(across.map(|it| (it.producer_id, Offset(it.last_offset))));
+        }
+        let ids = Vec::from_iter(open.iter().map(|(id, _)| id.0));
+        let mut outcomes = Vec::new();
+        for ((id, first), next) in open.into_iter().zip(self.next_markers(lost.end, &ids)?) {
+            let current = self.producer(id).and_then(|it| it.current_txn_first_offset);
+            match aborts.get(&id.0) {
+                Some(marker) if *marker < lost.end => outcomes.insert(0, (id, false)),
+                Some(_) => {}
+                None if current.is_some_and(|it| it < lost.start) => {}
+                // The transaction index has gone with the segment.
+                None if damaged.is_missing() => {
+                    log_lost_outcome(&damaged.segment, (id, first));
+                    outcomes.push((id, false));
+                }
+                None if next.is_some_and(|(_, commits)| commits) => {}
+                None => outcomes.push((id, true)),
+            }
+        }
+        Ok(outcomes)
+    }
+}

@@ -1,0 +1,151 @@
+//! Confines the damage that recovery finds in a log without other replicas.
+//!
+//! A torn write ends a log. Damage in synced batches must not: the later records would be lost too, and their offsets would be
+//! used again. It becomes a hole instead.
+
+use std::ops::Range;
+
+use ottla_types::{Offset, Saturate};
+
+use super::Opening;
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind},
+    fs::Access,
+    log::{
+        StorageError,
+        damage::{
+            Hole,
+            walk::{Item, Walk, offsets_of},
+        },
+        index::builder::IndexBuilder,
+        recovery::rescan::RecoveredSegment,
+        segment_list::Mark,
+    },
+};
+
+/// A power cut loses whole sectors, which then read as zeros.
+const SECTOR: u64 = 512;
+
+impl Opening {
+    /// The offset up to which the log is known to have been synced, if its damage is to be confined.
+    pub(super) fn synced_end(&self) -> Option<Offset> {
+        let synced = self.sole?.committed.max(self.start.recovery_point);
+        // A segment is listed only once it is durable.
+        let listed = self.listing.list.entries.values().next_back();
+        Some(synced.max(Offset(listed.map_or(0, |it| it.next))))
+    }
+
+    /// Reads the segment again and past its damage, if `outcome` shows damage that is to be confined. Returns the holes.
+    pub(super) fn read_around_holes(
+        &self,
+        base: i64,
+        outcome: &mut RecoveredSegment,
+    ) -> Result<Vec<Hole>, Fault> {
+        let Some(synced) = self.synced_end() else {
+            return Ok(Vec::new());
+        };
+        let next = self
+            .listing
+            .logs
+            .range(base + 1..)
+            .next()
+            .map(|it| Offset(*it.0));
+        let (len, size) = (self.len_of(base), outcome.parts.size);
+        // The synced end is the end of a batch, so a last batch that jumps over it has a damaged base offset.
+        let has_jumped = next.is_none()
+            && synced < outcome.end
+            && outcome.fields.last_gap().is_some_and(|it| it < synced);
+        let is_damaged = has_jumped
+            || next.is_some_and(|it| it < outcome.end)
+            || size < len && (outcome.end < synced || self.has_batch_behind(base, size, &[])?);
+        if !is_damaged {
+            return Ok(Vec::new());
+        }
+        let path = file_names::path(&self.dir, base, Kind::Log);
+        let failed = |error| Fault::new("read", &path, error);
+        let file = self.fs.open(&path, Access::Read).map_err(failed)?;
+        let mut walk = Walk::of(file, 0..len, Offset(base)..next.unwrap_or(Offset(i64::MAX)));
+        let empty = self
+            .recovery(base, true)
+            .whole_segment(&self.listing)
+            .map_err(failed)?;
+        let mut index = IndexBuilder::new(base, self.config.index_interval_bytes, empty);
+        let mut holes = Vec::new();
+        loop {
+            let (position, expected) = (walk.bytes.start, walk.offsets.start);
+            let is_impossible = walk.header_at(position).is_some_and(|it| {
+                let is_last = position.saturating_add(it.size_in_bytes().saturate()) == size;
+                !index.fits(&it) || has_jumped && is_last && offsets_of(&it).start > expected
+            });
+            let mut hole = match if is_impossible {
+                Some(Item::Hole(walk.skip_hole()))
+            } else {
+                walk.next()
+            } {
+                Some(Item::Batch(_, batch)) => {
+                    index.add(&batch.header(), batch.bytes().len().saturate());
+                    continue;
+                }
+                Some(Item::Hole(hole)) => hole,
+                None => break,
+            };
+            let is_last = walk.bytes.is_empty();
+            if expected >= synced && (is_last || may_be_unwritten(&mut walk, &hole.bytes)) {
+                break;
+            }
+            if is_last {
+                hole.offsets.end = next.unwrap_or(synced);
+            }
+            index.skip(hole.bytes.end - position);
+            holes.push(hole);
+        }
+        outcome.end = holes
+            .iter()
+            .fold(index.end(), |end, it| end.max(it.offsets.end));
+        outcome.epochs = index.take_epochs();
+        outcome.parts = index.into_parts(self.start.now.wall.0);
+        Ok(holes)
+    }
+
+    /// Takes the offsets between the last opened segment and `next` for a hole, if synced batches are missing there. Returns
+    /// whether it does.
+    pub(super) fn confine_gap(&self, next: i64) -> bool {
+        let end = self.end.max(self.start.log_start_offset);
+        let is_synced = self
+            .synced_end()
+            .is_some_and(|it| end < it.min(Offset(next)));
+        let last = self.segments.last().filter(|_| is_synced);
+        last.inspect(|it| it.marks.set(Mark::Short)).is_some()
+    }
+
+    /// Begins a new segment if the log would end before its synced end, or with a hole.
+    pub(super) fn keep_synced_end(&mut self) -> Result<(), StorageError> {
+        let (Some(synced), Some(last)) = (self.synced_end(), self.segments.last()) else {
+            return Ok(());
+        };
+        // A log without any batch is lost as a whole, which its caller finds out by the recovery point.
+        if self.start.recovery_point > self.end && self.segments.iter().all(|it| it.size() == 0) {
+            return Ok(());
+        }
+        if self.confine_gap(synced.0) || last.health.next_hole(self.end.plus(-1)).is_some() {
+            let base = self.end.max(synced).0;
+            self.create_placeholder(base)?;
+            self.recover(base, true)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a power cut explains the damage of these bytes: the end of one of their sectors has only zeros.
+fn may_be_unwritten(walk: &mut Walk, bytes: &Range<u64>) -> bool {
+    let first = (bytes.start + 1).next_multiple_of(SECTOR);
+    let mut ends = (first..bytes.end)
+        .step_by(SECTOR.saturate())
+        .chain([bytes.end]);
+    ends.any(|end| {
+        walk.read(end.saturating_sub(16).max(bytes.start)..end)
+            .iter()
+            .all(|it| *it == 0)
+    })
+}

@@ -1,0 +1,138 @@
+//! Consumers of a damaged log that has no other replica.
+
+use std::collections::BTreeSet;
+
+use ottla_records::batches;
+
+use super::*;
+use crate::{FetchRead, ReadError};
+
+/// The offsets of the committed records of [`stored`].
+const COMMITTED: [i64; 9] = [0, 1, 5, 6, 8, 9, 11, 13, 14];
+
+/// Adds the offsets of the committed records of one fetch, and returns the next offset.
+fn fetch(log: &Log, offset: i64, max_bytes: usize, seen: &mut Vec<i64>) -> Result<i64, ReadError> {
+    let mut read = FetchRead::new(
+        Offset(offset),
+        max_bytes,
+        log.last_stable_offset(log.log_end_offset()),
+    );
+    read.is_committed = true;
+    let (data, mut aborted) = log.read_checked(&read)?;
+    let (mut next, mut aborting) = (read.upper_bound.0, BTreeSet::new());
+    for batch in batches(&data).map(Result::unwrap) {
+        batch.check_crc().unwrap();
+        next = batch.next_offset().0;
+        aborting.extend(
+            aborted
+                .extract_if(.., |it| it.first_offset.0 < next)
+                .map(|it| it.producer_id),
+        );
+        match crate::log::append::marker_of(&batch) {
+            Some(marker) if marker.committed => {}
+            Some(_) => drop(aborting.remove(&batch.producer_id())),
+            None if aborting.contains(&batch.producer_id()) => {}
+            None => seen.extend(batch.base_offset().0.max(offset)..next),
+        }
+    }
+    Ok(next)
+}
+
+/// Reads the whole log, and gives up the holes that stop it. Returns the offsets that it got, and the lost ones.
+fn consume(log: &Log, max_bytes: usize) -> (Vec<i64>, Vec<i64>) {
+    let (mut offset, mut seen, mut lost) = (0, Vec::new(), Vec::new());
+    for _ in 0..30 {
+        if let Ok(next) = fetch(log, offset, max_bytes, &mut seen) {
+            offset = next;
+            continue;
+        }
+        lost.extend(scan(log).into_iter().flatten());
+        for segment in log.damaged_segments() {
+            let gaps = segment
+                .holes
+                .iter()
+                .map(|it| log.patch_for_lost(&segment, it.clone()).unwrap());
+            log.patch_segment(at(0), &segment, &Vec::from_iter(gaps))
+                .unwrap();
+        }
+    }
+    assert_eq!(offset, log.log_end_offset().0);
+    (seen, lost)
+}
+
+fn check(fs: &MemoryFileSystem, log: &Log, max_bytes: usize, is_flip: bool) {
+    assert_eq!(log.log_end_offset(), END);
+    // A commit must not extend to the producer's earlier transaction.
+    try_append(log, &transactional(1, 1, 0, &["g"]), LeaderEpoch(9)).unwrap();
+    end_transaction(log, 1, 1, true).unwrap();
+    let (seen, lost) = consume(log, max_bytes);
+    // Offset 15 has the marker of the record at 11.
+    let may_lack_outcome = !is_flip && (12..16).any(|it| lost.contains(&it)) && !seen.contains(&11);
+    let kept = COMMITTED
+        .into_iter()
+        .filter(|it| !(lost.contains(it) || *it == 11 && may_lack_outcome));
+    assert_eq!(seen, Vec::from_iter(kept.chain([END.0])), "lost: {lost:?}");
+    assert!(!is_flip || lost.len() <= 2, "lost: {lost:?}");
+    // The batches alone must give the same outcomes, as they do on a new replica.
+    log.flush().unwrap();
+    assert_eq!(consume(&sole(&fs.fork(), None), 1), (seen, Vec::new()));
+}
+
+#[test]
+fn damage_costs_only_the_records_that_it_hits() {
+    let intact = stored();
+    for name in names(&intact) {
+        for byte in 0..file(&intact, &name).len() {
+            for (kind, state) in (0..3).flat_map(|kind| (0..4).map(move |state| (kind, state))) {
+                if kind > 0 && byte % 7 != 0 {
+                    continue;
+                }
+                println!("{name}, byte {byte}, kind {kind}, state {state}");
+                let fs = intact.fork();
+                let running = (state == 0).then(|| sole(&fs, Some((true, END))));
+                change(&fs, &name, |it| match kind {
+                    0 => it[byte] ^= 2 << (byte % 7),
+                    1 => it.truncate(byte),
+                    _ => it.iter_mut().skip(byte).take(100).for_each(|it| *it = 0),
+                });
+                let log =
+                    running.unwrap_or_else(|| sole(&fs, (state < 3).then_some((state == 1, END))));
+                check(&fs, &log, [1, 200, 1000][byte % 3], kind == 0);
+            }
+        }
+    }
+}
+
+#[test]
+fn only_the_batches_that_were_just_written_are_served_unchecked() {
+    let fs = disk();
+    let log = open_small(&fs);
+    append(&log, &["a"]);
+    change(&fs, FIRST, |it| it[67] ^= 1);
+    let mut read = FetchRead::new(Offset(0), 1000, Offset(1));
+    for (ms, is_served) in [(99, true), (200, false)] {
+        read.now = Some(at(ms).mono);
+        assert_eq!(log.read_for_follower(&read).is_ok(), is_served);
+        assert_eq!(log.suspect_segment().is_none(), is_served);
+    }
+}
+
+#[test]
+fn after_the_synced_end_a_torn_write_ends_the_log_and_a_flipped_bit_does_not() {
+    for (is_torn, end) in [(true, END.plus(1)), (false, END.plus(4))] {
+        let fs = stored();
+        let log = sole(&fs, None);
+        log.roll(at(0)).unwrap();
+        for _ in 0..4 {
+            try_append(&log, &batch(&["v"], 0), LeaderEpoch(9)).unwrap();
+        }
+        change(&fs, "00000000000000000016.log", |it| {
+            let size = it.len() / 4;
+            match is_torn {
+                true => it[size + 30..2 * size].fill(0),
+                false => it[size + 30] ^= 1,
+            }
+        });
+        assert_eq!(sole(&fs, None).log_end_offset(), end);
+    }
+}
