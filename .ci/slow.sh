@@ -151,6 +151,7 @@ step simulation-tests 30 cargo xtask simulate
 step simulation-seeds 30 simulate --from "$SEED" --seeds 200
 step simulation-tiered 30 simulate --from "$SEED" --seeds 200 --kind tiered
 step simulation-damage 30 simulate --from "$SEED" --seeds 1000 --kind damage
+step simulation-single-damage 30 simulate --from "$SEED" --seeds 250 --kind single-damage
 needs=build-server
 step twin 30 twin 1
 step twin-replicated 30 twin 3

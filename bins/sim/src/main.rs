@@ -193,6 +193,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
         Run::Random => run_with(seed, &options.scenario, options.defect),
         Run::Failover(kind) => failover::run(seed, kind, options.fault),
         Run::Damage => damage::run(seed, options.defect),
+        Run::SingleDamage => damage::single::run(seed),
         Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {

@@ -13,7 +13,7 @@ usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--ke
                  [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults; some bugs select damage runs
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
-KIND:  random, tiered, damage, failover (a mix of the following), {}
+KIND:  random, tiered, damage, single-damage, failover (a mix of the following), {}
 FAULT: {}",
         names(KINDS),
         names(FAULTS)
@@ -37,6 +37,7 @@ pub(crate) enum Run {
     Failover(Kind),
     Tiered,
     Damage,
+    SingleDamage,
 }
 
 /// The runs of each seed.
@@ -126,6 +127,7 @@ impl Options {
                     "random" => Selection::Only(Run::Random),
                     "tiered" => Selection::Only(Run::Tiered),
                     "damage" => Selection::Only(Run::Damage),
+                    "single-damage" => Selection::Only(Run::SingleDamage),
                     "failover" => Selection::Failover,
                     _ => Selection::Only(Run::Failover(find(KINDS, value)?)),
                 };
@@ -157,6 +159,7 @@ impl Options {
             Run::Random => "random",
             Run::Tiered => "tiered",
             Run::Damage => "damage",
+            Run::SingleDamage => "single-damage",
             Run::Failover(kind) => kind.name(),
         };
         format!("--seed {seed} --kind {kind}{}", self.shape)

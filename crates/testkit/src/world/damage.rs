@@ -18,6 +18,8 @@ mod files;
 mod harm;
 mod offsets;
 mod plots;
+#[doc(hidden)]
+pub mod single;
 mod stage;
 #[cfg(test)]
 mod tests;

@@ -49,3 +49,14 @@ fn injected_defects_are_found() {
 fn a_run_is_determined_by_its_seed() {
     assert_eq!(damage::run(3, None), damage::run(3, None));
 }
+
+#[test]
+fn consumers_get_no_damage_from_a_running_or_a_killed_node() {
+    for (seed, loses_records) in [(3, false), (14, true)] {
+        let counts = damage::single::run(seed).counts;
+        assert_eq!(
+            counts.contains_key("cases with a recorded loss"),
+            loses_records
+        );
+    }
+}

@@ -154,7 +154,7 @@ impl Stage {
         if let Some(leader) = self.leader(index).filter(|_| !offsets.is_empty()) {
             let offset = self.choose(&offsets);
             if let Err(failure) = self.read(leader, index, offset, 4096)
-                && !self.partitions[index].may_mislead
+                && self.now() >= self.partitions[index].may_mislead_until
             {
                 self.fail(&failure);
             }

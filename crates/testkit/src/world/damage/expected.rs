@@ -21,6 +21,10 @@ pub(super) struct Expected {
     /// that have survived it.
     pub(super) may_start_earlier: bool,
     pub(super) is_compacted: bool,
+    /// The offsets whose loss is on record.
+    pub(super) lost: Vec<Range<i64>>,
+    /// The offset of the marker of each record of a transaction.
+    pub(super) markers: BTreeMap<i64, i64>,
 }
 
 impl Expected {
@@ -36,9 +40,23 @@ impl Expected {
     }
 
     pub(super) fn end_transaction(&mut self, commits: bool) {
-        for record in self.records.values_mut() {
-            record.is_committed.get_or_insert(commits);
+        let marker = self.end();
+        for (offset, record) in self
+            .records
+            .iter_mut()
+            .filter(|it| it.1.is_committed.is_none())
+        {
+            record.is_committed = Some(commits);
+            self.markers.insert(*offset, marker);
         }
+    }
+
+    /// Whether a recorded loss has the record, or interrupts its transaction.
+    fn is_lost(&self, offset: i64) -> bool {
+        let last = self.markers.get(&offset).copied().unwrap_or(offset);
+        self.lost
+            .iter()
+            .any(|it| it.start <= last && offset < it.end)
     }
 
     /// Compares the records that were found at some offsets. With `is_isolated`, aborted ones must be missing.
@@ -63,7 +81,10 @@ impl Expected {
         let is_found = |offset: i64| found.iter().any(|(it, _)| *it == offset);
         let mut records = self.records.iter().filter(|(it, _)| offsets.contains(it));
         match records.find(|(offset, it)| {
-            is_visible(it) && !is_found(**offset) && !self.may_be_cleaned(**offset, it)
+            is_visible(it)
+                && !is_found(**offset)
+                && !self.may_be_cleaned(**offset, it)
+                && !self.is_lost(**offset)
         }) {
             Some((offset, _)) => Err(format!("the record at offset {offset} is missing")),
             None => Ok(()),

@@ -1,6 +1,6 @@
 //! Damages files, but never the last intact copy of a record.
 
-use std::{io::IoSlice, ops::Range, path::Path};
+use std::{io::IoSlice, ops::Range, path::Path, time::Duration};
 
 use ottla_storage::fs::{Access, FileSystem as _};
 
@@ -13,6 +13,8 @@ use crate::world::{layout::place_of, plant::CLEAN_SHUTDOWN};
 const SECTOR: usize = 512;
 /// A file system cannot read any part of a page with a bad sector.
 const PAGE: usize = 4096;
+/// The longest time for which a batch counts as just written.
+const FRESH_TIME: Duration = Duration::from_millis(200);
 const TXN_ENTRY: usize = 34;
 /// The fields of a batch that its checksum does not cover.
 const BASE_OFFSET: Range<usize> = 0..8;
@@ -46,6 +48,12 @@ impl Harm {
             Self::UnreadableSector(_) => "damage: unreadable sectors",
             Self::Shortened(_) => "damage: shortened files",
         }
+    }
+
+    /// No checksum covers a base offset, so a batch that moves within a gap leaves a valid log.
+    pub(super) fn may_move_within_gap(self, batch: &Stored, log: &[Stored]) -> bool {
+        self.offsets(batch, log) != batch.offsets
+            && self == Self::FlippedBit(batch.bytes.start + BASE_OFFSET.end - 1)
     }
 
     /// The offsets that this damage to `batch` destroys, among the batches of its log. They include the adjacent gaps,
@@ -92,7 +100,7 @@ impl Stage {
         range.start + self.below(range.len())
     }
 
-    fn choose_harm(&mut self, bytes: &Range<usize>) -> Harm {
+    pub(super) fn choose_harm(&mut self, bytes: &Range<usize>) -> Harm {
         let at = self.within(bytes);
         match self.below(5) {
             0 => Harm::ZeroedSector(at),
@@ -122,6 +130,7 @@ impl Stage {
     /// Damages a segment, an index or a producer snapshot of each replica on a broker.
     pub(super) fn harm_replicas(&mut self, id: i32) {
         for index in 0..self.partitions.len() {
+            self.partitions[index].may_mislead_until = self.now() + FRESH_TIME;
             let kind = self.below(6);
             if kind < 2 {
                 self.harm_derived_file(id, index);
@@ -153,15 +162,14 @@ impl Stage {
                     .disk(id)
                     .metadata(Path::new(CLEAN_SHUTDOWN))
                     .is_ok();
-            // No checksum covers a base offset, so a batch that moves within a gap leaves a valid log.
-            let may_move_within_gap = offsets != batch.offsets
-                && harm == Harm::FlippedBit(batch.bytes.start + BASE_OFFSET.end - 1);
-            if needs_operator || may_move_within_gap || !self.has_other_copy(id, index, &offsets) {
+            if needs_operator
+                || harm.may_move_within_gap(&batch, &log)
+                || !self.has_other_copy(id, index, &offsets)
+            {
                 continue;
             }
             self.has_torn_end |= offsets.end == last.offsets.end;
             let partition = &mut self.partitions[index];
-            partition.may_mislead |= matches!(harm, Harm::FlippedBit(at) if BASE_OFFSET.contains(&(at - batch.bytes.start)));
             partition.damaged.push((id, offsets));
             self.count("damaged segments");
             return self.apply(id, &batch.path, harm);
@@ -197,7 +205,6 @@ impl Stage {
         } else {
             self.choose(&paths)
         };
-        self.partitions[index].may_mislead |= matches!(extension, "index" | "txnindex");
         self.harm_file(id, &path, entry_bytes, name);
     }
 

@@ -57,6 +57,7 @@ impl Plot {
         let any = Setup {
             controllers: usize::from(below(3) == 0),
             partitions: 1 + below(3),
+            replicas: BROKERS.len(),
             min_isr: 1 + below(2),
             has_journal: below(2) == 0,
             has_transactions: below(4) > 0,

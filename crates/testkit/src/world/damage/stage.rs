@@ -34,6 +34,8 @@ pub(super) struct Setup {
     /// The number of dedicated controllers. With 0, the brokers are the voters.
     pub(super) controllers: usize,
     pub(super) partitions: usize,
+    /// With 1, broker 1 has all partitions.
+    pub(super) replicas: usize,
     pub(super) min_isr: usize,
     pub(super) has_journal: bool,
     pub(super) has_transactions: bool,
@@ -58,8 +60,8 @@ pub(super) struct Tracked {
     pub(super) writer: Writer,
     /// The damaged offsets, each with its broker.
     pub(super) damaged: Vec<(i32, Range<i64>)>,
-    /// Whether bytes without a checksum are damaged, so that consumers may get wrong answers until a scan.
-    pub(super) may_mislead: bool,
+    /// The time until which the damage may be in batches that were just written, which are served without a check.
+    pub(super) may_mislead_until: Mono,
 }
 
 pub(super) struct Stage {
@@ -92,7 +94,7 @@ impl Stage {
             },
             writer: Writer::new(index.saturate(), random.next()),
             damaged: Vec::new(),
-            may_mislead: false,
+            may_mislead_until: Mono(0),
         };
         let mut stage = Self {
             cluster: Cluster { world },
@@ -116,7 +118,11 @@ impl Stage {
     }
 
     pub(super) fn create_topic(&mut self, name: &str) {
-        let replicas: [&[i32]; 3] = [&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]];
+        let choices: &[&[i32]] = match self.setup.replicas {
+            1 => &[&[1]],
+            _ => &[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]],
+        };
+        let replicas = Vec::from_iter(choices.iter().copied().cycle().take(self.setup.partitions));
         let policy = if self.setup.is_compacted {
             "compact"
         } else {
@@ -133,7 +139,7 @@ impl Stage {
             ("delete.retention.ms", "1000"),
             ("min.cleanable.dirty.ratio", "0.01"),
         ];
-        let change = requests::create_topic(name, &replicas[..self.setup.partitions], &settings);
+        let change = requests::create_topic(name, &replicas, &settings);
         self.cluster.change(1, &change);
     }
 

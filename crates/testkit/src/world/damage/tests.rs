@@ -15,6 +15,7 @@ use crate::world::{clients::TOPIC, requests};
 const COMBINED: Setup = Setup {
     controllers: 0,
     partitions: 1,
+    replicas: BROKERS.len(),
     min_isr: 2,
     has_journal: false,
     has_transactions: false,
