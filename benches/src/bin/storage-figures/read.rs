@@ -7,8 +7,8 @@ use ottla_benches::{
     figures::{float, median},
 };
 use ottla_records::BatchView;
-use ottla_storage::Log;
-use ottla_types::Saturate;
+use ottla_storage::{FetchRead, Log};
+use ottla_types::{Offset, Saturate};
 use rustix::fs::{Advice, fadvise};
 
 use crate::{
@@ -42,13 +42,42 @@ pub(crate) fn measure(settings: &Settings, filled: &Filled) -> Result<(), Failur
             contest.shares()
         );
     }
+    let starts = fetch_offsets(&filled.log)?;
+    let fetches = Contest::run(
+        settings.rounds,
+        || fetch(&filled.log, &starts, true),
+        || fetch(&filled.log, &starts, false),
+    )?;
+    println!(
+        "check of old batches before sendfile: {:.2} s per GB",
+        1.0 / rate(fetches.ours() - fetches.bare())
+    );
     Ok(())
 }
 
+/// Finds the range of the file for each fetch, without sending it.
+fn fetch(log: &Log, starts: &[Offset], is_checked: bool) -> Result<Cost, Failure> {
+    let (end, watch) = (log.log_end_offset(), Stopwatch::start());
+    for start in starts {
+        black_box(match is_checked {
+            true => log.read_for_follower(&FetchRead::new(*start, STRETCH, end))?,
+            false => log.read_to_send(*start, STRETCH, end, true)?,
+        });
+    }
+    Ok(watch.stop())
+}
+
 fn ours(log: &Log) -> Result<Cost, Failure> {
-    let (mut next, end) = (log.log_start_offset(), log.log_end_offset());
     let watch = Stopwatch::start();
+    fetch_offsets(log)?;
+    Ok(watch.stop())
+}
+
+/// Reads the whole log, and returns the first offset of each read.
+fn fetch_offsets(log: &Log) -> Result<Vec<Offset>, Failure> {
+    let (mut next, end, mut starts) = (log.log_start_offset(), log.log_end_offset(), Vec::new());
     while next < end {
+        starts.push(next);
         let data = log.read(next, STRETCH, end, true)?.data;
         // The next read begins after the last complete batch, as in a consumer.
         let mut rest = &data[..];
@@ -57,7 +86,7 @@ fn ours(log: &Log) -> Result<Cost, Failure> {
             rest = behind;
         }
     }
-    Ok(watch.stop())
+    Ok(starts)
 }
 
 fn bare(files: &[PathBuf]) -> Result<Cost, Failure> {

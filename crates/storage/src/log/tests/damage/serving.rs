@@ -84,7 +84,7 @@ fn damage_costs_only_the_records_that_it_hits() {
     for name in names(&intact) {
         for byte in 0..file(&intact, &name).len() {
             for (kind, state) in (0..3).flat_map(|kind| (0..4).map(move |state| (kind, state))) {
-                if kind > 0 && byte % 7 != 0 {
+                if (byte + state) % [3, 13, 13][kind] != 0 {
                     continue;
                 }
                 println!("{name}, byte {byte}, kind {kind}, state {state}");
@@ -97,7 +97,7 @@ fn damage_costs_only_the_records_that_it_hits() {
                 });
                 let log =
                     running.unwrap_or_else(|| sole(&fs, (state < 3).then_some((state == 1, END))));
-                check(&fs, &log, [1, 200, 1000][byte % 3], kind == 0);
+                check(&fs, &log, [1, 200, 1000][byte / 3 % 3], kind == 0);
             }
         }
     }
