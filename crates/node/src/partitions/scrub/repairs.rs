@@ -281,7 +281,7 @@ impl HostedPartitions {
         all
     }
 
-    /// Adds an empty patch for each hole whose loss is acknowledged, unless the attempt has found records.
+    /// Adds a patch without records for each hole whose loss is acknowledged, unless the attempt has found records.
     fn add_gaps(&self, now: Mono, partition: &Partition, fetched: &mut Fetchings) {
         if fetched.bytes() > 0 || self.awaits_record(now, partition.id()) {
             return;
@@ -301,12 +301,16 @@ impl HostedPartitions {
                 partition.name()
             );
         }
-        fetched
-            .patches
-            .extend(gaps.into_iter().map(|offsets| Patch {
-                offsets,
-                records: Vec::new(),
-            }));
+        for offsets in gaps {
+            match partition.log().patch_for_lost(&fetched.segment, offsets) {
+                Ok(patch) => fetched.patches.push(patch),
+                Err(error) => warn!(
+                    "Cannot give up the lost offsets of {} yet: {}",
+                    partition.name(),
+                    with_causes(&error)
+                ),
+            }
+        }
         fetched.patches.sort_by_key(|it| it.offsets.start);
     }
 
