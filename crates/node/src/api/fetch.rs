@@ -481,6 +481,11 @@ fn read_one(
         None => partition.read(&request, call.out),
     };
     partition.count_read(reader.replica_id >= 0, read.as_ref().err().copied());
+    if read.is_err() {
+        call.node
+            .partitions()
+            .check_suspects(call.now.mono, &partition, call.out);
+    }
     let is_in_outage = reader.hides_outages
         && read
             .as_ref()

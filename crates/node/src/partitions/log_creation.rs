@@ -381,6 +381,9 @@ impl HostedPartitions {
                     && !is_retry
                     && (was_full || self.directories.was_in_lost_directory(assigned))
                 {
+                    if !was_full {
+                        self.note_emptied((topic.id, *index));
+                    }
                     match record.replicas.len() {
                         1 => without_copy.add(&name),
                         _ => recreated.add(&name),

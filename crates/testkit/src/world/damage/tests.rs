@@ -353,11 +353,5 @@ fn the_log_start_passes_first_segments_that_no_replica_has() {
     stage.start(&BROKERS);
     stage.check_recovery();
     stage.write(2);
-    let problems = BROKERS
-        .map(|id| crate::client::problems(|it| stage.cluster.ask(id, 4, it)))
-        .concat();
-    assert!(
-        problems.iter().any(|it| it.contains("are lost")),
-        "{problems:?}"
-    );
+    assert!(!stage.cluster.losses(TOPIC).is_empty());
 }
