@@ -84,7 +84,7 @@ extensions! {
         RESTORE_SOURCE: &str = "ottla.restore.source", AlterCluster, "The origin of a restored or undeleted topic, and its suspended retention.";
         SCHEMA_ID_FLOOR: &str = cluster_settings::SCHEMA_ID_FLOOR, AlterCluster, "A registry reads the cluster-wide setting of this name through its topic.";
         LINK_STATE: &str = "ottla.mirror.state", AlterCluster, "Whether the topic is open, a link's copy, or sealed by a promote.";
-        LINK: &str = "ottla.mirror.link", AlterCluster, "The link and the source cluster of a copy.";
+        LINK: &str = "ottla.mirror.link", AlterCluster, "The link and the source cluster of a copy, or the time at which a copy took over.";
         OWNER: &str = "ottla.topic.owner", AlterTopicConfigs, "The feature whose state the topic holds. It protects the topic against deletion.";
         HIGHEST_SCHEMA_ID: &str = "ottla.schema.registry.highest.id", AlterTopicConfigs,
             "The highest id that the registry on the topic has given out. After a deletion, a cluster-wide setting with the suffix `.TOPIC` keeps it.";
@@ -125,7 +125,7 @@ extensions! {
         SCRUB_REPORT: u32 = 0x4f55, "DescribeLogDirs: the damaged records that a broker knows of. Needs Describe.";
         HEALTH_REPORT: u32 = 0x4f56, "DescribeLogDirs: the problems of a broker's subsystems. Needs Describe.";
         LAST_CHECKSUM: u32 = 0x4f57, "The record that starts an upload in `__remote_log_metadata`: the checksum of the segment's last batch.";
-        RETENTION: u32 = 0x4f58, "The record that starts an upload in `__remote_log_metadata`: the retention of the topic.";
+        RETENTION: u32 = 0x4f58, "The records of an upload in `__remote_log_metadata`: the retention of the topic. In an update, the leader epoch follows.";
         DELETED_TOPICS: u32 = 0x4f60,
             "DescribeLogDirs, DeleteTopics, ListGroups and WriteTxnMarkers: lists, undeletes and purges deleted topics. Needs Describe to list, else Alter.";
         LINK_REPORT: u32 = 0x4f61, "DescribeLogDirs: the state of the links to other clusters. Needs Describe.";
