@@ -27,7 +27,8 @@ struct Span {
     /// `None` in the formats before Kafka 0.11, whose headers have only the last offset.
     base: Option<i64>,
     next: i64,
-    crc: u32,
+    /// `None` for a batch without records. Ottla omits or rewrites those, depending on the offset of the fetch.
+    crc: Option<u32>,
     size: usize,
 }
 
@@ -39,6 +40,14 @@ impl Span {
     fn begins_after(self, offset: i64) -> bool {
         self.base > Some(offset)
     }
+
+    /// Whether the batches of another response overlap this one or each other, or have records between `gap` and this one.
+    fn conflicts_with(self, found: &[Self], gap: i64) -> bool {
+        let near = Vec::from_iter(found.iter().take_while(|it| it.begins_before(self.next)));
+        let intrudes = |it: &Self| self.begins_before(it.next) || it.next > gap && it.crc.is_some();
+        !near.is_sorted_by(|a, b| !b.begins_before(a.next))
+            || near.into_iter().any(|it| *it != self && intrudes(it))
+    }
 }
 
 /// The batches of a response, including an incomplete last one that has its header, and the number of complete ones.
@@ -47,15 +56,15 @@ fn spans(outcome: &FetchOutcome) -> (Vec<Span>, usize) {
     let (mut all, mut complete) = (Vec::new(), 0);
     // The reader of the batches reports a malformed header.
     while let Ok(header) = AnyHeader::parse(bytes) {
-        let base = match header {
-            AnyHeader::V2(it) => Some(it.base_offset().0),
-            AnyHeader::Legacy(_) => None,
+        let (base, is_empty) = match header {
+            AnyHeader::V2(it) => (Some(it.base_offset().0), it.records_count() == 0),
+            AnyHeader::Legacy(_) => (None, false),
         };
         let (next, size) = (header.last_offset().next().0, header.size_in_bytes());
         all.push(Span {
             base,
             next,
-            crc: header.crc(),
+            crc: (!is_empty).then(|| header.crc()),
             size,
         });
         complete += usize::from(size <= bytes.len());
@@ -179,13 +188,7 @@ impl Source<'_> {
             {
                 found = self.with_successor(position, offset, only).await?;
             }
-            let is_sound = match found[..] {
-                [one, ..] if one == first => true,
-                [one, ..] if first.begins_before(one.next) => false,
-                [_, two, ..] => two == first,
-                _ => true,
-            };
-            if !is_sound {
+            if first.conflicts_with(&found, position.offset) {
                 return Err(damaged(position, position.offset));
             }
         }
@@ -193,9 +196,7 @@ impl Source<'_> {
             // A response has batches of one segment. Only the fetch at the last offset finds an overlap with the next one.
             for offset in [gap, last.next - 1] {
                 let found = self.with_successor(position, offset, last).await?;
-                if found.first().is_some_and(|it| *it != last)
-                    || found.get(1).is_some_and(|it| it.begins_before(last.next))
-                {
+                if last.conflicts_with(&found, gap) {
                     return Err(damaged(position, gap));
                 }
             }
@@ -249,5 +250,24 @@ impl Source<'_> {
             .await?
             .pop()
             .unwrap_or(Err(ClientError::Disconnected))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_empty_batches_may_be_missing_from_one_of_two_responses() {
+        let at = |base, crc| Span {
+            base: Some(base),
+            next: base + 1,
+            crc,
+            size: 61,
+        };
+        let (before, empty, after) = (at(3, Some(1)), at(4, None), at(5, Some(2)));
+        assert!(!after.conflicts_with(&[before, empty, after], 4));
+        assert!(!empty.conflicts_with(&[after], 4));
+        assert!(after.conflicts_with(&[before, at(4, Some(3)), after], 4));
     }
 }
