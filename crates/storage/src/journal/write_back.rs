@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_types::{Saturate, TopicId, Uuid, text::Quoted};
+use ottla_types::{Saturate, TopicId, Uuid, extensions::files, text::Quoted};
 
 use super::{
     Content, JOURNAL,
@@ -332,12 +332,26 @@ impl Leftover {
         self.fs
             .create_dir_all(&path)
             .map_err(DirectoryError::io("create", &path))?;
-        let topic_id = partition_metadata::read(&*self.fs, &path)?;
+        let metadata = path.join(partition_metadata::PARTITION_METADATA);
+        let topic_id = match partition_metadata::read(&*self.fs, &path) {
+            Ok(topic_id) => topic_id,
+            Err(error) if error.fault().is_some_and(|it| it.is_shortage()) => return Err(error),
+            Err(error) => {
+                let kept = metadata.with_extension(format!("metadata{}", files::QUARANTINED));
+                self.fs
+                    .rename(&metadata, &kept)
+                    .map_err(DirectoryError::io("rename", &metadata))?;
+                tracing::warn!(
+                    "Restoring the topic id of {} from the journal: {error}",
+                    path.display()
+                );
+                None
+            }
+        };
         if topic_id.is_some_and(|topic_id| topic_id != pieces.topic_id) {
             // Another topic's partition has the name now.
             return Ok(());
         }
-        let metadata = path.join(partition_metadata::PARTITION_METADATA);
         // The time of the file says whether the replica is older than a record that removes it.
         let dated = if topic_id.is_some() {
             &metadata

@@ -2,7 +2,10 @@
 
 use std::{io::ErrorKind, path::PathBuf};
 
-use ottla_storage::{Fault, directory::PartitionDirectory};
+use ottla_storage::{
+    Fault,
+    directory::{PartitionDirectory, partition_metadata::PARTITION_METADATA},
+};
 use ottla_types::{TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
@@ -69,7 +72,7 @@ impl Directories {
     }
 
     /// Like [`Self::report_error`], for the opening of an existing partition. A file of that partition with an unknown
-    /// version, wrong rights or the wrong type is no failure of the disk.
+    /// version, wrong rights or the wrong type is no failure of the disk, and neither is an unreadable topic id.
     pub(super) fn report_open_error<T>(
         &self,
         directory: &Directory,
@@ -79,7 +82,8 @@ impl Directories {
         use ErrorKind::{IsADirectory, PermissionDenied, Unsupported};
         let is_confined = |fault: Fault| {
             fault.path().starts_with(&found.path)
-                && matches!(fault.kind(), Unsupported | PermissionDenied | IsADirectory)
+                && (matches!(fault.kind(), Unsupported | PermissionDenied | IsADirectory)
+                    || fault.path().ends_with(PARTITION_METADATA))
         };
         match outcome.map_err(Into::<DirectoryError>::into) {
             Err(error) if error.fault().is_some_and(is_confined) => Err(error),
