@@ -66,16 +66,21 @@ fn open_in(producers: &Producers) -> impl Iterator<Item = (ProducerId, Offset)> 
         .filter_map(|(id, it)| Some((id, it.current_txn_first_offset?)))
 }
 
+/// A marker for a producer with this state, or for no producer.
 fn marker_batch(
-    (id, state): (ProducerId, &ProducerState),
+    id: ProducerId,
+    state: Option<&ProducerState>,
     committed: bool,
     offset: Offset,
 ) -> Vec<u8> {
     let marker = EndTxnMarker {
         committed,
-        coordinator_epoch: state.coordinator_epoch.max(0),
+        coordinator_epoch: state.map_or(0, |it| it.coordinator_epoch.max(0)),
     };
-    let built = marker.batch(id, state.epoch.max(ProducerEpoch(0)), state.last_timestamp);
+    let (epoch, timestamp) = state.map_or((ProducerEpoch::NONE, -1), |it| {
+        (it.epoch, it.last_timestamp)
+    });
+    let built = marker.batch(id, epoch, timestamp);
     let mut bytes = built.expect("invariant: a marker fits a batch");
     bytes[BASE_OFFSET].copy_from_slice(&offset.0.to_be_bytes());
     bytes
@@ -95,7 +100,7 @@ fn end(
         else {
             continue;
         };
-        let bytes = marker_batch((id, state), commits, Offset(offset));
+        let bytes = marker_batch(id, Some(state), commits, Offset(offset));
         let (batch, _) = BatchView::parse(&bytes).expect("invariant: a built batch is valid");
         entries.extend(apply(producers, batch.header(), marker_of(&batch)));
         batches.push(bytes);
@@ -186,6 +191,14 @@ impl Log {
             };
             let (mut batches, _) = end(&mut producers, &outcomes, lost);
             if is_wanted {
+                let last = offsets.end.plus(-1);
+                let has_last = batches
+                    .last()
+                    .is_some_and(|it| it[BASE_OFFSET] == last.0.to_be_bytes());
+                if offsets.end == view.end && !has_last {
+                    // Readers reach the end of a log only through a batch, and some clients cannot pass an empty one.
+                    batches.push(marker_batch(ProducerId::NONE, None, true, last));
+                }
                 for bytes in &mut batches {
                     let epoch = BatchHeader::parse(bytes)
                         .ok()
