@@ -379,9 +379,17 @@ impl Stage {
             let before = self.choose(&offsets);
             self.delete_records(index, before);
         }
+        let sequel = self.below(3);
+        if sequel == 1 {
+            // A replica that begins again at the log start may know a producer only by a marker. As in Apache Kafka, it then
+            // refuses the producer's next sequence number.
+            self.partitions
+                .iter_mut()
+                .for_each(|it| it.writer.restart());
+        }
         let ids = self.end_all(&CRASHES);
         let id = self.choose(&BROKERS);
-        match self.below(3) {
+        match sequel {
             0 => self.lose(id),
             1 => self.harm_replicas(id),
             _ => {}
