@@ -42,16 +42,15 @@ pub fn review_set_aside(
                     restore_returned(fs, &path, target)?;
                 }
             }
-            match Leftover::read(fs, &path)?.map(|it| it.compare()) {
-                Some(Ok(logs)) if logs.iter().any(|it| it.state == LogState::Restorable) => {
-                    pending.push(path)
-                }
-                // An unreadable file of one partition must not stop the start.
-                Some(Err(error)) => tracing::warn!(
-                    "Cannot tell whether {} has records that the logs lack: {error}",
-                    path.display()
-                ),
-                Some(Ok(_)) | None => {}
+            let logs = Leftover::read(fs, &path)?
+                .map(|it| it.compare())
+                .transpose()?;
+            if logs
+                .iter()
+                .flatten()
+                .any(|it| it.state == LogState::Restorable)
+            {
+                pending.push(path);
             }
         }
     }

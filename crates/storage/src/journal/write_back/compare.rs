@@ -155,8 +155,19 @@ impl Leftover {
         if partition_metadata::read(&*self.fs, &path)?.is_some_and(|id| id != pieces.topic_id) {
             return Ok(LogState::Diverged);
         }
-        self.state_of_segments(journal, &path, &pieces.all)
-            .map_err(DirectoryError::io("read", &path))
+        match self.state_of_segments(journal, &path, &pieces.all) {
+            // A bad sector in one log must not stop the start. The journal is kept.
+            Err(error)
+                if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::IO) =>
+            {
+                tracing::error!(
+                    "Cannot compare the journal with {}, which counts as diverged: {error}",
+                    path.display()
+                );
+                Ok(LogState::Diverged)
+            }
+            state => state.map_err(DirectoryError::io("read", &path)),
+        }
     }
 
     fn state_of_segments(
