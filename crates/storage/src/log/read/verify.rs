@@ -42,17 +42,16 @@ impl Log {
         let Some(extent) = extent else {
             return Ok(transactions);
         };
+        let is_too_large =
+            |it: AnyHeader| wanted.bytes_with_first(it.size_in_bytes().saturate()) == 0;
+        if walk.header_at(start).is_some_and(is_too_large) {
+            return Ok(transactions);
+        }
+        // A last batch that is cut short is checked too, since kafka-go delivers its first records.
         let read_end = extent.end.min(start.saturating_add(wanted.max_bytes));
         // The first batch is checked even if the extent is empty, since a raised base offset may have put it past the bound.
         while !walk.bytes.is_empty() && (walk.bytes.start == start || walk.bytes.start < read_end) {
             let position = walk.bytes.start;
-            let is_cut = |it: AnyHeader| {
-                position.saturating_add(it.size_in_bytes().saturate()) > read_end
-                    && (position > start || !wanted.at_least_one)
-            };
-            if walk.header_at(position).is_some_and(is_cut) && extent.len() > 0 {
-                break;
-            }
             let refusal = match walk.next_intact() {
                 Some(it)
                     if wanted
