@@ -141,7 +141,8 @@ pub(crate) fn unreachable(health: &Health) -> impl Iterator<Item = i32> {
 
 /// The state of a partition, as the verdict counts it. The verdict says nothing about a broker that it does not know.
 pub(crate) fn partition_state(health: &Health, partition: &PartitionMetadata) -> PartitionState {
-    let is_running = |id| health.is_running(id) || (id >= 0 && !health.brokers.contains_key(&id));
+    let is_running =
+        |id| health.may_be_running(id) || (id >= 0 && !health.brokers.contains_key(&id));
     PartitionState::of(partition, is_running)
 }
 

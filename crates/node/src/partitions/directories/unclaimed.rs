@@ -273,8 +273,11 @@ impl Directories {
                 let stray = self.mark_stray(log_dir, &directory)?;
                 let (path, stray) = (directory.path.display(), stray.path.display());
                 match owner {
-                    Some(_) => warn!(
-                        "{path} is of an earlier topic with that name, and was renamed to {stray}."
+                    Some(owner) => warn!(
+                        "{path} has the topic id {owner} instead of {}, and was renamed to {stray}. It is of an earlier \
+                         topic with that name, unless its {PARTITION_METADATA} is damaged. In that case, stop this node, correct \
+                         the file, and restore the name.",
+                        topic.id
                     ),
                     None => warn!(
                         "{path} has no topic id, and was renamed to {stray}. If it is a replica of the current \
