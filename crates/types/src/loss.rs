@@ -17,6 +17,8 @@ pub mod cause {
     pub const DAMAGED: &str = "damaged";
     /// A segment file is missing or cut in every copy.
     pub const MISSING: &str = "missing";
+    /// Transactions from the first offset on count as aborted, since their markers may have been in the hole after the last one.
+    pub const TRANSACTION: &str = "transaction";
     /// An elected leader lacked committed records.
     pub const ELECTION: &str = "election";
     /// The last replica was lost, and the partition has started empty.
@@ -87,7 +89,13 @@ impl Loss {
         self.acknowledged.is_none()
     }
 
-    /// Whether the offsets stay unused, so that the records can come back. After other losses, new records get them.
+    /// Whether new records get the offsets.
+    #[must_use]
+    pub fn reuses_offsets(&self) -> bool {
+        !self.is_hole() && self.cause != cause::TRANSACTION
+    }
+
+    /// Whether the offsets cannot be read and stay unused, so that the records can come back.
     #[must_use]
     pub fn is_hole(&self) -> bool {
         [cause::DAMAGED, cause::MISSING].contains(&&*self.cause)
@@ -164,6 +172,9 @@ impl fmt::Display for Loss {
         let cause = match &*self.cause {
             cause::DAMAGED => "damaged, with no intact copy",
             cause::MISSING => "missing from the segment files, with no other copy",
+            cause::TRANSACTION => {
+                "only the records of transactions whose outcome is lost, which count as aborted"
+            }
             cause::ELECTION => "the elected leader lacked them",
             cause::REPLICA => "the last replica was lost",
             other => other,

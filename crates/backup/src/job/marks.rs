@@ -228,7 +228,7 @@ fn covers(loss: &Loss, mark: &Mark) -> bool {
         return mark.since <= loss.time.0 && (topic == TopicId::ZERO || mark.topic == Some(topic));
     }
     (mark.topic, mark.partition) == (Some(topic), Some(index.0))
-        && !loss.is_hole()
+        && loss.reuses_offsets()
         && mark.last_good <= Some(loss.time.0)
 }
 

@@ -245,8 +245,11 @@ impl HostedPartitions {
         let mut state = self.losses.0.lock();
         let known = holes.unwrap_or_else(|| {
             let all = state.of(loss.id).into_iter();
-            all.filter(|it| !it.is_hole() && it.epoch >= loss.epoch)
-                .collect()
+            all.filter(|it| match loss.reuses_offsets() {
+                true => it.reuses_offsets() && it.epoch >= loss.epoch,
+                false => it.cause == loss.cause && it.end == loss.end,
+            })
+            .collect()
         });
         for offsets in without(
             &[loss.offsets()],

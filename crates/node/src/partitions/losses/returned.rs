@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, ops::Range};
 
 use ottla_records::any_batches;
 use ottla_storage::{Log, StorageError};
-use ottla_types::{Mono, Offset, loss::Loss};
+use ottla_types::{
+    Mono, Offset,
+    loss::{Loss, cause},
+};
 use tracing::{debug, info};
 
 use crate::{
@@ -74,6 +77,11 @@ impl HostedPartitions {
                 partition.name()
             );
             state.remove(loss);
+            for other in state.of(loss.id) {
+                if rest.is_empty() && other.cause == cause::TRANSACTION && other.end == loss.start {
+                    state.remove(&other);
+                }
+            }
             for offsets in rest {
                 state.add(
                     now,

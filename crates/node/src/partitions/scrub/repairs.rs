@@ -35,6 +35,8 @@ pub(super) struct Repair {
     pub(super) lost: Vec<Range<Offset>>,
     /// Whether the next attempt follows the running one at once.
     is_due_again: bool,
+    /// The first offsets of the lost holes whose transactions are on record.
+    examined: Vec<Offset>,
     is_running: bool,
     /// Whether the stored recovery point is past the segment.
     is_closed: bool,
@@ -275,10 +277,40 @@ impl HostedPartitions {
             for offsets in without(&segment.holes, &waiting) {
                 let loss = Loss::new(id, offsets, partition.leader_epoch(), cause, now.wall);
                 self.record_loss(now.mono, partition, &loss, out);
+                self.record_transactions(now, (partition, &segment), &loss, out);
                 all.push(loss.offsets());
             }
         }
         all
+    }
+
+    /// Records the transactions before a hole that count as aborted because of it. Reads the segment once for each hole.
+    fn record_transactions(
+        &self,
+        now: Now,
+        (partition, segment): (&Partition, &DamagedSegment),
+        hole: &Loss,
+        out: &mut Vec<Output>,
+    ) {
+        let key = (partition.id(), segment.base());
+        if self.with_repair(key, |it| it.examined.contains(&hole.start)) {
+            return;
+        }
+        match partition.log().first_interrupted(segment, hole.offsets()) {
+            Ok(first) => {
+                let offsets = first
+                    .map_or(hole.start, |it| it.max(partition.log().log_start_offset()))
+                    ..hole.start;
+                let loss = Loss::new(hole.id, offsets, hole.epoch, cause::TRANSACTION, hole.time);
+                self.record_loss(now.mono, partition, &loss, out);
+                self.with_repair(key, |it| it.examined.push(hole.start));
+            }
+            Err(error) => warn!(
+                "Cannot find the transactions at the lost offsets of {} yet: {}",
+                partition.name(),
+                with_causes(&error)
+            ),
+        }
     }
 
     /// Adds a patch without records for each hole whose loss is acknowledged, unless the attempt has found records.

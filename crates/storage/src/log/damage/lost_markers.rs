@@ -13,7 +13,7 @@ use super::{
     walk::{Item, Walk},
 };
 use crate::log::{
-    CleanError, Log, ProducerState, Segment, StorageError,
+    Log, ProducerState, Segment, StorageError,
     append::{marker_of, scan_failed},
     index::TxnEntry,
     producers::Producers,
@@ -28,6 +28,8 @@ const LENGTH: Range<usize> = 8..12;
 const LEADER_EPOCH: Range<usize> = 12..16;
 const MAGIC: usize = 16;
 const CRC: Range<usize> = 17..21;
+/// The last stable offset in the index entry of an abort that is only presumed. A low value only makes a search read on.
+const PRESUMED: i64 = -1;
 /// A larger hole is not examined.
 const MOST_EXAMINED: u64 = 16 << 20;
 
@@ -132,25 +134,20 @@ pub(in crate::log) fn replay_around_holes(
             Item::Hole(hole) => {
                 segment.health.suspect();
                 let lost = hole.offsets.start.max(offsets.start)..hole.offsets.end;
-                let outcomes = markers_in(&mut walk, &hole).unwrap_or_else(|| {
-                    let open = open_in(producers).filter(|_| !lost.is_empty());
-                    open.inspect(|it| log_lost_outcome(segment, *it))
-                        .map(|(id, _)| (id, false))
-                        .collect()
-                });
-                aborted.extend(end(producers, &outcomes, &lost).1);
+                let known = markers_in(&mut walk, &hole);
+                let is_presumed = known.is_none();
+                let outcomes = known
+                    .unwrap_or_else(|| open_in(producers).map(|(id, _)| (id, false)).collect());
+                for mut entry in end(producers, &outcomes, &lost).1 {
+                    if is_presumed {
+                        entry.last_stable_offset = PRESUMED;
+                    }
+                    aborted.push(entry);
+                }
             }
         }
     }
     Ok(aborted)
-}
-
-fn log_lost_outcome(segment: &Segment, (id, first): (ProducerId, Offset)) {
-    tracing::error!(
-        "The transaction of producer {id} from offset {first} may have ended in the lost part of {}. Its records before that \
-         part count as aborted",
-        segment.path(crate::file_names::Kind::Log).display()
-    );
 }
 
 #[doc(hidden)]
@@ -158,12 +155,34 @@ impl Log {
     /// The patch that turns the lost `offsets` of a segment into a gap. It has only the markers of the transactions that ended there.
     ///
     /// # Errors
-    /// When the log cannot be read, or has changed since `damaged` was taken.
+    /// When the log cannot be read.
     pub fn patch_for_lost(
         &self,
         damaged: &DamagedSegment,
         offsets: Range<Offset>,
-    ) -> Result<Patch, CleanError> {
+    ) -> Result<Patch, StorageError> {
+        let (records, _) = self.markers_for(damaged, &offsets)?;
+        Ok(Patch { offsets, records })
+    }
+
+    /// The first offset of the transactions that count as aborted because their outcome is lost with these `offsets`.
+    ///
+    /// # Errors
+    /// When the log cannot be read.
+    pub fn first_interrupted(
+        &self,
+        damaged: &DamagedSegment,
+        offsets: Range<Offset>,
+    ) -> Result<Option<Offset>, StorageError> {
+        Ok(self.markers_for(damaged, &offsets)?.1)
+    }
+
+    /// The batches of [`Self::patch_for_lost`], and the result of [`Self::first_interrupted`].
+    fn markers_for(
+        &self,
+        damaged: &DamagedSegment,
+        offsets: &Range<Offset>,
+    ) -> Result<(Vec<u8>, Option<Offset>), StorageError> {
         let (segment, view) = (&damaged.segment, self.view());
         let index = view.floor(damaged.base());
         let mut producers = {
@@ -184,10 +203,11 @@ impl Log {
                 Item::Hole(hole) => hole,
             };
             let is_wanted = hole.offsets.contains(&offsets.start);
-            let lost = if is_wanted { &offsets } else { &hole.offsets };
+            let lost = if is_wanted { offsets } else { &hole.offsets };
+            let mut presumed = Vec::new();
             let outcomes = match markers_in(&mut walk, &hole) {
                 Some(outcomes) => outcomes,
-                None => self.outcomes_at(damaged, &producers, lost)?,
+                None => self.outcomes_at(damaged, &producers, lost, &mut presumed)?,
             };
             let (mut batches, _) = end(&mut producers, &outcomes, lost);
             if is_wanted {
@@ -206,26 +226,21 @@ impl Log {
                     bytes[LEADER_EPOCH]
                         .copy_from_slice(&epoch.unwrap_or(LeaderEpoch::NONE).0.to_be_bytes());
                 }
-                return Ok(Patch {
-                    offsets,
-                    records: batches.concat(),
-                });
+                return Ok((batches.concat(), presumed.into_iter().min()));
             }
         }
         // The offsets are a gap already.
-        Ok(Patch {
-            offsets,
-            records: Vec::new(),
-        })
+        Ok((Vec::new(), None))
     }
 
     /// The open transactions of `producers` that need a marker among the `lost` offsets, each with whether it commits. The
-    /// aborts come first, since there may be fewer offsets than transactions.
+    /// aborts come first, since there may be fewer offsets than transactions. Adds the first offsets of presumed aborts to `presumed`.
     fn outcomes_at(
         &self,
         damaged: &DamagedSegment,
         producers: &Producers,
         lost: &Range<Offset>,
+        presumed: &mut Vec<Offset>,
     ) -> Result<Vec<(ProducerId, bool)>, StorageError> {
         let open = Vec::from_iter(open_in(producers));
         if open.is_empty() {
@@ -239,19 +254,22 @@ impl Log {
             let across = entries
                 .iter()
                 .filter(|it| it.first_offset < lost.start.0 && lost.start.0 <= it.last_offset);
-            aborts.extend(across.map(|it| (it.producer_id, Offset(it.last_offset))));
+            aborts.extend(across.map(|it| (it.producer_id, *it)));
         }
         let ids = Vec::from_iter(open.iter().map(|(id, _)| id.0));
         let mut outcomes = Vec::new();
         for ((id, first), next) in open.into_iter().zip(self.next_markers(lost.end, &ids)?) {
             let current = self.producer(id).and_then(|it| it.current_txn_first_offset);
             match aborts.get(&id.0) {
-                Some(marker) if *marker < lost.end => outcomes.insert(0, (id, false)),
+                Some(entry) if entry.last_offset < lost.end.0 => {
+                    presumed.extend((entry.last_stable_offset == PRESUMED).then_some(first));
+                    outcomes.insert(0, (id, false));
+                }
                 Some(_) => {}
                 None if current.is_some_and(|it| it < lost.start) => {}
                 // The transaction index has gone with the segment.
                 None if damaged.is_missing() => {
-                    log_lost_outcome(&damaged.segment, (id, first));
+                    presumed.push(first);
                     outcomes.push((id, false));
                 }
                 None if next.is_some_and(|(_, commits)| commits) => {}

@@ -23,8 +23,6 @@ pub(super) struct Expected {
     pub(super) is_compacted: bool,
     /// The offsets whose loss is on record.
     pub(super) lost: Vec<Range<i64>>,
-    /// The offset of the marker of each record of a transaction.
-    pub(super) markers: BTreeMap<i64, i64>,
 }
 
 impl Expected {
@@ -40,23 +38,9 @@ impl Expected {
     }
 
     pub(super) fn end_transaction(&mut self, commits: bool) {
-        let marker = self.end();
-        for (offset, record) in self
-            .records
-            .iter_mut()
-            .filter(|it| it.1.is_committed.is_none())
-        {
-            record.is_committed = Some(commits);
-            self.markers.insert(*offset, marker);
+        for record in self.records.values_mut() {
+            record.is_committed.get_or_insert(commits);
         }
-    }
-
-    /// Whether a recorded loss has the record, or interrupts its transaction.
-    fn is_lost(&self, offset: i64) -> bool {
-        let last = self.markers.get(&offset).copied().unwrap_or(offset);
-        self.lost
-            .iter()
-            .any(|it| it.start <= last && offset < it.end)
     }
 
     /// Compares the records that were found at some offsets. With `is_isolated`, aborted ones must be missing.
@@ -84,7 +68,7 @@ impl Expected {
             is_visible(it)
                 && !is_found(**offset)
                 && !self.may_be_cleaned(**offset, it)
-                && !self.is_lost(**offset)
+                && !self.lost.iter().any(|lost| lost.contains(offset))
         }) {
             Some((offset, _)) => Err(format!("the record at offset {offset} is missing")),
             None => Ok(()),

@@ -75,8 +75,8 @@ fn check_lost(report: &mut Report, reports: &Reports<'_>) {
         return;
     }
     let text = format!(
-        "Records on {} are damaged, and no intact copy exists{} Consumers get CORRUPT_MESSAGE there. Restore the \
-         segment file from a backup, or acknowledge the loss.",
+        "Records on {} are damaged, and no intact copy exists{} Consumers get CORRUPT_MESSAGE there. Put an \
+         intact copy of the segment file in place, or acknowledge the loss.",
         named("broker", &ids),
         listing(&ranges(reports, true), reports, "range", |it| it
             .lost_ranges)
@@ -112,8 +112,8 @@ fn check_recorded(report: &mut Report, reports: &Reports<'_>) {
         newest.map(|_| format!("Partition {}.", listed(named))),
         omitted.map(|it| format!("The brokers leave {} unnamed: this user may not describe the topics, or there are too many.", counted(it, "lost range"))),
         all.clone().any(|it| !it.is_stored).then(|| "The controller has not stored all of these losses, so a broker's restart may forget some.".to_owned()),
-        losses.iter().any(|(_, it)| !it.is_hole()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
-        Some("Restore what you need first: once a loss is acknowledged, consumers skip it, and a transaction whose outcome was lost counts as aborted. See docs/operate/disks.md#lost-records.".to_owned()),
+        losses.iter().any(|(_, it)| it.reuses_offsets()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
+        Some("Restore what you need first: once a loss is acknowledged, consumers skip it. See docs/operate/disks.md#lost-records.".to_owned()),
     ];
     let text = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
     let mut finding = Finding::new(Cause::RecordsLost, text);
