@@ -150,6 +150,17 @@ impl Directories {
                 })?;
             }
             if !is_new {
+                let stop = start.recovery_point.min(log.log_end_offset());
+                if let Some(base) = directory.first_restored(id, &log)? {
+                    // The producers and the transaction indexes may have been rebuilt without the batches that are back.
+                    drop(log);
+                    let start = OpenState {
+                        clean: false,
+                        recovery_point: base.min(stop),
+                        ..start
+                    };
+                    (log, recovered) = open_log(start)?;
+                }
                 directory.lower_recovery_point(name, log.log_end_offset())?;
                 let findings = &directory.scrub_state.findings;
                 findings
@@ -208,6 +219,32 @@ impl Directories {
             stray.path.display()
         );
         Ok(())
+    }
+}
+
+impl Directory {
+    /// The first segment of a sole replica that had a hole before this start, and has none now. Warns about the others.
+    fn first_restored(&self, id: ReplicaId, log: &Log) -> Result<Option<Offset>, DirectoryError> {
+        let mut first = None;
+        for &(_, base) in self
+            .scrub_state
+            .findings
+            .range((id, Offset(0))..=(id, Offset(i64::MAX)))
+        {
+            if log.segment_base_at(base) != base {
+                continue;
+            }
+            if log.is_replicated() || log.has_holes(base)? {
+                warn!(
+                    "Segment {base} in {} was damaged at its last check. Do not switch back to Apache Kafka until \
+                     'ottla health' reports no damage.",
+                    log.dir().display()
+                );
+            } else {
+                first = first.or(Some(base));
+            }
+        }
+        Ok(first)
     }
 }
 

@@ -173,6 +173,16 @@ impl Log {
         Ok(())
     }
 
+    /// Checks a whole segment, and returns whether some of its records cannot be read.
+    ///
+    /// # Errors
+    /// The errors of [`Self::check_segment`].
+    pub fn has_holes(&self, base: Offset) -> Result<bool, StorageError> {
+        let check = self.begin_check(base, true)?;
+        let segment = Arc::clone(&check.segment);
+        Ok(!check.passes(self, &mut |_| true) && segment.health.next_hole(Offset::NONE).is_some())
+    }
+
     /// Takes the leader epochs of a segment from its batches, which another replica has confirmed. Returns false if they
     /// contradict each other.
     ///
@@ -261,7 +271,10 @@ impl Log {
             } if !segment.is_sealed() => it.timestamp,
             _ => -1,
         };
-        segment.health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
+        // Only the scan reports what it finds, so another check must not take its order away.
+        if !is_cached {
+            segment.health.flags.fetch_and(!SUSPECT, Ordering::AcqRel);
+        }
         let begin = || {
             let limit = segment.relative(end.0);
             let offsets = Unread::of(&segment.offsets.lock(), |it| it.relative < limit);

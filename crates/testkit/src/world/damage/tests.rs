@@ -355,3 +355,32 @@ fn the_log_start_passes_first_segments_that_no_replica_has() {
     stage.write(2);
     assert!(!stage.cluster.losses(TOPIC).is_empty());
 }
+
+#[test]
+fn a_restored_segment_brings_its_open_transaction_back() {
+    let mut stage = filled(Setup {
+        replicas: 1,
+        ..SEPARATE
+    });
+    stage.write_one(Write::Transactional);
+    stage.write_one(Write::Plain);
+    stage.end(&[1], Exit::Kill);
+    let batch = files::stored_batches(stage.cluster.disk(1), &files::directory(0)).remove(12);
+    let intact = stage.cluster.disk(1).read(&batch.path).unwrap();
+    damage(&mut stage, 1, 12, flip);
+    stage.start(&[1]);
+    stage.wait_until("no loss is recorded", |it| {
+        !it.cluster.losses(TOPIC).is_empty()
+    });
+    stage.end(&[1], Exit::Stop);
+    stage.cluster.disk(1).replace(&batch.path, &intact).unwrap();
+    stage.start(&[1]);
+    stage.wait_until("the loss stays", |it| it.cluster.losses(TOPIC).is_empty());
+    let log = crate::world::replicas::find(stage.cluster.node(1), TOPIC, 0)
+        .unwrap()
+        .log();
+    assert_eq!(
+        log.last_stable_offset(log.log_end_offset()).0,
+        batch.offsets.start
+    );
+}
