@@ -45,6 +45,8 @@ pub(in crate::log) struct Walk {
     chunk: u64,
     /// Whether the offsets after the last batch are a hole.
     is_short: bool,
+    /// Whether the last batch had message format 2, after which no older one is expected.
+    has_current_format: bool,
 }
 
 impl Drop for Walk {
@@ -103,6 +105,7 @@ impl Walk {
             buffer_at: 0,
             chunk: CHUNK,
             is_short: false,
+            has_current_format: false,
         }
     }
 
@@ -144,6 +147,7 @@ impl Walk {
         let position = self.bytes.start;
         self.bytes.start = end_of(header, position);
         self.offsets.start = offsets_of(header).end;
+        self.has_current_format = matches!(header, AnyHeader::V2(_));
         let parsed = AnyBatch::parse(self.read(position..self.bytes.start));
         parsed
             .expect("invariant: the checked batch is in the buffer")
@@ -189,13 +193,18 @@ impl Walk {
                 None => {}
             }
         }
+        let may_be_legacy = !self.has_current_format;
         while found.is_none() && at + MAGIC_AT < self.bytes.end {
-            let window = self
-                .read(at..at + 4096)
-                .get(MAGIC_AT.saturate()..)
-                .unwrap_or_default();
-            let magic = window.iter().position(|byte| *byte == 2);
-            at = at.saturating_add(magic.unwrap_or(window.len()).saturate());
+            let window = self.read(at..at + 4096);
+            let mut fronts = window.windows((MAGIC_AT + 1).saturate());
+            let count = fronts.len();
+            let magic = fronts.position(|it| match it {
+                [.., 2] => true,
+                // The size rules out zeroed bytes.
+                [.., 0 | 1] => may_be_legacy && it[8] == 0 && it[9..12] != [0; 3],
+                _ => false,
+            });
+            at = at.saturating_add(magic.unwrap_or(count).saturate());
             if magic.is_some() {
                 found = self
                     .intact_at(at)
