@@ -30,7 +30,14 @@ const SECTOR: u64 = 512;
 impl Opening {
     /// The offset up to which the log is known to have been synced, if its damage is to be confined.
     pub(super) fn synced_end(&self) -> Option<Offset> {
-        let synced = self.sole?.committed.max(self.start.recovery_point);
+        let (committed, point) = (self.sole?.committed, self.start.recovery_point);
+        let synced = match self.start.clean {
+            // A clean stop stores the end three times, so one damaged checkpoint invents no loss.
+            true => committed
+                .min(point)
+                .max(Offset(self.listing.snapshots.last().copied().unwrap_or(0))),
+            false => committed.max(point),
+        };
         // A segment is listed only once it is durable.
         let listed = self.listing.list.entries.values().next_back();
         Some(synced.max(Offset(listed.map_or(0, |it| it.next))))

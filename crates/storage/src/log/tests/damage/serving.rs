@@ -19,7 +19,7 @@ fn fetch(log: &Log, offset: i64, max_bytes: usize, seen: &mut Vec<i64>) -> Resul
     );
     read.is_committed = true;
     let (data, mut aborted) = log.read_checked(&read)?;
-    let (mut next, mut aborting) = (read.upper_bound.0, BTreeSet::new());
+    let (mut next, mut aborting) = (offset, BTreeSet::new());
     for batch in batches(&data).map(Result::unwrap) {
         batch.check_crc().unwrap();
         next = batch.next_offset().0;
@@ -31,7 +31,7 @@ fn fetch(log: &Log, offset: i64, max_bytes: usize, seen: &mut Vec<i64>) -> Resul
         match crate::log::append::marker_of(&batch) {
             Some(marker) if marker.committed => {}
             Some(_) => drop(aborting.remove(&batch.producer_id())),
-            None if aborting.contains(&batch.producer_id()) => {}
+            None if batch.is_control() || aborting.contains(&batch.producer_id()) => {}
             None => seen.extend(batch.base_offset().0.max(offset)..next),
         }
     }
@@ -142,4 +142,26 @@ fn after_the_synced_end_a_torn_write_ends_the_log_and_a_flipped_bit_does_not() {
         });
         assert_eq!(sole(&fs, None).log_end_offset(), end);
     }
+}
+
+#[test]
+fn one_raised_checkpoint_invents_no_loss_after_a_clean_stop() {
+    let log = sole(&stored(), Some((true, Offset(96))));
+    assert_eq!(consume(&log, 1000), (COMMITTED.to_vec(), Vec::new()));
+    assert_eq!(log.log_end_offset(), END);
+}
+
+#[test]
+fn a_gap_that_ends_the_log_has_a_batch() {
+    let fs = stored();
+    let log = sole(&fs, None);
+    log.roll(at(0)).unwrap();
+    try_append(&log, &batch(&["a", "b"], 0), LeaderEpoch(9)).unwrap();
+    change(&fs, "00000000000000000016.log", |it| it[67] ^= 1);
+    assert_eq!(consume(&log, 1000), (COMMITTED.to_vec(), vec![16, 17]));
+    let data = log.read(END, 1000, END.plus(2), true).unwrap().data;
+    assert_eq!(
+        BatchView::parse(&data).unwrap().0.next_offset(),
+        END.plus(2)
+    );
 }
