@@ -123,7 +123,7 @@ extensions! {
         UPLOADS: u32 = 0x4f53, "DescribeLogDirs: the backup lists remote segments. Needs Describe and ClusterAction.";
         TIERING_REPORT: u32 = 0x4f54, "DescribeLogDirs: the state of tiered storage and the backup. Needs Describe.";
         SCRUB_REPORT: u32 = 0x4f55, "DescribeLogDirs: the damaged records that a broker knows of. Needs Describe.";
-        HEALTH_REPORT: u32 = 0x4f56, "DescribeLogDirs: the problems of a broker's subsystems. Needs Describe.";
+        HEALTH_REPORT: u32 = 0x4f56, "DescribeLogDirs: the problems of a broker's subsystems. Needs Describe. ApiVersions: a controller's disk. Needs ClusterAction.";
         LAST_CHECKSUM: u32 = 0x4f57, "The record that starts an upload in `__remote_log_metadata`: the checksum of the segment's last batch.";
         RETENTION: u32 = 0x4f58, "The records of an upload in `__remote_log_metadata`: the retention of the topic. In an update, the leader epoch follows.";
         DELETED_TOPICS: u32 = 0x4f60,

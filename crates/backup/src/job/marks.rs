@@ -163,15 +163,46 @@ impl<'a> Marks<'a> {
                 protected.and_then(|it| it.partitions.get(usize::try_from(index.0).ok()?));
             let is_before =
                 |time: &i64| partition.is_some_and(|it| (it.seen_at..loss.time.0).contains(time));
+            let detail = format!("{RECORDED}{loss}");
+            let was_copied = self.was_copied(&loss, &detail);
             self.all.push(Mark {
                 kind: MarkKind::RecordsLost,
                 topic: Some(topic),
                 partition: Some(index.0),
                 since: loss.time.0,
-                last_good: self.kept.iter().copied().rfind(is_before),
-                detail: format!("{RECORDED}{loss}"),
+                last_good: self
+                    .kept
+                    .iter()
+                    .copied()
+                    .rfind(is_before)
+                    .filter(|_| was_copied),
+                detail,
             });
         }
+    }
+
+    /// Whether the backup had offsets of a loss when it first saw its record.
+    fn was_copied(&self, loss: &Loss, detail: &str) -> bool {
+        let (topic, index) = loss.id;
+        let is_same = |it: &&Mark| {
+            (it.topic, it.partition, &*it.detail) == (Some(topic), Some(index.0), detail)
+        };
+        if let Some(earlier) = self.previous.marks.iter().find(is_same) {
+            return earlier.last_good.is_some();
+        }
+        let partition = self
+            .previous
+            .topic(topic)
+            .and_then(|it| it.partitions.get(usize::try_from(index.0).ok()?));
+        partition.is_some_and(|it| {
+            let chunks = it
+                .set
+                .iter()
+                .flat_map(|it| &it.chunks)
+                .map(|it| it.start..it.end);
+            let mut all = chunks.chain(it.segments.iter().map(|it| it.start..it.end));
+            all.any(|it| it.start < loss.end.0 && loss.start.0 < it.end)
+        })
     }
 
     fn add_if_unread(&mut self, topic: Option<TopicId>, part: &str, read_at: Option<i64>) {

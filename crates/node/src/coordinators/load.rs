@@ -25,7 +25,7 @@ use crate::{
 
 /// Pause after the first failed load. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const LONGEST_PAUSE: Duration = Duration::from_secs(8);
 
 /// A record or marker in a partition of an internal topic.
 #[derive(Clone, Copy, Debug)]
@@ -124,8 +124,8 @@ impl<M: Machine> Coordinators<M> {
             coordinator.next_load.set(now.mono + state.retry_pause, out);
             let text = format!(
                 "The {kind} cannot load {name} at offset {offset}: {}. Its clients get \
-                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. Inspect the segment with `ottla \
-                 dump-log`, and move the leadership if another replica is intact.",
+                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. See 'Damaged records' in \
+                 operate/disks.md.",
                 with_causes(&*cause),
                 state.retry_pause.as_millis()
             );

@@ -92,7 +92,7 @@ pub(super) async fn run(
                     .line(format_args!("{}-{}: {it}", Escaped(name), it.id.1.0));
             }
             io.out.line(format_args!(
-                "Acknowledged {} recorded loss(es), and any that only the backup has noticed.",
+                "Acknowledged {} recorded loss(es). A backup drops its marks of losses in its next round.",
                 losses.len()
             ));
         }
