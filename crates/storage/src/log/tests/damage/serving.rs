@@ -165,3 +165,14 @@ fn a_gap_that_ends_the_log_has_a_batch() {
         END.plus(2)
     );
 }
+
+#[test]
+fn legacy_batches_after_a_hole_are_kept() {
+    let (fs, message) = (disk(), cleaning::legacy::message);
+    drop(open_small(&fs));
+    change(&fs, FIRST, |it| {
+        it.extend((0..END.0).flat_map(|offset| message(1, offset, 0, None, Some(b"values"))));
+        it[80..160].fill(0);
+    });
+    assert_eq!(scan(&sole(&fs, None)), std::slice::from_ref(&(2..4)));
+}
