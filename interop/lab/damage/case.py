@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from ..soak.batches import CONTROL, PRODUCER_ID, TRANSACTIONAL, Batch
+from ..soak.batches import Batch
 from .consumer import digest
 
 CORRUPT_MESSAGE = 2
@@ -81,8 +81,4 @@ class Case:
             self.fail(f"the consumer skips the offsets {skipped}")
 
     def _is_lost(self, offset: int) -> bool:
-        """Whether a listed loss has the record, or lies between it and the end of its transaction."""
-        own, *later = (it for it in self.log if it.last_offset >= offset)
-        markers = (it.base_offset for it in later if it.attributes & CONTROL and it.data[PRODUCER_ID] == own.data[PRODUCER_ID])
-        last = next(markers, offset) if own.attributes & TRANSACTIONAL else offset
-        return any(it.start <= last and offset < it.stop for it in self.lost)
+        return any(offset in it for it in self.lost)

@@ -419,7 +419,12 @@ fn a_log_that_is_truncated_at_the_start_is_reported_and_its_records_are_kept() {
     produce(&mut node, "orders", "a");
     produce(&mut node, "orders", "b");
     drop(node);
-    damage(&disk, 8);
+    // No checkpoint has recorded these batches, so zeros in place of the first one look like a torn write.
+    let path = Path::new("/data/orders-0/00000000000000000000.log");
+    let mut bytes = disk.read(path).expect("a log");
+    let size = bytes.len() / 2;
+    bytes[..size].fill(0);
+    disk.replace(path, &bytes).expect("written");
     let disk = disk.fork();
     let mut node = TestNode::start(Arc::new(disk.clone()), config(&[])).expect("a start");
     let (_, records) = node.read_all("orders", 0);
