@@ -124,6 +124,8 @@ pub struct Log {
     syncs: Syncs,
     pending: PendingWork,
     is_replicated: AtomicBool,
+    /// Whether a broker repairs what a check finds, so that compaction can wait for that.
+    is_repaired: AtomicBool,
     marker_searches: Mutex<Vec<read::outcomes::MarkerSearch>>,
     incomplete: Mutex<Option<Box<Incomplete>>>,
     /// Set when the journal of the log directory is first used.

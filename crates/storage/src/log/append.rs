@@ -312,7 +312,6 @@ impl Log {
         let segment = self.view().active().clone();
         let position = segment.size();
         segment.largest_timestamp().map_err(|error| {
-            segment.health.suspect();
             AppendError::from(StorageError::Io(Fault::new(
                 "read",
                 &segment.path(Kind::TimeIndex),

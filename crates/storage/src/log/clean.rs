@@ -181,7 +181,7 @@ impl Log {
         }
         let cuts = self.published.truncation_count();
         self.flush_closed_segments()?;
-        if self.is_replicated()
+        if self.is_repaired.load(Ordering::Relaxed)
             && !self.is_fit_for_cleaning(dirty.first_uncleanable, tools.throttle)?
         {
             return Err(CleanError::Interrupted);

@@ -284,6 +284,7 @@ impl DamagedSegment {
 impl Log {
     /// Sets whether other replicas exist. Reads then fail at an unexpected gap until they have been asked about it.
     pub fn set_replicated(&self, is_replicated: bool) {
+        self.is_repaired.store(true, Ordering::Relaxed);
         self.is_replicated.store(is_replicated, Ordering::Relaxed);
     }
 

@@ -480,6 +480,7 @@ impl Opening {
             settings: Settings::new(self.config),
             status: Status::default(),
             is_replicated: self.replica.is_some().into(),
+            is_repaired: self.replica.or(self.sole).is_some().into(),
             incomplete: Mutex::new(self.incomplete),
             marker_searches: Mutex::default(),
             journal: OnceLock::new(),

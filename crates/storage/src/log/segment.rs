@@ -464,11 +464,20 @@ impl Segment {
         let largest = match known {
             LargestTimestamp::Known { largest, .. } => largest,
             LargestTimestamp::OnDisk => {
-                let disk = self.open_times()?;
-                let last = match disk.count.checked_sub(1) {
-                    Some(last) => disk.entries::<TimeEntry>(last, 1)?.first().copied(),
-                    None => None,
-                };
+                let last = self
+                    .open_times()
+                    .and_then(|disk| match disk.count.checked_sub(1) {
+                        Some(last) => Ok(disk.entries::<TimeEntry>(last, 1)?.first().copied()),
+                        None => Ok(None),
+                    });
+                // Appends fail until the repair has rebuilt the index.
+                if last
+                    .as_ref()
+                    .is_err_and(|it| !crate::fs::is_no_descriptor(it))
+                {
+                    self.health.suspect();
+                }
+                let last = last?;
                 self.times.lock().largest = LargestTimestamp::Known {
                     largest: last,
                     indexed: last,

@@ -329,9 +329,7 @@ impl Log {
             .collect();
         for offset in stray {
             let path = file_names::path(&self.dir, offset, Kind::Snapshot);
-            self.fs
-                .remove_file(&path)
-                .map_err(|error| self.failed("remove", &path, error))?;
+            self.remove_if_there(&path)?;
             flushing.snapshots.remove(offset);
             self.syncs.note_new_name();
         }
