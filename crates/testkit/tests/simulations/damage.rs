@@ -60,3 +60,12 @@ fn consumers_get_no_damage_from_a_running_or_a_killed_node() {
         );
     }
 }
+
+/// An unreadable time index at a roll, a transaction that continues after a cut, and removed files during compaction.
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn rare_single_damage_is_confined() {
+    for seed in [241, 608, 634, 850] {
+        assert_eq!(damage::single::run(seed).counts["cases"], 20);
+    }
+}

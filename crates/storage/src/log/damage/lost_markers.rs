@@ -18,6 +18,7 @@ use crate::log::{
     index::TxnEntry,
     producers::Producers,
     recovery::replay::apply,
+    segment_list::Mark,
 };
 
 /// The size of a batch with a transaction marker.
@@ -256,10 +257,19 @@ impl Log {
                 .filter(|it| it.first_offset < lost.start.0 && lost.start.0 <= it.last_offset);
             aborts.extend(across.map(|it| (it.producer_id, *it)));
         }
+        let mut later = view.segments.iter().skip(view.floor(lost.start) + 1);
+        let snapshot = match later.find(|it| !it.marks.has(Mark::Short)) {
+            Some(next) => self.known_snapshot(&self.flushing.lock(), next.base())?,
+            None => None,
+        };
         let ids = Vec::from_iter(open.iter().map(|(id, _)| id.0));
         let mut outcomes = Vec::new();
         for ((id, first), next) in open.into_iter().zip(self.next_markers(lost.end, &ids)?) {
-            let current = self.producer(id).and_then(|it| it.current_txn_first_offset);
+            let after_hole = match &snapshot {
+                Some(it) => it.producers.get(id).cloned(),
+                None => self.producer(id),
+            };
+            let current = after_hole.and_then(|it| it.current_txn_first_offset);
             match aborts.get(&id.0) {
                 Some(entry) if entry.last_offset < lost.end.0 => {
                     presumed.extend((entry.last_stable_offset == PRESUMED).then_some(first));

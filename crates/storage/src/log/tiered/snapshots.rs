@@ -75,7 +75,11 @@ impl Log {
     }
 
     /// The snapshot at `offset` from memory or from its file; `None` if it is missing or damaged.
-    fn known_snapshot(&self, flushing: &Flushing, offset: i64) -> Result<Option<Snapshot>, Fault> {
+    pub(in crate::log) fn known_snapshot(
+        &self,
+        flushing: &Flushing,
+        offset: i64,
+    ) -> Result<Option<Snapshot>, Fault> {
         let path = file_names::path(&self.dir, offset, Kind::Snapshot);
         let failed = |error| Fault::new("read", &path, error);
         let is_it = |(at, _): &&(i64, Vec<u8>)| *at == offset;
