@@ -386,7 +386,7 @@ impl Segment {
 
     /// The entries of the transaction index after the first `skipped`.
     fn aborted_from(&self, skipped: usize) -> std::io::Result<Vec<TxnEntry>> {
-        // One lock for both, since a flush moves entries from the tail to the file.
+        // The count and the tail are read under one lock, since a flush moves entries from the tail to the file.
         let (on_disk, tail) = {
             let index = self.aborted.lock();
             let tail = index.tail().get(skipped.saturating_sub(index.on_disk())..);

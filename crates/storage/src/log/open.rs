@@ -105,7 +105,7 @@ impl Cut {
 /// The ways of opening a log.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum OpenMode {
-    /// Nobody repairs the log, so it ends at its first damage.
+    /// No broker repairs the log, so recovery ends it at its first damage.
     Plain {
         is_tiered: bool,
     },

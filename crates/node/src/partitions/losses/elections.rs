@@ -18,7 +18,7 @@ const EVERYTHING: Range<Offset> = Offset(0)..Loss::UNKNOWN_END;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Emptied {
     Created,
-    /// It is the only replica, and the task that records the loss was ordered.
+    /// The partition has no other replica, and the task that records the loss was ordered.
     Recording,
     Recorded,
 }

@@ -1,6 +1,6 @@
 //! The check of stored batches before they are served: their checksums, the sequence of their offsets, and their leader epochs.
 //!
-//! It accepts what the scan's [`Walk`] accepts, so the check that a refusal orders finds the same damage.
+//! A fetch uses the same [`Walk`] as the scan, so the scan finds the damage at which a fetch has stopped.
 
 use std::{io, ops::Range};
 

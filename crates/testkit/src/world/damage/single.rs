@@ -1,4 +1,4 @@
-//! One damage in the files of each partition, and a consumer that reads the whole partition before any scan.
+//! Damages one file of each partition, and lets a consumer read the whole partition before any scan.
 //!
 //! ```text
 //! D7  the consumer gets no wrong, aborted or repeated record, and skips none unless its loss is on record

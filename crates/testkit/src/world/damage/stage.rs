@@ -34,7 +34,7 @@ pub(super) struct Setup {
     /// The number of dedicated controllers. With 0, the brokers are the voters.
     pub(super) controllers: usize,
     pub(super) partitions: usize,
-    /// With 1, broker 1 has all partitions.
+    /// The replication factor, 1 or 3. Broker 1 has a replica of every partition.
     pub(super) replicas: usize,
     pub(super) min_isr: usize,
     pub(super) has_journal: bool,
