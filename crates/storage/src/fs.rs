@@ -11,6 +11,7 @@ mod open_files;
 mod os;
 mod platform;
 pub(crate) mod release;
+mod space;
 mod stalling;
 
 use std::{
@@ -27,6 +28,8 @@ pub use memory::{Crash, CrashPoint, MemoryFileSystem, enumerate_crashes};
 pub use open_files::{Evictions, OpenFiles};
 pub(crate) use open_files::{Slots, is_no_descriptor};
 pub use os::OsFileSystem;
+#[doc(hidden)]
+pub use space::{Account, Balance, Footprint, Volume};
 pub use stalling::{Call, Stall, StallingFileSystem};
 
 /// How a file is opened.
@@ -241,6 +244,17 @@ pub trait FileSystem: Debug + Send + Sync {
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         let _ = path;
         Ok(None)
+    }
+
+    /// Like [`Self::space`], with the inodes and the device if they are known.
+    ///
+    /// # Errors
+    /// Any I/O error.
+    #[doc(hidden)]
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
+        let bytes = |count| Footprint::new(count, 0);
+        let space = self.space(path)?;
+        Ok(space.map(|(total, free)| Volume::new(bytes(total), bytes(free))))
     }
 
     /// Makes everything on the volumes of these paths survive a power cut, like a sync of each file and

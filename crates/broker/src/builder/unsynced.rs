@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_storage::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
+use ottla_storage::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume};
 
 /// Wraps a file system, or one of its files.
 #[derive(Debug)]
@@ -55,6 +55,10 @@ impl FileSystem for Unsynced<dyn FileSystem> {
 
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.0.space(path)
+    }
+
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
+        self.0.volume(path)
     }
 
     fn open_files(&self) -> &OpenFiles {

@@ -17,7 +17,7 @@ use ottla_metrics::{
 };
 use ottla_quorum::METADATA_DIRECTORY;
 use ottla_storage::{
-    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles},
+    fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume},
     journal::JOURNAL,
 };
 use ottla_types::{Mono, sharded::Sharded};
@@ -266,6 +266,10 @@ impl FileSystem for TimedFileSystem {
 
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.inner.space(path)
+    }
+
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
+        self.inner.volume(path)
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {

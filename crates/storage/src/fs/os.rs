@@ -19,7 +19,7 @@ use ottla_types::Saturate;
 use rustix::{buffer::spare_capacity, io::Errno};
 
 use super::{
-    Access, DirEntry, File, FileSystem, Lock, Metadata,
+    Access, DirEntry, File, FileSystem, Footprint, Lock, Metadata, Volume,
     open_files::with_room,
     platform::{self, Descriptor},
     release,
@@ -41,9 +41,18 @@ impl OsFileSystem {
 
 impl FileSystem for OsFileSystem {
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
+        let volume = self.volume(path)?;
+        Ok(volume.map(|it| (it.total.bytes, it.free.bytes)))
+    }
+
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
         let volume = rustix::fs::statvfs(path)?;
         let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize);
-        Ok(Some((bytes(volume.f_blocks), bytes(volume.f_bavail))))
+        Ok(Some(Volume {
+            device: Some(std::os::unix::fs::MetadataExt::dev(&path.metadata()?)),
+            total: Footprint::new(bytes(volume.f_blocks), volume.f_files),
+            free: Footprint::new(bytes(volume.f_bavail), volume.f_favail),
+        }))
     }
 
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {

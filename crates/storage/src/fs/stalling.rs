@@ -34,7 +34,7 @@ use std::{
 
 use parking_lot::{Condvar, Mutex};
 
-use super::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
+use super::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume};
 
 /// A file system whose calls can be held up. Clones share the file system and its stalls.
 #[derive(Clone, Debug)]
@@ -261,6 +261,11 @@ impl FileSystem for StallingFileSystem {
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.stalls.pass(Call::Read, path);
         self.fs.space(path)
+    }
+
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
+        self.stalls.pass(Call::Read, path);
+        self.fs.volume(path)
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {

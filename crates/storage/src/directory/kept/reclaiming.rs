@@ -12,7 +12,7 @@ use std::{
 use tracing::warn;
 
 use super::{KeptReplica, KeptReplicas, Root};
-use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, release};
+use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume, release};
 
 /// The largest difference in free space at which two directories on volumes of equal size count as on the same volume.
 const SAME_VOLUME_BYTES: u64 = 16 << 20;
@@ -194,6 +194,10 @@ impl FileSystem for Reclaiming {
 
     fn space(&self, path: &Path) -> io::Result<Option<(u64, u64)>> {
         self.0.fs.space(path)
+    }
+
+    fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
+        self.0.fs.volume(path)
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
