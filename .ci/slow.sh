@@ -54,6 +54,7 @@ check_api() {
 
 interop() {
   case $1 in
+    full-*) debian_install e2fsprogs xfsprogs btrfs-progs ;;
     logins) debian_install krb5-kdc krb5-admin-server ;;
     opa) command -v opa >/dev/null || conda_install opa opa ;;
     single-faults) debian_install iproute2 nftables e2fsprogs ;;
@@ -72,7 +73,7 @@ twin() {
 }
 
 soak() {
-  debian_install iproute2 nftables e2fsprogs
+  debian_install iproute2 nftables xfsprogs
   cargo xtask soak --seed "$SEED" "$@"
 }
 

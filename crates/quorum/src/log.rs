@@ -18,7 +18,7 @@ use ottla_raft::{EpochStart, LogState};
 use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft};
 use ottla_storage::{
     Cut, Log, LogConfig, OpenState,
-    fs::FileSystem,
+    fs::{FileSystem, Footprint},
     snapshot::{self, SnapshotId},
 };
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
@@ -270,7 +270,12 @@ impl MetadataLog {
             (of, to) if of == base => to,
             _ => 0,
         };
-        if ahead < size + LEAST_AHEAD && self.log.allocate_ahead(MOST_AHEAD).is_ok() {
+        // The allocation must not take the reserve of a small volume. One that fails may keep the blocks that it got.
+        let has_room = || match self.fs.volume(&self.directory) {
+            Ok(Some(volume)) => volume.account(Footprint::default()).bytes.usable() > MOST_AHEAD,
+            Ok(None) | Err(_) => true,
+        };
+        if ahead < size + LEAST_AHEAD && has_room() && self.log.allocate_ahead(MOST_AHEAD).is_ok() {
             self.allocated = (base, size + MOST_AHEAD);
         }
     }

@@ -11,6 +11,7 @@ mod open_files;
 mod os;
 mod platform;
 pub(crate) mod release;
+mod reserve;
 mod space;
 mod stalling;
 
@@ -29,7 +30,9 @@ pub use open_files::{Evictions, OpenFiles};
 pub(crate) use open_files::{Slots, is_no_descriptor};
 pub use os::OsFileSystem;
 #[doc(hidden)]
-pub use space::{Account, Balance, Footprint, Volume};
+pub use reserve::ReserveFile;
+#[doc(hidden)]
+pub use space::{Account, Balance, Counting, Footprint, Volume};
 pub use stalling::{Call, Stall, StallingFileSystem};
 
 /// How a file is opened.

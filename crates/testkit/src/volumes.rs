@@ -110,6 +110,10 @@ impl Volumes {
 }
 
 impl FileSystem for Volumes {
+    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::fs::Volume>> {
+        self.plugged_disk(path)?.volume(path)
+    }
+
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
         let volume = self.volume(path)?;
         volume.check()?;

@@ -21,9 +21,11 @@ from .waiting import PATIENCE_S
 
 CLONE_NEWNS = 0x20000
 CLONE_NEWNET = 0x40000000
-EXT4_IOC_SHUTDOWN = 0x8004587D
-EXT4_GOING_FLAGS_NOLOGFLUSH = 2
+# XFS and ext4 have the same numbers.
+IOC_SHUTDOWN = 0x8004587D
+GOING_FLAGS_NOLOGFLUSH = 2
 DISK_BYTES = 1 << 30
+MKFS = {"ext4": ["-m0", "-E", "lazy_journal_init"], "xfs": [], "btrfs": []}
 # Each node runs with this group id plus its node id, by which the filter recognizes the connections that it opens.
 FIRST_GROUP = 61000
 FILTER = """\
@@ -34,14 +36,14 @@ add chain ip soak silence { type filter hook input priority 0; }
 
 
 class Disk:
-    """An ext4 image on a loop device."""
+    """A file system image on a loop device."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, kind: str = "xfs") -> None:
         self._path, self._image = path, path.with_suffix(".img")
         path.mkdir(parents=True)
         with self._image.open("wb") as file:
             file.truncate(DISK_BYTES)
-        _run("mkfs.ext4", "-q", "-m0", "-E", "lazy_itable_init,lazy_journal_init", self._image)
+        _run(f"mkfs.{kind}", "-q", *MKFS[kind], self._image)
         self._mount()
 
     def cut_power(self) -> None:
@@ -49,7 +51,7 @@ class Disk:
         self._require_mounted()
         descriptor = os.open(self._path, os.O_RDONLY)
         try:
-            fcntl.ioctl(descriptor, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
+            fcntl.ioctl(descriptor, IOC_SHUTDOWN, struct.pack("I", GOING_FLAGS_NOLOGFLUSH))
         finally:
             os.close(descriptor)
 
@@ -57,9 +59,14 @@ class Disk:
         _run("umount", self._path)
         self._mount()
 
-    def fill(self) -> None:
+    def fill(self, leave: int = 0) -> None:
+        """Takes all free blocks but `leave` bytes. Other writers find the disk full only if that is 0."""
         self._require_mounted()
         with (self._path / "filler").open("ab") as file:
+            if leave:
+                _run("sync", "--file-system", self._path)
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self._path).free - leave)
+                return
             size = DISK_BYTES
             while size >= 4096:
                 try:
@@ -84,7 +91,7 @@ class Disk:
         self._image.unlink()
 
     def _mount(self) -> None:
-        _run("mount", "-o", "loop,noinit_itable", self._image, self._path)
+        _run("mount", "-o", "loop", self._image, self._path)
 
     def _require_mounted(self) -> None:
         # Otherwise the fault would hit the file system that holds the mount point.
@@ -117,9 +124,14 @@ def end_silence() -> None:
     _run("nft", "flush chain ip soak silence")
 
 
-def _isolate_disks(home: Path) -> None:
+def isolate_mounts() -> None:
+    """Moves the calling thread into a mount namespace of its own."""
     _unshare(CLONE_NEWNS)
     _run("mount", "--make-rprivate", "/")
+
+
+def _isolate_disks(home: Path) -> None:
+    isolate_mounts()
     disk, unsynced = Disk(home / "probe"), home / "probe" / "unsynced"
     try:
         unsynced.write_text("data")

@@ -310,7 +310,7 @@ fn a_full_disk_refuses_writes_and_nothing_else() {
     let mut client = Client::of(&server);
     client.create_topic(TOPIC);
 
-    disk.take(1 << 20);
+    disk.take(6 << 20);
     // Full in the middle of appends and rolls, of which there is one for every twenty records.
     let mut acknowledged = 0;
     while client.produce() == OK {

@@ -28,6 +28,13 @@ declare! {
     /// Replicas of deleted topics that were erased before their expiry, to free space.
     RECLAIMED_REPLICAS: Counter ["log_dir"] = Ottla "ottla_deleted_topic_reclaimed_replicas_total";
 
+    /// Bytes of the volume of a log directory. `state` is `total`, `used`, `reclaimable` (safety copies), `reserved`,
+    /// or `usable` (what producers may still write, with the reclaimable bytes).
+    VOLUME_BYTES: Gauge ["log_dir", "state"] = Ottla "ottla_volume_bytes";
+
+    /// Inodes of the volume of a log directory, with the same states. Absent if the file system does not limit them.
+    VOLUME_INODES: Gauge ["log_dir", "state"] = Ottla "ottla_volume_inodes";
+
     /// Bytes of journal space that commits have taken, including padding.
     WRITTEN_BYTES: Counter ["log_dir"] = Ottla "ottla_journal_written_bytes_total";
 

@@ -111,7 +111,13 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
                         });
                 }
             }
-            let (total, usable) = directories.space(dir).unwrap_or((UNKNOWN, UNKNOWN));
+            let (total, usable) = dir
+                .space()
+                .volume()
+                .measure()
+                .map_or((UNKNOWN, UNKNOWN), |it| {
+                    (it.bytes.total.saturate(), it.usable_bytes().saturate())
+                });
             DescribeLogDirsResult {
                 error_code: match reports_hangs && dir.hangs() {
                     true => ErrorCode::REQUEST_TIMED_OUT,

@@ -8,6 +8,7 @@ use std::{io, path::Path};
 use ottla_config::{SecurityProtocol, absolute_dir};
 use ottla_protocol::{UnknownTags, health_report::HealthReport};
 use ottla_security::Authentication;
+use ottla_storage::fs::{Footprint, Volume};
 use ottla_types::text::Quoted;
 
 use crate::{
@@ -16,10 +17,6 @@ use crate::{
     node::Node,
     request::Call,
 };
-
-/// The limits that `ottla health` also has for data disks.
-const FULL_BYTES: u64 = 10 << 20;
-const NEARLY_FULL_PERCENT: u64 = 5;
 
 /// The tagged fields of the response to an ApiVersions request with `questions`.
 pub(super) fn answer(call: &Call<'_>, questions: &UnknownTags<'_>) -> UnknownTags<'static> {
@@ -60,7 +57,7 @@ pub(super) fn problem(node: &Node) -> Option<Problem> {
     if config.identity.roles.broker && config.logs.dirs.contains(dir) {
         return None;
     }
-    let state = fault(node.directories().fs().space(Path::new(dir)))?;
+    let state = fault(node.directories().fs().volume(Path::new(dir)))?;
     let id = node.node_id();
     let text = format!(
         "The metadata log of node {id} is in {}, whose disk {state}. A node stops when it cannot write this log. Free \
@@ -74,15 +71,20 @@ pub(super) fn problem(node: &Node) -> Option<Problem> {
     ))
 }
 
-/// The fault of a volume with these total and free bytes. It has no figures, so that the reports of all brokers merge.
-fn fault(space: io::Result<Option<(u64, u64)>>) -> Option<String> {
-    match space.transpose()? {
-        Err(error) => Some(format!("cannot be measured ({error})")),
-        Ok((1.., ..FULL_BYTES)) => Some("is full".to_owned()),
-        Ok((total, free)) => {
-            (free < total / 100 * NEARLY_FULL_PERCENT).then(|| "is nearly full".to_owned())
-        }
-    }
+/// The fault of a volume. It has no figures, so that the reports of all brokers merge.
+fn fault(volume: io::Result<Option<Volume>>) -> Option<String> {
+    let account = match volume.transpose()? {
+        Ok(volume) => volume.account(Footprint::default()),
+        Err(error) => return Some(format!("cannot be measured ({error})")),
+    };
+    let state = match account.bytes {
+        it if it.free < it.reserved => "is full",
+        it if it.is_nearly_full() => "is nearly full",
+        _ => account
+            .scarce_inodes()
+            .map(|_| "is running out of inodes")?,
+    };
+    Some(state.to_owned())
 }
 
 #[cfg(test)]
@@ -91,9 +93,20 @@ mod tests {
 
     #[test]
     fn a_metadata_disk_is_reported_when_it_fills_or_fails() {
-        let with = |free: u64| fault(Ok(Some((1000 << 20, free << 20))));
-        assert_eq!(with(50), None);
-        assert_eq!(with(49).unwrap(), "is nearly full");
+        let of = |free| {
+            fault(Ok(Some(Volume::new(
+                Footprint::new(1000 << 20, 1000),
+                free,
+            ))))
+        };
+        let with = |free: u64| of(Footprint::new(free << 20, 500));
+        assert!(
+            of(Footprint::new(500 << 20, 10))
+                .unwrap()
+                .contains("inodes")
+        );
+        assert_eq!(with(66), None);
+        assert_eq!(with(65).unwrap(), "is nearly full");
         assert_eq!(with(9).unwrap(), "is full");
         assert!(
             fault(Err(io::Error::other("gone")))

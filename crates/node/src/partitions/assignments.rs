@@ -28,6 +28,7 @@ use super::{
     alarm::Alarm,
     directories::{DiskCondition, LOST_LOG},
     output::Output,
+    partition::Claim,
     partition::Partition,
 };
 use crate::support::Summary;
@@ -309,7 +310,12 @@ impl HostedPartitions {
                 let directory = destination.or_else(|| directories.by_id(partition.directory()))?;
                 directory.is_online().then(|| LocalLog {
                     directory: directory.id(),
-                    cannot_write: directory.space().is_full()
+                    refuses_producers: directory
+                        .space()
+                        .refuses(Claim::Producer.in_topic(partition.topic())),
+                    cannot_write: directory
+                        .space()
+                        .refuses(Claim::Replica.in_topic(partition.topic()))
                         || directory.condition() == DiskCondition::Stuck,
                     is_suspect: directory.condition() != DiskCondition::Healthy
                         || self.watch.is_isolated((topic, index)),

@@ -19,7 +19,11 @@ use ottla_storage::{
 use ottla_types::{Now, Offset, PartitionIndex, TopicId};
 use parking_lot::Mutex;
 
-use super::{HostedPartitions, directories::DirectoryError, partition::Partition};
+use super::{
+    HostedPartitions,
+    directories::DirectoryError,
+    partition::{Claim, Partition},
+};
 use crate::support::with_causes;
 
 /// The state that the cleaner threads share.
@@ -151,17 +155,25 @@ impl HostedPartitions {
         map: &mut OffsetMap,
         pace: &mut dyn FnMut(u64) -> bool,
     ) -> Result<Cleaned, CleaningFault> {
+        let (space, mut has_room) = (job.partition.directory_space(), true);
         let mut tools = CleanTools {
             map,
             // The log may have records that were accepted under a higher limit.
             limit: self.context.output_limit().max(OutputLimit::default()),
-            throttle: pace,
+            throttle: &mut |bytes| {
+                has_room = space.volume().admit(bytes, || Claim::Cleaner).is_ok();
+                has_room && pace(bytes)
+            },
         };
         let keep_from = self.first_needed_deletion(job.partition.id());
         let outcome = job
             .partition
             .log()
             .clean_keeping_deletions(now, &job.dirty, keep_from, &mut tools);
+        let outcome = outcome.map_err(|error| match has_room {
+            true => error,
+            false => StorageError::from(space.refusal()).into(),
+        });
         let outcome = outcome.map_err(CleaningFault::from).and_then(|cleaned| {
             self.directories
                 .store_first_dirty(&job.partition, cleaned.end)?;

@@ -1,19 +1,29 @@
 //! The node's reaction to a full disk, and the check for free space.
 //!
-//! While a log directory is full, its followers do not fetch, and its replicas leave their ISRs where another
-//! replica can lead (see `assignments`). The remaining leaders serve reads, and every append that fits.
+//! A log directory refuses writes in the order of their [`Claim`]s. When it refuses producers, its leaders hand over. When it
+//! refuses replicas, its followers stop fetching and leave their ISRs too (see `assignments`). The remaining leaders serve
+//! reads, and every append that fits.
 
 use std::io::{self, IoSlice};
 
-use ottla_storage::fs::Access;
-use ottla_types::{Mono, extensions::files};
-use tracing::debug;
+use ottla_storage::{
+    StorageError,
+    fs::{Access, Account},
+};
+use ottla_types::{Mono, Now, extensions::files};
+use tracing::{debug, warn};
 
-use super::{HostedPartitions, directories::Directory, output::Output};
+use super::{
+    HostedPartitions,
+    directories::Directory,
+    output::Output,
+    partition::{Claim, Partition},
+};
+use crate::support::with_causes;
 
-/// A full disk has space again when a twentieth of it, or this many bytes, are free. Without a margin its replicas
+/// A full disk has space again when a twentieth of it, or this many bytes, are usable. Without a margin its replicas
 /// would join and leave their ISRs all the time.
-const ENOUGH: i64 = 128 << 20;
+const ENOUGH: u64 = 128 << 20;
 
 const PROBE_BYTES: usize = 64 << 10;
 
@@ -48,25 +58,71 @@ impl HostedPartitions {
         out.push(Output::Fetch);
     }
 
-    /// Checks whether a disk that was full has space again. Blocks on the disk.
-    pub(super) fn look_for_space(&self, now: Mono, directory: &Directory, out: &mut Vec<Output>) {
-        if !directory.space().is_full() {
+    /// Measures a volume, and checks whether it has space again if it was full. Blocks on the disk.
+    pub(super) fn look_for_space(&self, now: Now, directory: &Directory, out: &mut Vec<Output>) {
+        let (space, volume) = (directory.space(), directory.space().volume());
+        volume.advance(now.mono);
+        let mut account = volume.measure();
+        while account.is_some_and(|it| space.take_trim(&it)) {
+            self.free_preallocated(now, directory);
+            account = volume.measure();
+        }
+        if let Some(reserve) = self.directories.reserve_file(directory) {
+            reserve.restore();
+        }
+        if !space.is_full() {
             return;
         }
-        let space = self.directories.space(directory);
-        if space.is_none_or(|(total, free)| free >= ENOUGH.min(total / 20)) {
+        let lacking = account.as_ref().and_then(highest_lacking);
+        if lacking < Some(Claim::Coordinator) {
             match self.probe(directory) {
-                Ok(()) => directory.space().set_full(false),
+                Ok(()) => space.note_space(lacking),
                 Err(error) => debug!(
                     "{} still refuses writes: {error}",
                     directory.path().display()
                 ),
             }
         }
-        self.follow_disk_space(now, out);
+        if space.refuses(Claim::Replica) {
+            // Some followers may have learned only now that their records are committed.
+            let mut waiting = self.partitions_in(directory.id());
+            waiting.retain(|it| !it.is_led() && it.waits_for_space());
+            self.fetcher_updates.lock().extend(waiting);
+            out.push(Output::Fetch);
+        }
+        self.follow_disk_space(now.mono, out);
     }
 
-    /// Writes and removes a file. The number of free bytes does not show exhausted quotas or inodes.
+    fn free_preallocated(&self, now: Now, directory: &Directory) {
+        for partition in self.partitions_in(directory.id()) {
+            match partition.log().free_preallocated(now) {
+                Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
+                Err(error) => warn!(
+                    "The unused blocks of {} stay allocated: {}",
+                    partition.name(),
+                    with_causes(&error)
+                ),
+            }
+        }
+    }
+
+    /// Applies retention to a partition. If another process has taken the reserve, the space for a new segment comes from
+    /// the reserve file.
+    pub(super) fn retain(&self, now: Now, partition: &Partition) -> Result<(), StorageError> {
+        let release = || {
+            let directory = self.directories.by_id(partition.directory());
+            let reserve = directory.and_then(|it| self.directories.reserve_file(it));
+            reserve.is_some_and(|it| it.release_spare())
+        };
+        loop {
+            match partition.apply_retention(now) {
+                Err(StorageError::Io(fault)) if fault.is_no_space() && release() => {}
+                outcome => return outcome,
+            }
+        }
+    }
+
+    /// Writes and removes a file. The number of free bytes does not show an exhausted quota.
     fn probe(&self, directory: &Directory) -> io::Result<()> {
         let (fs, path) = (
             self.directories.fs(),
@@ -76,4 +132,17 @@ impl HostedPartitions {
         let written = file.write_at(&[IoSlice::new(&vec![0; PROBE_BYTES])], 0);
         fs.remove_file(&path).and(written)
     }
+}
+
+/// The highest claim for which a full volume has not gained enough space yet.
+fn highest_lacking(account: &Account) -> Option<Claim> {
+    let margins = [
+        (Claim::Coordinator, account.bytes.reserved / 8),
+        (Claim::Replica, account.bytes.reserved / 2),
+        (Claim::Producer, ENOUGH.min(account.bytes.total / 20)),
+    ];
+    let lacking = margins
+        .into_iter()
+        .find(|(it, margin)| !it.fits(account, *margin));
+    lacking.map(|(claim, _)| claim)
 }

@@ -162,7 +162,7 @@ impl ReplicaFetchers {
         let follows = is_in_service && !partition.is_led() && leader != BrokerId::NONE;
         // An append to a disk that hangs would stop the fetchers of all other disks.
         let hangs = node.partitions().is_disk_hanging(partition);
-        let is_paused = follows && (hangs || partition.is_disk_full());
+        let is_paused = follows && (hangs || partition.waits_for_space());
         self.paused
             .set(id, (is_paused && !hangs).then_some(partition));
         if is_paused {

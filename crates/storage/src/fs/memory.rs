@@ -194,6 +194,12 @@ impl MemoryFileSystem {
         self.state().faults.space = bytes;
     }
 
+    /// Lets the volume report this size, which it does not enforce. Without this call, it cannot be measured.
+    #[doc(hidden)]
+    pub fn report_size(&self, total: super::Footprint) {
+        self.state().faults.size = Some(total);
+    }
+
     /// Limits the number of open files; `None` lifts the limit. Opening another one fails with the
     /// system's error.
     pub fn limit_open_files(&self, count: Option<usize>) {
@@ -233,6 +239,12 @@ impl From<State> for MemoryFileSystem {
 }
 
 impl FileSystem for MemoryFileSystem {
+    fn volume(&self, _: &Path) -> io::Result<Option<super::Volume>> {
+        let state = self.state();
+        let volume = |total| super::Volume::new(total, total - state.footprint());
+        Ok(state.faults.size.map(volume))
+    }
+
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
         let open = || self.state().open(path, access);
         let id = self.open_files.with_room(open)?;

@@ -50,6 +50,7 @@ impl FileSystem for OsFileSystem {
         let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize);
         Ok(Some(Volume {
             device: Some(std::os::unix::fs::MetadataExt::dev(&path.metadata()?)),
+            counting: platform::counting(path)?,
             total: Footprint::new(bytes(volume.f_blocks), volume.f_files),
             free: Footprint::new(bytes(volume.f_bavail), volume.f_favail),
         }))

@@ -60,6 +60,19 @@ impl Sum for Footprint {
     }
 }
 
+/// The time at which a file system counts appended bytes as used.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Counting {
+    /// At the write.
+    Exact,
+    /// Before the write, since it allocates blocks beyond the ends of growing files (XFS).
+    Early,
+    /// At the writeback (Btrfs).
+    Late,
+}
+
 /// A measurement of the volume that holds a path.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +80,8 @@ impl Sum for Footprint {
 pub struct Volume {
     /// The number of the device, if it is known.
     pub device: Option<u64>,
+    /// The time at which appended bytes leave `free`.
+    pub counting: Counting,
     /// The size. It has 0 inodes if the file system does not limit them.
     pub total: Footprint,
     /// The space that an unprivileged process may still take.
@@ -79,6 +94,7 @@ impl Volume {
     pub const fn new(total: Footprint, free: Footprint) -> Self {
         Self {
             device: None,
+            counting: Counting::Exact,
             total,
             free,
         }
@@ -96,7 +112,8 @@ impl Volume {
                 .clamp(16 * MIB, 256 * MIB)
                 .min(total.bytes / 16),
         };
-        let inodes = (total.inodes > 0).then(|| Balance {
+        // File systems without a limit report no inodes, or more free ones than they have.
+        let inodes = (total.inodes >= free.inodes.max(1)).then(|| Balance {
             total: total.inodes,
             free: free.inodes,
             reclaimable: reclaimable.inodes,
@@ -118,6 +135,22 @@ pub struct Account {
 }
 
 impl Account {
+    /// The bytes that producers may still write; 0 if they are refused for lack of inodes.
+    #[must_use]
+    pub fn usable_bytes(&self) -> u64 {
+        match self.inodes.map(Balance::usable) {
+            Some(0) => 0,
+            _ => self.bytes.usable(),
+        }
+    }
+
+    /// The inodes, if they are nearly used up while the bytes are not. XFS derives its free inodes from its free bytes.
+    #[must_use]
+    pub fn scarce_inodes(&self) -> Option<Balance> {
+        self.inodes
+            .filter(|it| it.is_nearly_full() && !self.bytes.is_nearly_full())
+    }
+
     /// The space that safety copies take beyond their budget.
     #[must_use]
     pub fn over_budget(&self) -> Footprint {
@@ -156,6 +189,12 @@ impl Balance {
         self.unused().saturating_sub(self.reserved)
     }
 
+    /// Whether less than 5% is usable.
+    #[must_use]
+    pub const fn is_nearly_full(self) -> bool {
+        self.usable() < self.total / 20
+    }
+
     const fn unused(self) -> u64 {
         self.free.saturating_add(self.reclaimable)
     }
@@ -166,5 +205,32 @@ impl Balance {
         let below_limit = self.unused().saturating_sub(self.total / 5);
         self.reclaimable
             .saturating_sub(below_limit.max(self.usable() / 100))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn account(total: u64, free: u64, copies: u64) -> Account {
+        let mib = |count: u64| Footprint::new(count * MIB, 0);
+        Volume::new(mib(total), mib(free)).account(mib(copies))
+    }
+
+    #[test]
+    fn the_reserve_scales_with_the_volume() {
+        let reserves = [32, 400, 10_000, 1 << 20].map(|it| account(it, 0, 0).bytes.reserved / MIB);
+        assert_eq!(reserves, [2, 16, 100, 256]);
+    }
+
+    #[test]
+    fn safety_copies_count_as_usable_and_stay_below_their_limit() {
+        assert_eq!(account(1000, 300, 500).usable_bytes(), 784 * MIB);
+        let excess = |free, copies| account(1000, free, copies).over_budget().bytes / MIB;
+        assert_eq!(excess(200, 500), 0);
+        assert_eq!(excess(150, 500), 50);
+        assert_eq!(excess(115, 1), 0);
+        assert_eq!(excess(66, 50), 49);
+        assert_eq!(excess(10, 5), 5);
     }
 }

@@ -8,6 +8,8 @@
 //! A2  a replica that cannot write reports the `LOST` id, unless the partition has no other in-sync replica
 //! A3  a replica whose disk or network is suspect asks for the `LOST` id only if enough in-sync replicas remain. The
 //!     controller checks that again, since other brokers may withdraw at the same time
+//! A4  a replica that can follow but not lead reports the `LOST` id only as the leader, and only if enough in-sync replicas
+//!     remain. So disks that fill together leave a partition with a redundant ISR
 
 use ottla_metadata::{Partition as PartitionRecord, withdrawal_floor};
 use ottla_types::{BrokerId, Uuid};
@@ -17,7 +19,9 @@ use ottla_types::{BrokerId, Uuid};
 pub(super) struct LocalLog {
     /// Id of its directory, or of the destination of a move that has caught up.
     pub(super) directory: Uuid,
-    /// Whether its disk is full, or has hung for long.
+    /// Whether its volume has only the reserve left.
+    pub(super) refuses_producers: bool,
+    /// Whether its disk has no space even for a follower, or has hung for long.
     pub(super) cannot_write: bool,
     /// Whether its disk hangs or is slow, or its followers cannot reach it.
     pub(super) is_suspect: bool,
@@ -82,7 +86,7 @@ pub(super) fn choose(
     let is_spare = has_successor && others >= withdrawal_floor(log.min_isr, record.replicas.len());
     let has_led =
         record.leader == Some(local) || record.directory_of(local) == Some(Uuid::LOST_DIR);
-    if log.is_unreadable && has_led && is_spare && !is_directory_gone {
+    if (log.is_unreadable || log.refuses_producers) && has_led && is_spare && !is_directory_gone {
         return Choice::Report(Uuid::LOST_DIR);
     }
     if log.is_suspect && is_spare && !is_directory_gone {

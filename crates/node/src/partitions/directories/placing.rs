@@ -3,10 +3,14 @@
 use std::sync::atomic::Ordering;
 
 use ottla_metadata::Topic;
-use ottla_storage::directory::PartitionDirectory;
+use ottla_storage::{directory::PartitionDirectory, StorageError};
 use ottla_types::{TopicId, TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
+use crate::partitions::partition::Claim;
+
+/// The blocks of a new log's directory and small files.
+const NEW_LOG_BYTES: u64 = 16 << 10;
 
 /// The log directory in which a partition's log will be opened or created.
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +33,7 @@ impl Plan {
 impl Directories {
     /// Chooses the log directory of a partition, without disk access. An existing log stays where it is. A new
     /// one goes to the directory that a client has chosen, else to the `assigned` one, else to the one with the
-    /// fewest partitions.
+    /// fewest partitions among those with room.
     pub(crate) fn plan(&self, topic: TopicId, name: &TopicPartition, assigned: Uuid) -> Plan {
         let found = self
             .index_of_copy(topic, name)
@@ -109,6 +113,9 @@ impl Directories {
         self.remove_retired_if(directory, |it| {
             it.index() == name.partition && *it.topic() == *name.topic
         })?;
+        let claim = || Claim::Replica.in_topic(&name.topic);
+        let admitted = directory.space.admit(NEW_LOG_BYTES, claim);
+        admitted.map_err(StorageError::from)?;
         self.report_error(directory, directory.clear_offsets(name))?;
         self.report_error(directory, directory.handle.create_partition(name, topic))
     }
@@ -127,6 +134,7 @@ impl Directories {
                 (
                     directory.is_avoided.load(Ordering::Relaxed),
                     directory.space.is_full() || directory.condition().hangs(),
+                    directory.tightness(),
                     count(directory),
                 )
             })

@@ -37,7 +37,6 @@ use super::{
     unclaimed::UnclaimedReplicas,
 };
 use crate::{
-    partitions::partition::DirectorySpace,
     support::{Random, Summary},
 };
 
@@ -129,7 +128,8 @@ impl Directories {
             .chain([metadata_path]);
         let kept = KeptReplicas::new(fs, roots.map(Path::to_owned));
         let fs = kept.file_system();
-        for mut handle in handles {
+        let spaces = super::space::spaces(&kept, &handles);
+for (mut handle, space) in handles.into_iter().zip(spaces) {
             handle.use_file_system(Arc::clone(&fs));
             let fault = OnceLock::new();
             let DirectoryContents {
@@ -154,6 +154,7 @@ impl Directories {
             let was_clean = clean_shutdown_epoch.is_some();
             let dir_index = all.len();
             kept.load(dir_index, &mut partitions);
+            space.volume().measure();
             let found_here = partitions.len();
             let counters = DirectoryCounters::new(&partitions);
             unclaimed.list(dir_index, partitions);
@@ -183,8 +184,8 @@ impl Directories {
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),
-                has_purged: AtomicBool::new(false),
-                space: Arc::new(DirectorySpace::new(handle.path().to_owned())),
+                purged: Mutex::default(),
+                space: Arc::new(space),
                 responsiveness: Responsiveness::default(),
                 logs_found: found_here,
                 handle,

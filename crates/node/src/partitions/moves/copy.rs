@@ -6,7 +6,7 @@ use ottla_types::{LeaderEpoch, Now};
 use super::MoveFault;
 
 /// Most bytes copied in one step.
-const CHUNK: usize = 1 << 20;
+pub(super) const CHUNK: usize = 1 << 20;
 
 /// Copies the next records, up to [`CHUNK`] bytes. Returns how many bytes were copied.
 pub(super) fn catch_up(

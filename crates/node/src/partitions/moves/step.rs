@@ -5,8 +5,9 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use crate::partitions::partition::Claim;
 use ottla_storage::{AppendError, Fault, Log, StorageError};
-use ottla_types::{Now, Uuid};
+use ottla_types::{Now, Saturate, Uuid};
 use tracing::warn;
 
 use super::{
@@ -63,7 +64,7 @@ impl HostedPartitions {
                 let is_full =
                     |it: Fault| it.is_no_space() && it.path().starts_with(destination.path());
                 if matches!(fault, MoveFault::Append(_)) || is_full(fault.cause()) {
-                    destination.space().set_full(true);
+                    destination.space().note_exhausted();
                 }
                 Ok(MoveStep::Waiting)
             }
@@ -98,6 +99,13 @@ impl HostedPartitions {
         let current = partition.log();
         if let Some(fault) = current.fault() {
             return Err(StorageError::Latched(fault.clone()).into());
+        }
+        let space = self.directories.at(moving.dir_index)?.space();
+        if space
+            .admit(super::copy::CHUNK.saturate(), || Claim::Producer)
+            .is_err()
+        {
+            return Ok(MoveStep::Waiting);
         }
         let copy = self.copy_of(now, moving)?;
         let copied = catch_up(now, &current, &copy, partition.leader_epoch());

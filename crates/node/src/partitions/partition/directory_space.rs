@@ -1,51 +1,136 @@
-//! [`DirectorySpace`]: the "disk full" state of a log directory, shared by its partitions.
+//! [`DirectorySpace`]: the writes that a log directory refuses for lack of space. Its partitions share this state.
 
 use std::{
+    io,
     path::PathBuf,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
 };
 
+use ottla_storage::{
+    AppendError, Fault,
+    fs::{Account, Counting},
+};
+use ottla_types::system_topics::{CATALOGUE_TOPIC, is_kafka_internal};
+use parking_lot::Mutex;
 use tracing::{info, warn};
 
-/// Whether the disk of a log directory is full.
+use super::{Claim, Partition, SetAsideFiles, VolumeSpace};
+
+/// The space of a log directory.
 #[derive(Debug)]
 pub(crate) struct DirectorySpace {
     path: PathBuf,
-    is_full: AtomicBool,
-    /// Whether the node has yet to react to a change of `is_full`.
+    volume: Arc<VolumeSpace>,
+    set_aside: Arc<SetAsideFiles>,
+    /// The highest claim that was refused since the last check that has found space for it.
+    refused: Mutex<Option<Claim>>,
+    /// Whether the node has yet to react to a change of `refused`.
     has_changed: AtomicBool,
+    /// The most usable bytes since the preallocated blocks of the logs were freed.
+    usable_since_trim: AtomicU64,
+}
+
+impl Claim {
+    /// The claim of a write to `topic`. Offset commits and the end of transactions must go on, and uploads free space.
+    pub(crate) fn in_topic(self, topic: &str) -> Self {
+        match is_kafka_internal(topic) || topic == CATALOGUE_TOPIC {
+            true => Self::Coordinator,
+            false => self,
+        }
+    }
 }
 
 impl DirectorySpace {
-    pub(crate) const fn new(path: PathBuf) -> Self {
+    pub(crate) const fn new(
+        path: PathBuf,
+        volume: Arc<VolumeSpace>,
+        set_aside: Arc<SetAsideFiles>,
+    ) -> Self {
         Self {
             path,
-            is_full: AtomicBool::new(false),
+            volume,
+            set_aside,
+            refused: Mutex::new(None),
             has_changed: AtomicBool::new(false),
+            usable_since_trim: AtomicU64::new(u64::MAX),
         }
     }
 
-    /// Whether a write has failed for lack of space, and no check has found enough space since.
+    pub(crate) fn volume(&self) -> &VolumeSpace {
+        &self.volume
+    }
+
+    pub(crate) fn set_aside(&self) -> &SetAsideFiles {
+        &self.set_aside
+    }
+
+    /// Admits a write of `bytes`, or records its refusal. May wait for the disk.
+    pub(crate) fn admit(&self, bytes: u64, claim: impl FnOnce() -> Claim) -> Result<(), Fault> {
+        self.volume.admit(bytes, claim).map_err(|claim| {
+            self.change(|refused| refused.max(Some(claim)));
+            self.refusal()
+        })
+    }
+
+    /// The error for a write that would take too much of the reserve.
+    pub(crate) fn refusal(&self) -> Fault {
+        let text = "No space left on the volume, apart from its reserve";
+        let error = io::Error::new(io::ErrorKind::StorageFull, text);
+        Fault::new("write to", &self.path, error)
+    }
+
+    /// Whether a write with this claim or a higher one was refused, and no check has found enough space since.
+    pub(crate) fn refuses(&self, claim: Claim) -> bool {
+        *self.refused.lock() >= Some(claim)
+    }
+
+    /// Whether producers are refused.
     pub(crate) fn is_full(&self) -> bool {
-        self.is_full.load(Ordering::Acquire)
+        self.refuses(Claim::Producer)
     }
 
-    /// Sets the state, and logs a change.
-    pub(crate) fn set_full(&self, is_full: bool) {
-        if self.is_full.swap(is_full, Ordering::AcqRel) == is_full {
-            return;
-        }
-        self.has_changed.store(true, Ordering::Release);
+    /// Records that the file system itself has refused a write.
+    pub(crate) fn note_exhausted(&self) {
+        self.change(|_| Some(Claim::Coordinator));
+    }
+
+    /// Records that there is space for all claims above `lacking`.
+    pub(crate) fn note_space(&self, lacking: Option<Claim>) {
+        self.change(|refused| refused.min(lacking));
+    }
+
+    fn change(&self, change: impl FnOnce(Option<Claim>) -> Option<Claim>) {
+        let mut refused = self.refused.lock();
+        let (before, after) = (*refused, change(*refused));
+        *refused = after;
+        drop(refused);
+        self.has_changed.fetch_or(before != after, Ordering::AcqRel);
         let path = self.path.display();
-        if is_full {
-            warn!(
+        match (before, after) {
+            (None, Some(_)) => warn!(
                 "The disk of log directory {path} is full. Its partitions move to other in-sync replicas; \
-                 those without one serve reads and refuse appends. Free 5% of the disk or 128 MiB, whichever \
-                 is less: enlarge it, lower retention, or move partitions away."
-            );
-        } else {
-            info!("The disk of log directory {path} has space again.");
+                 those that cannot move serve reads and refuse producers. Enlarge the disk, lower retention, \
+                 or move partitions away. `ottla health` has the details."
+            ),
+            (Some(_), None) => info!("The disk of log directory {path} has space again."),
+            _ => {}
         }
+    }
+
+    /// Whether to free the preallocated blocks of the logs. That delays appends, so it is due only on a volume that is
+    /// almost nearly full, each time that the usable space has halved.
+    pub(crate) fn take_trim(&self, account: &Account) -> bool {
+        let usable = account.bytes.usable();
+        let most = self.usable_since_trim.fetch_max(usable, Ordering::Relaxed);
+        let is_due = self.volume.counts(Counting::Early)
+            && usable < (account.bytes.total / 16).min(most / 2);
+        if is_due {
+            self.usable_since_trim.store(usable, Ordering::Relaxed);
+        }
+        is_due
     }
 
     pub(crate) fn has_changed(&self) -> bool {
@@ -55,5 +140,27 @@ impl DirectorySpace {
     /// Returns whether the state has changed since the last call.
     pub(crate) fn take_change(&self) -> bool {
         self.has_changed.swap(false, Ordering::AcqRel)
+    }
+}
+
+impl Partition {
+    /// Admits an append of `bytes` to the log. May wait for the disk.
+    pub(super) fn claim_space(&self, claim: Claim, bytes: u64) -> Result<(), AppendError> {
+        let log = self.log.load();
+        let admitted = log.space.admit(bytes, || claim.in_topic(self.topic()));
+        admitted.map_err(AppendError::NoSpace)
+    }
+
+    /// Whether a follower should stop fetching, since it has no space for records. It first has to learn that the records
+    /// it has are committed, or retention could not remove them.
+    pub(crate) fn waits_for_space(&self) -> bool {
+        let log = self.log.load();
+        log.space.refuses(Claim::Replica.in_topic(self.topic()))
+            && self.high_watermark() >= log.log.log_end_offset()
+    }
+
+    /// The space of the log directory.
+    pub(crate) fn directory_space(&self) -> Arc<DirectorySpace> {
+        Arc::clone(&self.log.load().space)
     }
 }

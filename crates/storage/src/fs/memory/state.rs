@@ -16,7 +16,7 @@ use std::{
 
 use rustix::io::Errno;
 
-use crate::fs::{Access, DirEntry, Metadata};
+use crate::fs::{Access, DirEntry, Footprint, Metadata};
 
 /// Identifies a file or directory, whatever its path.
 pub(super) type Id = u64;
@@ -48,6 +48,7 @@ pub(super) struct Faults {
     /// The directory that cannot be opened for a sync.
     pub(super) unsyncable: Option<PathBuf>,
     pub(super) space: Option<u64>,
+    pub(super) size: Option<Footprint>,
     pub(super) open_files: Option<usize>,
 }
 
@@ -436,11 +437,15 @@ impl State {
 
     /// Bytes of all files, and what is allocated for them.
     pub(super) fn space_used(&self) -> u64 {
+        self.footprint().bytes
+    }
+
+    pub(super) fn footprint(&self) -> Footprint {
         // A file without a name may come back after a power cut, but does not count.
         let named: BTreeSet<Id> = self.nodes.values().flat_map(Node::names).collect();
         let is_there = |id: &Id| named.contains(id) || self.open.contains_key(id);
         let there = self.nodes.iter().filter(|(id, _)| is_there(id));
-        there.map(|(_, node)| node.space()).sum()
+        there.map(|(_, node)| Footprint::new(node.space(), 1)).sum()
     }
 }
 

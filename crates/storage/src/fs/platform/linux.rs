@@ -20,7 +20,12 @@ use rustix::{
     io::Errno,
 };
 
-use crate::fs::open_files::with_room;
+use crate::fs::{Counting, open_files::with_room};
+
+/// The types of file systems in `statfs`.
+const EXT4: i128 = 0xef53;
+const XFS: i128 = 0x5846_5342;
+const BTRFS: i128 = 0x9123_683e;
 
 /// An open file.
 pub(crate) type Descriptor = fs::File;
@@ -109,12 +114,21 @@ pub(crate) fn sync_volumes(paths: &[&Path]) -> io::Result<bool> {
 /// Whether the file system is known to make everything durable in `syncfs`. FUSE does not pass the call to its
 /// server, and OpenZFS has reported success on a suspended pool.
 fn has_reliable_syncfs(path: &Path) -> io::Result<bool> {
-    const EXT4: i128 = 0xef53;
-    const XFS: i128 = 0x5846_5342;
-    const BTRFS: i128 = 0x9123_683e;
+    Ok(matches!(magic(path)?, EXT4 | XFS | BTRFS))
+}
+
+/// The time at which the file system of `path` counts appended bytes.
+pub(crate) fn counting(path: &Path) -> io::Result<Counting> {
+    Ok(match magic(path)? {
+        XFS => Counting::Early,
+        BTRFS => Counting::Late,
+        _ => Counting::Exact,
+    })
+}
+
+fn magic(path: &Path) -> io::Result<i128> {
     // The width and sign of the field depend on the platform.
-    let magic = i128::from(rustix::fs::statfs(path)?.f_type) & 0xffff_ffff;
-    Ok(matches!(magic, EXT4 | XFS | BTRFS))
+    Ok(i128::from(rustix::fs::statfs(path)?.f_type) & 0xffff_ffff)
 }
 
 /// Whether `syncfs` reports all errors in this release of Linux. Before 5.17 it dropped those of the file

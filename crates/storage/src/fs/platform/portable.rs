@@ -71,6 +71,10 @@ pub(crate) fn allocate(_file: &fs::File, _offset: u64, _len: u64) -> io::Result<
     Ok(())
 }
 
+pub(crate) fn counting(_path: &Path) -> io::Result<crate::fs::Counting> {
+    Ok(crate::fs::Counting::Exact)
+}
+
 pub(crate) fn advise_unneeded(_file: &fs::File, _offset: u64, _len: u64) {}
 
 pub(crate) fn begin_writing(_file: &fs::File, _offset: u64, _len: u64) {}

@@ -60,6 +60,10 @@ impl Mounted {
 }
 
 impl FileSystem for Mounted {
+    fn volume(&self, path: &Path) -> io::Result<Option<ottla_storage::fs::Volume>> {
+        self.disk.volume(path)
+    }
+
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
         self.disk
             .open(&self.resolve(path, access != Access::Read)?, access)

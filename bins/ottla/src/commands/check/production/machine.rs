@@ -87,6 +87,10 @@ fn volume(review: &mut Review<'_>, directory: &str) -> io::Result<()> {
         fault
     } else if REMOTE.iter().any(|it| kind.starts_with(it)) {
         format!("is on {kind}, on which Ottla's locks and syncs are not tested")
+    } else if matches!(kind.as_str(), "btrfs" | "zfs") {
+        format!(
+            "is on {kind}, where the node may stop if another writer or a snapshot fills the volume"
+        )
     } else if device(directory)? == device("/")? {
         "shares the root file system, so other programs can fill it and delay its syncs".to_owned()
     } else {

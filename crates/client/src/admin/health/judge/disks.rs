@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// The free space below which a volume counts as full: about one fetch response.
+/// The free space below which a volume counts as full: about one fetch response. On a small volume it is a 32nd of its size.
 const FULL: i64 = 10 << 20;
 /// The free space at which a broker resumes writing to a volume that was full, unless 5% is less.
 const RESUMED: i64 = 128 << 20;
@@ -120,7 +120,7 @@ fn check_broker(report: &mut Report, seen: &Observations, broker: i32, directori
             );
             let brief = format!("a disk of broker {broker} has failed");
             add(Cause::LogDirOffline, brief, text);
-        } else if free < FULL || (is_low && free < RESUMED && !withdrawn.is_empty()) {
+        } else if has_no_space(directory) || (is_low && free < RESUMED && !withdrawn.is_empty()) {
             is_explained = true;
             let text = format!(
                 "Broker {broker} has no space left in {path}, and cannot append there. {remedy}"
@@ -183,6 +183,10 @@ pub(super) fn is_full(seen: &Observations, broker: i32) -> bool {
         .directories(broker)
         .iter()
         .filter(|it| it.error.is_none());
-    let most = online.map(|it| it.usable_bytes.unwrap_or(i64::MAX)).max();
-    most.is_some_and(|free| free < FULL)
+    online.map(has_no_space).min() == Some(true)
+}
+
+fn has_no_space(directory: &LogDir) -> bool {
+    let limit = directory.total_bytes.map_or(FULL, |it| FULL.min(it / 32));
+    directory.usable_bytes.is_some_and(|free| free < limit)
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use ottla_types::system_topics::is_kafka_internal;
+
 use super::{BrokerStates, Report, disks::is_full, followers};
 use crate::admin::{
     health::{
@@ -263,7 +265,8 @@ fn check_writes(report: &mut Report, seen: &Observations, lacking: &[&Partition]
     let stuck = others.into_iter().filter(|it| is_stuck(it)).collect();
     let why = "whose ISR cannot shrink without the quorum";
     add(Cause::WritesFail, stuck, why);
-    let all = seen.partitions().iter();
+    // The coordinators may use the reserve of a volume.
+    let all = (seen.partitions().iter()).filter(|it| !is_kafka_internal(&it.id.topic));
     let full =
         all.filter(|it| seen.is_running(it.metadata.leader) && is_full(seen, it.metadata.leader));
     add(

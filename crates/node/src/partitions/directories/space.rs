@@ -1,0 +1,89 @@
+//! Finds the volumes of the log directories, and answers questions about their space.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use ottla_storage::{
+    directory::{LogDirectory, kept::KeptReplicas},
+    fs::{Account, Balance, ReserveFile},
+};
+use ottla_types::text::Quoted;
+
+use super::{Directories, Directory};
+use crate::{
+    health::{Problem, Severity},
+    partitions::partition::{DirectorySpace, SetAsideFiles, VolumeSpace},
+};
+
+/// The space of each directory. Directories share an account if they have the same device and size; project quotas give
+/// those of one device their own free space.
+pub(super) fn spaces(kept: &Arc<KeptReplicas>, handles: &[LogDirectory]) -> Vec<DirectorySpace> {
+    let fs = kept.file_system();
+    let mut volumes = BTreeMap::<_, Vec<_>>::new();
+    for (root, handle) in handles.iter().enumerate() {
+        // The first measurement logs an error.
+        let volume = fs.volume(handle.path()).ok().flatten();
+        let key = volume.and_then(|it| Some((it.device?, it.total.bytes)));
+        let member = (root, handle.path(), Arc::<SetAsideFiles>::default());
+        volumes.entry(key.ok_or(root)).or_default().push(member);
+    }
+    let mut spaces = BTreeMap::new();
+    for members in volumes.values() {
+        let Some((_, first, _)) = members.first() else {
+            continue;
+        };
+        let copies = members.iter().map(|it| (it.0, Arc::clone(&it.2)));
+        let volume = Arc::new(VolumeSpace::new(kept, first.into(), copies));
+        for (root, path, files) in members {
+            let space = DirectorySpace::new(path.into(), Arc::clone(&volume), Arc::clone(files));
+            spaces.insert(*root, space);
+        }
+    }
+    spaces.into_values().collect()
+}
+
+impl Directory {
+    /// The account of its volume at the last measurement, which is a few seconds old. Does not access the disk.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn account(&self) -> Option<Account> {
+        self.space.volume().latest()
+    }
+
+    /// 0 if a tenth of the volume is usable, and more with each halving below that. The steps are coarse, so that
+    /// similar directories take new partitions in turn.
+    pub(super) fn tightness(&self) -> u32 {
+        let of = |it: Balance| {
+            let ratio = it.total / 10 / it.usable().max(1);
+            ratio.checked_ilog2().map_or(0, |steps| steps + 1)
+        };
+        self.account()
+            .map_or(0, |it| of(it.bytes).max(it.inodes.map_or(0, of)))
+    }
+}
+
+impl Directories {
+    /// Removes the safety copies beyond their budget from the volume of a directory. Waits for the disk.
+    pub(crate) fn keep_budget(&self, directory: &Directory) {
+        directory.space.volume().keep_budget();
+    }
+
+    /// The reserve file of a directory whose volume can be measured.
+    pub(crate) fn reserve_file(&self, directory: &Directory) -> Option<ReserveFile> {
+        (directory.account()).map(|_| ReserveFile::new(&self.fs, directory.path()))
+    }
+
+    /// The volumes that are short of inodes, which DescribeLogDirs cannot express.
+    pub(crate) fn inode_problems(&self) -> impl Iterator<Item = Problem> {
+        self.online().filter_map(|directory| {
+            let inodes = directory.account()?.scarce_inodes()?;
+            let text = format!(
+                "The volume of {} has {} of {} inodes left, and refuses producers when none is. Remove files from it, \
+                 delete topics, or raise segment.bytes and segment.ms.",
+                Quoted(&directory.path().to_string_lossy()),
+                inodes.usable(),
+                inodes.total
+            );
+            Some(Problem::new(Severity::Degraded, "a disk is running out of inodes", text))
+        })
+    }
+}

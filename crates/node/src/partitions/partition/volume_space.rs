@@ -1,0 +1,261 @@
+//! [`VolumeSpace`]: the account of one volume, which all its log directories share.
+//!
+//! V1  a write is admitted only if it leaves the part of the reserve that its [`Claim`] may not use
+//! V2  safety copies are removed before a write is refused
+//! V3  a volume that cannot be measured admits every write, and the file system refuses those that do not fit
+
+use std::{
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicI64, Ordering},
+    },
+    time::Duration,
+};
+
+use ottla_storage::{
+    directory::kept::KeptReplicas,
+    fs::{Account, Balance, Counting, FileSystem, Footprint, Volume},
+};
+use ottla_types::{Mono, Saturate};
+use parking_lot::Mutex;
+use tracing::warn;
+
+use super::SetAsideFiles;
+
+/// The credit that each write costs beyond its bytes, since it may begin a block, or a segment with four files.
+const WRITE_BYTES: u64 = 4096;
+const BYTES_PER_INODE: u64 = WRITE_BYTES / 4;
+/// The credit of a volume that cannot be measured.
+const UNMEASURED_CREDIT: u64 = 64 << 20;
+/// The time within which Linux writes dirty pages back.
+const WRITEBACK: Duration = Duration::from_secs(60);
+
+/// The purpose of a write. Each may use more of the reserve than the one before. Writes without a claim, such as those of the
+/// metadata log, the journal, checkpoints and retention, may use all of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Claim {
+    /// New records, and moves between directories.
+    Producer,
+    /// Records that a leader has accepted, and the files of new replicas.
+    Replica,
+    /// Transaction markers, and everything in the brokers' own topics.
+    Coordinator,
+    /// The output of compaction.
+    Cleaner,
+}
+
+impl Claim {
+    /// Whether a write of `bytes` leaves enough of the reserve, without the removal of any safety copy.
+    pub(crate) fn fits(self, account: &Account, bytes: u64) -> bool {
+        let leaves = |it: Balance, amount| {
+            let floor = match self {
+                Self::Producer => it.reserved,
+                Self::Replica => it.reserved / 2,
+                Self::Coordinator => it.reserved / 4,
+                Self::Cleaner => it.reserved / 8,
+            };
+            it.free.saturating_sub(amount) > floor
+        };
+        leaves(account.bytes, bytes) && account.inodes.is_none_or(|it| leaves(it, 0))
+    }
+}
+
+/// The space of a volume with log directories.
+#[derive(Debug)]
+pub(crate) struct VolumeSpace {
+    fs: Arc<dyn FileSystem>,
+    /// A directory on the volume.
+    path: PathBuf,
+    kept: Arc<KeptReplicas>,
+    /// The indexes of the log directories, and their set-aside files.
+    roots: Vec<usize>,
+    set_aside: Vec<Arc<SetAsideFiles>>,
+    /// The bytes that may be written before the next measurement.
+    credit: AtomicI64,
+    /// This lock is never held during I/O.
+    state: Mutex<State>,
+    /// Held while safety copies are removed, or while the volume is synced.
+    settling: Mutex<()>,
+    has_failed: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    latest: Option<(Account, Counting)>,
+    /// The credit after the last measurement.
+    granted: i64,
+    /// The bytes that were claimed since `period_start`, and in the period before. [`Counting::Late`] may not show them yet.
+    unsettled: [u64; 2],
+    period_start: Mono,
+}
+
+impl VolumeSpace {
+    pub(crate) fn new(
+        kept: &Arc<KeptReplicas>,
+        path: PathBuf,
+        directories: impl Iterator<Item = (usize, Arc<SetAsideFiles>)>,
+    ) -> Self {
+        let (roots, set_aside) = directories.unzip();
+        Self {
+            fs: kept.file_system(),
+            path,
+            kept: Arc::clone(kept),
+            roots,
+            set_aside,
+            credit: AtomicI64::new(0),
+            state: Mutex::default(),
+            settling: Mutex::default(),
+            has_failed: AtomicBool::new(false),
+        }
+    }
+
+    /// The account at the last measurement. No disk access.
+    pub(crate) fn latest(&self) -> Option<Account> {
+        self.state.lock().latest.map(|(account, _)| account)
+    }
+
+    pub(crate) fn counts(&self, counting: Counting) -> bool {
+        self.state.lock().latest.is_some_and(|it| it.1 == counting)
+    }
+
+    /// The current account; `None` if the volume cannot be measured. Waits for the disk.
+    pub(crate) fn measure(&self) -> Option<Account> {
+        let latest = self.volume().map(|volume| {
+            let kept = self.roots.iter().map(|it| self.kept.footprint(*it));
+            let copies = kept.chain(self.set_aside.iter().map(|it| it.footprint()));
+            (volume.account(copies.sum()), volume.counting)
+        });
+        let mut state = self.state.lock();
+        state.latest = latest;
+        let claimed: u64 = (state.granted - self.credit.swap(0, Ordering::Relaxed)).saturate();
+        if matches!(latest, Some((_, Counting::Late))) {
+            state.unsettled[0] = state.unsettled[0].saturating_add(claimed);
+        }
+        let unsettled = state.unsettled.iter().sum();
+        state.granted = latest
+            .map_or(UNMEASURED_CREDIT, |(it, _)| credit(&it, unsettled))
+            .saturate();
+        self.credit.fetch_add(state.granted, Ordering::Relaxed);
+        latest.map(|(account, _)| account)
+    }
+
+    fn volume(&self) -> Option<Volume> {
+        let volume = self.fs.volume(&self.path);
+        let had_failed = self.has_failed.swap(volume.is_err(), Ordering::Relaxed);
+        if let (Err(error), false) = (&volume, had_failed) {
+            let path = self.path.display();
+            warn!("The free space of log directory {path} is unknown: {error}");
+        }
+        // Some network and FUSE file systems report no size.
+        volume.ok()?.filter(|it| it.total.bytes > 0)
+    }
+
+    /// Admits a write of `bytes`, or returns its claim (V1). May wait for the disk.
+    #[inline]
+    pub(crate) fn admit(&self, bytes: u64, claim: impl FnOnce() -> Claim) -> Result<(), Claim> {
+        let cost: i64 = bytes.saturating_add(WRITE_BYTES).saturate();
+        if self.credit.fetch_sub(cost, Ordering::Relaxed) < cost {
+            self.credit.fetch_add(cost, Ordering::Relaxed);
+            let claim = claim();
+            if !self.has_room(claim, bytes) {
+                return Err(claim);
+            }
+            self.credit.fetch_sub(cost, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    #[cold]
+    fn has_room(&self, claim: Claim, bytes: u64) -> bool {
+        let fits = |it: &Account| claim.fits(it, bytes.saturating_add(self.unsettled()));
+        let Some(account) = self.measure() else {
+            return true;
+        };
+        if fits(&account) {
+            // Fast producers must not bring a volume with safety copies to Kubernetes' limits between two reviews.
+            if account.bytes.free < account.bytes.total / 6
+                && !account.over_budget().is_zero()
+                && let Some(_settling) = self.settling.try_lock()
+            {
+                self.release(account.over_budget());
+            }
+            return true;
+        }
+        let _settling = self.settling.lock();
+        let mut has_synced = false;
+        while let Some(account) = self.measure().filter(|it| !fits(it)) {
+            if claim.fits(&account, bytes) {
+                if std::mem::replace(&mut has_synced, true) {
+                    break;
+                }
+                self.settle();
+            } else if self.release(account.over_budget() + Footprint::new(bytes.max(1), 0)) {
+                self.settle();
+            } else {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn unsettled(&self) -> u64 {
+        self.state.lock().unsettled.iter().sum()
+    }
+
+    /// Makes a volume that counts late show all writes and removals.
+    fn settle(&self) {
+        if !self.counts(Counting::Late) {
+            return;
+        }
+        let mut settled = self.unsettled();
+        if let Err(error) = self.fs.sync_volumes(&[&self.path]) {
+            warn!("Cannot sync the volume of {}: {error}", self.path.display());
+        }
+        for bytes in self.state.lock().unsettled.iter_mut().rev() {
+            let part = settled.min(*bytes);
+            (*bytes, settled) = (*bytes - part, settled - part);
+        }
+    }
+
+    /// Forgets the writes that the system has had time to write back.
+    pub(crate) fn advance(&self, now: Mono) {
+        let mut state = self.state.lock();
+        if now.since(state.period_start) >= WRITEBACK {
+            (state.unsettled, state.period_start) = ([0, state.unsettled[0]], now);
+        }
+    }
+
+    /// Removes the safety copies that exceed their budget. Waits for the disk.
+    pub(crate) fn keep_budget(&self) {
+        let _settling = self.settling.lock();
+        if let Some(excess) = self.measure().map(|it| it.over_budget())
+            && self.release(excess)
+        {
+            self.settle();
+            self.measure();
+        }
+    }
+
+    /// Removes safety copies that take `amount`. Set-aside records go first: they are mostly copies of live ones.
+    fn release(&self, mut amount: Footprint) -> bool {
+        let mut has_freed = false;
+        for files in &self.set_aside {
+            let before = files.footprint();
+            has_freed |= !amount.is_zero() && files.release(&*self.fs, amount);
+            amount = amount - (before - files.footprint());
+        }
+        !amount.is_zero() && self.kept.release(&self.roots, amount) || has_freed
+    }
+}
+
+/// The bytes that any writer may take without another measurement. They are a small part of the reserve, since other
+/// processes may fill the volume meanwhile.
+fn credit(account: &Account, unsettled: u64) -> u64 {
+    let spare = |it: Balance| it.free.saturating_sub(it.reserved);
+    let by_inodes = account
+        .inodes
+        .map_or(u64::MAX, |it| spare(it).saturating_mul(BYTES_PER_INODE));
+    let by_bytes = spare(account.bytes).saturating_sub(unsettled) / 2;
+    by_bytes.min(by_inodes).min(account.bytes.reserved / 8)
+}
