@@ -55,6 +55,7 @@ mod registrations;
 mod ring;
 mod scan;
 mod set_aside;
+mod wipe;
 mod write_back;
 mod write_behind;
 
@@ -117,6 +118,7 @@ pub struct Journal {
     /// Logs with bytes in the journal that may not be synced in their own files.
     members: Mutex<Vec<Arc<Member>>>,
     write_behind: WriteBehind,
+    removals: wipe::Removals,
 }
 
 /// There is no journal, and [`Journal::make`] may create one.
@@ -148,6 +150,7 @@ impl Journal {
             failures: AtomicU64::new(0),
             members: Mutex::default(),
             write_behind: WriteBehind::default(),
+            removals: wipe::Removals::default(),
         }
     }
 
@@ -506,6 +509,7 @@ impl LogJournal for Journal {
         }
         // A commit under way may hold bytes of these segments.
         let mut writer = self.writer.lock();
+        self.removals.note(self.end());
         let start = self.start.load(Ordering::Acquire);
         let Some(ring) = writer
             .as_mut()

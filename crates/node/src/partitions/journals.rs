@@ -134,9 +134,37 @@ impl HostedPartitions {
                 .map_err(StorageError::from)?);
         }
         write_behind(log_dir);
-        if !journal.is_half_full() {
-            return Ok(());
+        let wipe = journal.take_due_wipe();
+        if journal.is_half_full() || wipe.is_some_and(|it| !journal.has_released(it)) {
+            self.empty_journal(now, log_dir, &pause, out)?;
         }
+        if let Some(position) = wipe {
+            let pause = |percent| {
+                pause(percent);
+                write_behind(log_dir);
+            };
+            journal.wipe(position, pause).map_err(StorageError::from)?;
+        }
+        Ok(())
+    }
+
+    /// Orders that a journal's copies of removed records are overwritten, if that is due.
+    pub(super) fn review_journal(&self, directory: Uuid, out: &mut Vec<Output>) {
+        let log_dir = self.directories.by_id(directory);
+        if log_dir.is_some_and(|it| it.is_online() && it.journal().review_removals()) {
+            out.push(Output::KeepJournal(directory));
+        }
+    }
+
+    /// Syncs the logs that have records in a journal, and frees its space.
+    fn empty_journal(
+        &self,
+        now: Now,
+        log_dir: &Directory,
+        pause: impl Fn(u32),
+        out: &mut Vec<Output>,
+    ) -> Result<(), DirectoryError> {
+        let (directory, journal) = (log_dir.id(), log_dir.journal());
         if journal.is_outgrown(self.partitions_in(directory).len()) {
             journal.give_up();
         }

@@ -2,9 +2,9 @@
 //!
 //! Positions keep growing when the ring wraps, so that each commit has a unique one.
 
-use std::{io, sync::Arc};
+use std::{io, ops::Range, sync::Arc};
 
-use ottla_types::Uuid;
+use ottla_types::{Saturate, Uuid};
 
 use super::form::{BLOCK, COMMITS_AT, Header};
 use crate::fs::File;
@@ -16,6 +16,10 @@ pub(super) struct Ring {
     header: Header,
     /// The position after the last commit.
     end: u64,
+    /// The position before which all commits are overwritten, except in `skipped`.
+    wiped: u64,
+    /// The unused positions at the end of the last lap. The file still has bytes of earlier laps there.
+    skipped: Range<u64>,
     /// Memory for the next commit.
     pub(super) buffer: Vec<u8>,
 }
@@ -24,6 +28,8 @@ impl Ring {
     pub(super) const fn new(file: Arc<dyn File>, header: Header) -> Self {
         Self {
             end: header.start,
+            wiped: header.start,
+            skipped: 0..0,
             file,
             header,
             buffer: Vec::new(),
@@ -58,9 +64,38 @@ impl Ring {
             self.header.start,
             self.end
         );
+        if position > self.end {
+            self.skipped = self.end..position;
+        }
         self.end = end;
         let at = COMMITS_AT + position % self.header.capacity;
         self.file.write_durably(bytes, at)
+    }
+
+    /// Overwrites a part of the released commits before `position` with zeros. Returns `false` if none was left.
+    pub(super) fn wipe_step(&mut self, position: u64) -> io::Result<bool> {
+        let capacity = self.header.capacity;
+        // The space of earlier positions has been used again.
+        let oldest = self.end.saturating_sub(capacity);
+        let (next, end) = if self.skipped.start.max(oldest) < self.skipped.end {
+            (&mut self.skipped.start, self.skipped.end)
+        } else {
+            (&mut self.wiped, position.min(self.header.start))
+        };
+        let from = oldest.max(*next);
+        let len = end
+            .saturating_sub(from)
+            .min(WIPE_BYTES)
+            .min(capacity - from % capacity);
+        if len > 0 {
+            let (start, zeros) = aligned(vec![0; len.saturate()]);
+            self.file.write_durably(
+                zeros.get(start..).unwrap_or_default(),
+                COMMITS_AT + from % capacity,
+            )?;
+            *next = from + len;
+        }
+        Ok(len > 0)
     }
 
     /// Durably releases everything before `start`.
@@ -122,6 +157,9 @@ pub(super) fn align(buffer: &mut Vec<u8>) -> usize {
     buffer.resize(start, 0);
     start
 }
+
+/// The most bytes of one write of zeros, for which a commit may have to wait.
+const WIPE_BYTES: u64 = 64 * BLOCK as u64;
 
 /// Room for a few commits.
 const CAPACITY_MIN: u64 = 64 * BLOCK as u64;

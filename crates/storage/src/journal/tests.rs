@@ -10,6 +10,7 @@ use crate::{
 };
 
 mod unreadable;
+mod wipe;
 mod write_behind;
 
 const TOPIC: TopicId = Uuid([1; 16]);
