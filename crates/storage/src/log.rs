@@ -47,6 +47,7 @@ mod index;
 mod lookup;
 mod open;
 mod own_directory;
+mod preallocation;
 mod producers;
 mod published;
 mod read;
@@ -123,6 +124,7 @@ pub struct Log {
     flushed_at: AtomicU64,
     syncs: Syncs,
     pending: PendingWork,
+    aside: damage::set_aside::SetAsideState,
     is_replicated: AtomicBool,
     /// Whether a broker repairs what a check finds, so that compaction can wait for that.
     is_repaired: AtomicBool,

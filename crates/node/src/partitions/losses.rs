@@ -8,6 +8,7 @@
 
 mod elections;
 mod returned;
+mod set_aside;
 
 use std::{
     cmp::Reverse,
@@ -258,6 +259,7 @@ impl HostedPartitions {
             let new = Loss::new(loss.id, offsets, loss.epoch, &loss.cause, loss.time);
             error!("{} has lost {new}. Run 'ottla health'.", partition.name());
             state.add(now, new);
+            partition.unlist_spare_files();
         }
         state.advance(now, out);
     }
@@ -295,7 +297,16 @@ impl HostedPartitions {
             && self.context.config().identity.roles.broker
         {
             let mut state = self.losses.0.lock();
+            let former = std::mem::take(&mut state.stored);
             state.follow(image);
+            let changed = state
+                .stored
+                .iter()
+                .filter(|(id, losses)| former.get(id) != Some(losses));
+            for partition in changed.filter_map(|(id, _)| self.in_service(*id)) {
+                partition.unlist_spare_files();
+                Self::expire_set_aside_soon(&partition, out);
+            }
             state.advance(now, out);
             drop(state);
             self.retry_repairs(out);

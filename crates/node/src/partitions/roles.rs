@@ -67,11 +67,13 @@ impl HostedPartitions {
             }
             kind = SetAside::Committed;
         }
-        let truncated = partition.truncate(now, (cut, kind), note, out);
+        let is_kept = kind == SetAside::Committed || !self.is_handed_over(partition, cut);
+        let truncated = partition.truncate(now, (cut, is_kept.then_some(kind)), note, out);
         self.process_disk_failures(out);
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());
         self.scrub_soon(partition);
+        Self::expire_set_aside_soon(partition, out);
         // Without a loss, the log gets its committed records back.
         let lost_from = if kind == SetAside::Committed {
             new_end

@@ -10,7 +10,7 @@ use ottla_types::RequestToken;
 use crate::{OK, capture, waiting_consumers::reports};
 
 /// Sends a record to broker 1 on a new connection.
-fn write(cluster: &Cluster, client_id: &str, acks: i16) {
+pub(crate) fn write(cluster: &Cluster, client_id: &str, acks: i16) {
     let node = cluster.node(1);
     let header = RequestHeader {
         client_id: Some(client_id.into()),

@@ -4,6 +4,9 @@
 //! line `version 1`, followed by one entry per line. Malformed and incomplete lines are skipped, since entries are
 //! also appended without a sync.
 
+#[doc(hidden)]
+pub mod handover;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, IoSlice},

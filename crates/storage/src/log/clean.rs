@@ -48,6 +48,7 @@ mod transactions;
 pub use dirtiness::{Dirtiness, next_to_clean};
 pub use offset_map::{OffsetMap, OffsetMapFull};
 use rewrite::Rewrite;
+pub(super) use rewrite::with_records;
 use transactions::Transactions;
 
 /// Called with the number of bytes after every chunk that was read or written. It may sleep to
@@ -191,6 +192,7 @@ impl Log {
             if cleaned.end <= dirty.first_dirty {
                 return Ok(());
             }
+            self.compact_set_aside(tools)?;
             Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
         });
         tools.map.release();

@@ -19,7 +19,7 @@ mod indexes;
 mod lost_markers;
 mod missing;
 mod patch;
-mod set_aside;
+pub(super) mod set_aside;
 mod tolerant;
 mod versions;
 pub(super) mod walk;

@@ -14,6 +14,7 @@ use super::{
     Flushing, Log, LogConfig, PendingWork, ReplicaState, StorageError, Writer,
     append::scan_failed,
     config::Settings,
+    damage::set_aside::SetAsideState,
     durability::{flush_turns::FlushTurns, sync::Syncs},
     epochs::{self, Epochs, SavedEpochs},
     producers::{ProducerTable, Producers},
@@ -472,6 +473,9 @@ impl Opening {
             syncs: Syncs::new(
                 self.names_dirty || !self.start.clean,
                 self.is_new_dir || !self.start.clean,
+            ),
+            aside: SetAsideState::new(
+                self.listing.has_set_aside || self.recovered.quarantined_files > 0,
             ),
             pending: PendingWork {
                 snapshots: Mutex::new(self.new_snapshots),

@@ -12,6 +12,7 @@ use parking_lot::MutexGuard;
 use super::{
     Flushing, Log, SetAside, StorageError, View, Writer,
     append::scan_failed,
+    damage::set_aside::Keep,
     epochs::Epochs,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     producers::{Producers, snapshot},
@@ -39,13 +40,22 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn truncate_to(&self, now: Now, offset: Offset) -> Result<Offset, StorageError> {
-        self.truncate(now, offset, None)
+        self.truncate(now, offset, None, false)
     }
 
-    /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log.
+    /// Like [`Self::truncate_keeping`], for records that need no copy.
     ///
     /// # Errors
-    /// [`StorageError`], also if there is no space for committed records.
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn truncate_discarding(&self, now: Now, offset: Offset) -> Result<Offset, StorageError> {
+        self.truncate(now, offset, None, true)
+    }
+
+    /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log, as far as the disk has space.
+    ///
+    /// # Errors
+    /// [`StorageError`].
     #[doc(hidden)]
     pub fn truncate_keeping(
         &self,
@@ -55,16 +65,25 @@ impl Log {
     ) -> Result<Offset, StorageError> {
         let has_records = self.local_start_offset() < self.log_end_offset();
         if kind == SetAside::Committed {
-            self.flush()?;
+            match self.flush() {
+                Err(StorageError::Io(fault)) if fault.is_no_space() => {
+                    tracing::warn!(
+                        "The disk is full, so truncated records are set aside without a sync: {fault}"
+                    );
+                }
+                flushed => drop(flushed?),
+            }
         }
-        self.truncate(now, offset, has_records.then_some(kind))
+        self.truncate(now, offset, has_records.then_some(kind), has_records)
     }
 
+    /// With `awaits_repair`, damage in the batches that have to be replayed is an error that changes nothing.
     fn truncate(
         &self,
         now: Now,
         offset: Offset,
-        keep: Option<SetAside>,
+        kind: Option<SetAside>,
+        awaits_repair: bool,
     ) -> Result<Offset, StorageError> {
         let mut flushing = self.flushing.lock();
         let mut writer = self.lock_writer()?;
@@ -73,6 +92,7 @@ impl Log {
             return Ok(view.end);
         }
         if offset.0 < self.published.first_base.load(Ordering::Acquire) {
+            let keep = kind.map(|kind| self.keep_as(kind, offset));
             let offset = offset.min(self.log_start_offset());
             self.restart(&mut flushing, &mut writer, now, offset, keep)?;
             return Ok(offset);
@@ -82,7 +102,7 @@ impl Log {
         // now.
         self.write_epochs(&mut flushing)?;
         let cut = Truncation::of(&view, offset)?;
-        if let Some(kind) = keep {
+        if awaits_repair {
             cut.check_replayed(
                 flushing
                     .snapshots
@@ -90,8 +110,11 @@ impl Log {
                     .filter(|it| *it <= cut.kept.end.0)
                     .last(),
             )?;
-            self.set_tail_aside(&cut.segment, cut.kept.position, kind)?;
         }
+        let keep = kind.map(|kind| self.keep_as(kind, cut.kept.end));
+        let postponed = keep.map_or(Ok(None), |keep| {
+            self.set_tail_aside(&cut.segment, cut.kept.position, keep)
+        })?;
         self.leave_journal()?;
         self.lower_own_recovery_point(cut.kept.end)?;
         if !cut.gone.is_empty() {
@@ -104,6 +127,9 @@ impl Log {
                 .and_then(|()| self.reload_producers(&flushing, now, &writer, &cut))
                 .and_then(|()| self.write_own_checkpoints()),
         )?;
+        if let Some(tail) = &postponed {
+            self.write_postponed(tail);
+        }
         Ok(cut.kept.end)
     }
 
@@ -181,7 +207,7 @@ impl Log {
         &self,
         flushing: &mut Flushing,
         cut: &Truncation,
-        keep: Option<SetAside>,
+        keep: Option<Keep>,
     ) -> Result<(), StorageError> {
         let segment = &cut.segment;
         self.remove_now(&cut.gone, keep)?;
@@ -216,7 +242,7 @@ impl Log {
 
     /// Removes segments, the last one first and batches before their indexes, so that a power cut
     /// meanwhile leaves neither a gap nor batches without their indexes.
-    fn remove_now(&self, segments: &[Arc<Segment>], keep: Option<SetAside>) -> Result<(), Fault> {
+    fn remove_now(&self, segments: &[Arc<Segment>], keep: Option<Keep>) -> Result<(), Fault> {
         for segment in segments.iter().rev() {
             self.remove_batches(segment, keep)?;
             self.sync_names()?;
@@ -292,7 +318,7 @@ impl Log {
         writer: &mut Writer,
         now: Now,
         offset: Offset,
-        keep: Option<SetAside>,
+        keep: Option<Keep>,
     ) -> Result<(), StorageError> {
         self.leave_journal()?;
         let segment = Segment::empty(&self.fs, &self.dir, offset.0, now.wall.0);
@@ -340,7 +366,7 @@ impl Log {
         &self,
         flushing: &mut Flushing,
         old: &[Arc<Segment>],
-        keep: Option<SetAside>,
+        keep: Option<Keep>,
     ) -> Result<(), Fault> {
         self.remove_now(old, keep)?;
         self.drop_snapshots_after(flushing, Offset::NONE)?;
@@ -351,7 +377,7 @@ impl Log {
     fn replace_files(
         &self,
         flushing: &mut Flushing,
-        (old, keep): (&[Arc<Segment>], Option<SetAside>),
+        (old, keep): (&[Arc<Segment>], Option<Keep>),
         new: &Segment,
         first_len: u64,
     ) -> Result<(), StorageError> {

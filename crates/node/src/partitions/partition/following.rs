@@ -8,7 +8,7 @@ use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
 use ottla_storage::{AppendError, RestartError, SetAside, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
 
-use super::{Partition, role::last_epoch};
+use super::{Claim, Partition, role::last_epoch, tail::Tail};
 use crate::partitions::output::Output;
 
 /// One partition of a leader's fetch response.
@@ -143,10 +143,18 @@ impl Partition {
         if self.is_led() || self.leader_epoch() != epoch {
             return Ok(());
         }
-        let appended = (!fetched.records.is_empty()).then_some(fetched.records.len());
-        if appended.is_some() {
+        let bytes = fetched.records.len();
+        let written = (bytes > 0).then(|| {
+            self.claim_space(Claim::Replica, bytes.saturate())?;
             let outcome = log.append_as_follower(now, fetched.records, epoch);
-            outcome.map_err(|error| self.copy_error(error, fetched))?;
+            outcome.map_err(|error| self.copy_error(error, fetched))
+        });
+        let (appended, refusal) = match written.transpose() {
+            // The leader's high watermark and log start still apply, and let retention free space.
+            Err(error @ CopyError::Append(AppendError::NoSpace(_))) => (None, Some(error)),
+            written => (written?.map(|_| bytes), None),
+        };
+        if appended.is_some() {
             self.counters()
                 .replication_bytes_in
                 .add(fetched.records.len().saturate());
@@ -158,6 +166,12 @@ impl Partition {
         if let Some(bytes) = appended {
             let bytes = bytes.saturate();
             progress.uncommitted.add(log.log_end_offset(), bytes);
+            let source = progress
+                .role
+                .follower()
+                .filter(|it| it.leader_epoch() == epoch);
+            let tail = source.map_or(Tail::Unknown, |it| Tail::Fetched(epoch, it.leader()));
+            progress.tail = tail;
         }
         if let Some(follower) = progress.role.follower() {
             if appended.is_some() {
@@ -171,7 +185,7 @@ impl Partition {
         deleted
             .transpose()
             .inspect_err(|error| self.note_storage_error(error))?;
-        Ok(())
+        refusal.map_or(Ok(()), Err)
     }
 
     fn copy_error(&self, error: AppendError, fetched: &Fetched<'_>) -> CopyError {
@@ -252,7 +266,7 @@ impl Partition {
     pub(crate) fn truncate(
         self: &Arc<Self>,
         now: Now,
-        (truncation, kind): (Truncation, SetAside),
+        (truncation, kind): (Truncation, Option<SetAside>),
         record_end: impl FnOnce(Offset) -> Result<(), CopyError>,
         out: &mut Vec<Output>,
     ) -> Result<(), CopyError> {
@@ -264,9 +278,10 @@ impl Partition {
             Ok(())
         } else {
             let truncated = match truncation {
-                Truncation::To(end) | Truncation::ToLeader { end, .. } => {
-                    log.truncate_keeping(now, end, kind)
-                }
+                Truncation::To(end) | Truncation::ToLeader { end, .. } => match kind {
+                    Some(kind) => log.truncate_keeping(now, end, kind),
+                    None => log.truncate_discarding(now, end),
+                },
                 Truncation::FullyAndStartAt(start) => {
                     log.truncate_fully_and_start_at(now, start).map(|()| start)
                 }

@@ -18,7 +18,7 @@ use ottla_types::{
 };
 
 use super::{
-    CommitWait, Partition,
+    Claim, CommitWait, Partition,
     produce_refusal::ProduceRefusal,
     progress::AppendTerms,
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
@@ -326,7 +326,7 @@ impl Partition {
     }
 
     /// Appends batches with `write`, and reports them to the leader state machine. Refuses all if the topic does not
-    /// admit `writer` (W1), or if the leader epoch is not the `expected` one.
+    /// admit `writer` (W1), if the volume has no room for them, or if the leader epoch is not the `expected` one.
     pub(super) fn append_in(
         self: &Arc<Self>,
         now: Now,
@@ -354,7 +354,18 @@ impl Partition {
         };
         let was_good = self.log().fault().is_none();
         self.watch_commit(now.mono);
-        let written = match self.admit(writer) {
+        let admitted = self.admit(writer).and_then(|()| {
+            let claim = match writer {
+                Writer::Marker(_) | Writer::UndeleteMarker(_) | Writer::Broker => {
+                    Claim::Coordinator
+                }
+                _ => Claim::Producer,
+            };
+            let bytes: i64 = appends.clone().map(|it| it.bytes).sum();
+            self.claim_space(claim, bytes.saturate())
+                .map_err(|error| ProduceRefusal::by_log(error.code(), log.log_start_offset()))
+        });
+        let written = match admitted {
             Ok(()) => write(terms),
             Err(refusal) => appends.clone().map(|_| Err(refusal.clone())).collect(),
         };
@@ -468,6 +479,9 @@ impl Partition {
         let mut wants_sync = false;
         let mut conclude = |append: AppendFacts, appended: Appended| {
             let offset = appended.last_offset.next();
+            progress
+                .tail
+                .note_written(terms.leader_epoch, append.acks, &appended);
             let waits = matches!(append.acks, Acks::All | Acks::Confirmed)
                 && progress.role.high_watermark() < offset;
             // The followers of a new leader will never fetch an append that has outlasted this leadership.

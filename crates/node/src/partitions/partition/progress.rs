@@ -8,6 +8,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset};
 use super::{
     ReadBound,
     role::{LeaderAndIsr, Role},
+    tail::Tail,
     uncommitted_bytes::UncommittedBytes,
 };
 use crate::partitions::{fetch_wait::FetchWait, output::Output};
@@ -30,6 +31,7 @@ pub(super) struct Progress {
     pub(super) uncommitted: UncommittedBytes,
     /// The client ids of recent writers with `acks=0`, each with the offset of its last batch.
     pub(super) unacknowledged: Vec<(Box<str>, Offset)>,
+    pub(super) tail: Tail,
     pub(super) condition: LogCondition,
     /// Whether the log dates from a time when the other replicas did not keep their tombstones for it.
     pub(super) may_lack_deletions: bool,
@@ -67,6 +69,7 @@ impl Progress {
             stable_end: Offset::NONE,
             uncommitted: UncommittedBytes::default(),
             unacknowledged: Vec::new(),
+            tail: Tail::Unknown,
             condition: LogCondition::Intact,
             may_lack_deletions: false,
             lost: Box::default(),

@@ -317,6 +317,24 @@ fn append(
     Ok(())
 }
 
+/// The bytes of `batch` with only these of its records; none if no record is left.
+pub(in crate::log) fn with_records(
+    batch: &AnyBatch<'_>,
+    records: &[RecordView<'_>],
+) -> Result<Vec<u8>, BatchError> {
+    match batch {
+        _ if records.is_empty() => Ok(Vec::new()),
+        AnyBatch::Legacy(legacy) => rebuild_legacy(legacy.header(), records),
+        AnyBatch::V2(batch) => {
+            let mut builder = builder_of(batch)?.compression(batch.compression()?);
+            for record in records {
+                builder.append_view(record);
+            }
+            build(builder, batch)
+        }
+    }
+}
+
 /// The builder of a batch that replaces `batch`, without records yet.
 fn builder_of(batch: &BatchView<'_>) -> Result<BatchBuilder, BatchError> {
     let mut builder = BatchBuilder::new()

@@ -255,6 +255,7 @@ impl Log {
                 .fs
                 .rename(&file_names::suffixed(&path, Suffix::Deleted), &kept);
             renamed.map_err(|error| Fault::new("keep", &path, error))?;
+            self.aside.note_file();
             self.sync_dir(&self.dir)?;
         }
         Ok(is_whole)

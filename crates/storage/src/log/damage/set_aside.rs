@@ -1,30 +1,37 @@
 //! The records that a follower truncates, kept in files beside its segments.
 //!
-//! The files are named like quarantined ones, with another suffix. A follower learns of commits late, so it also keeps
-//! records that it does not know to be committed, but only for a limited time.
+//! A follower learns of commits late, so it also keeps records that it does not know to be committed. `retention` and
+//! `compaction` apply the topic's rules to these files, and to quarantined ones.
 
-use std::cmp::Reverse;
+mod compaction;
+mod name;
+mod retention;
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use ottla_types::{Now, Offset, Saturate};
+use parking_lot::Mutex;
 
-use super::tolerant::TolerantFile;
+pub(in crate::log) use self::name::{CutPoint, FileName};
+use super::{tolerant::TolerantFile, walk::Walk};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::remove_leftover,
+    fs::{Access, DirEntry, File as _, remove_leftover, write_whole},
     log::{Log, Segment, StorageError, recovery::quarantine},
 };
 
-/// The limits of the files with [`SetAside::Diverged`] records, for each log.
-const DIVERGED_FILES: usize = 4;
-const DIVERGED_MS: i64 = 7 * 24 * 60 * 60 * 1000;
-/// The age below which no such file is removed, so that all files of the last truncation stay.
-const RECENT_MS: i64 = 60 * 1000;
+/// The most bytes that wait in memory until a truncation has freed the space for them.
+const MAX_POSTPONED_BYTES: u64 = 64 << 20;
 
 /// The kind of truncated records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SetAside {
-    /// Some were committed. They stay until the operator deletes them.
+    /// Some were committed.
     Committed,
     /// None is known to be committed.
     Diverged,
@@ -41,52 +48,157 @@ impl SetAside {
     }
 }
 
+/// The way in which a truncation keeps its records.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::log) struct Keep {
+    kind: SetAside,
+    cut: CutPoint,
+}
+
+/// A log's knowledge of its set-aside files.
+#[derive(Debug, Default)]
+pub(in crate::log) struct SetAsideState {
+    /// Whether the directory may have any. The directories of other logs are not listed.
+    has_files: AtomicBool,
+    /// The files that have been read.
+    contents: Mutex<Vec<(DirEntry, retention::Contents)>>,
+}
+
+impl SetAsideState {
+    pub(in crate::log) fn new(has_files: bool) -> Self {
+        Self {
+            has_files: has_files.into(),
+            ..Self::default()
+        }
+    }
+
+    /// To be called after a file was set aside.
+    pub(super) fn note_file(&self) {
+        self.has_files.store(true, Ordering::SeqCst);
+    }
+}
+
+/// Bytes for which the disk had no space before the truncation.
+pub(in crate::log) struct PostponedTail {
+    target: PathBuf,
+    bytes: Vec<u8>,
+}
+
+fn log_dropped(bytes: u64, target: &Path) {
+    tracing::warn!(
+        "The disk is full, so {bytes} bytes of truncated records are not kept in {}",
+        target.display()
+    );
+}
+
 impl Log {
-    /// Copies the bytes of a segment from `position` on, durably.
+    /// Whether the log may have `.diverged`, `.truncated` or `.quarantined` files. No disk access.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_set_aside(&self) -> bool {
+        self.aside.has_files.load(Ordering::SeqCst)
+    }
+
+    /// The way to keep the records from `offset` on.
+    pub(in crate::log) fn keep_as(&self, kind: SetAside, offset: Offset) -> Keep {
+        let has_predecessor = self.log_start_offset() < offset;
+        Keep {
+            kind,
+            cut: CutPoint {
+                offset,
+                has_predecessor,
+            },
+        }
+    }
+
+    fn name_for(&self, stem: &Path, keep: Keep) -> Result<PathBuf, Fault> {
+        let stem = quarantine::suffixed(stem, &format!(".{}", keep.cut));
+        quarantine::free_name(&*self.fs, &stem, keep.kind.suffix())
+    }
+
+    /// Copies the bytes of a segment from `position` on, durably. Returns them instead if the disk is full.
     pub(in crate::log) fn set_tail_aside(
         &self,
         segment: &Segment,
         position: u64,
-        kind: SetAside,
-    ) -> Result<(), Fault> {
+        keep: Keep,
+    ) -> Result<Option<PostponedTail>, Fault> {
         if position >= segment.size() {
-            return Ok(());
+            return Ok(None);
         }
-        let stem = quarantine::suffixed(&segment.path(Kind::Log), &format!(".{position}"));
-        let target = quarantine::free_name(&*self.fs, &stem, kind.suffix())?;
-        let copied = TolerantFile::new(segment.log()).and_then(|source| {
-            quarantine::copy(&*self.fs, &source, position, segment.size(), &target)
+        let path = segment.path(Kind::Log);
+        let target = self.name_for(&quarantine::suffixed(&path, &format!(".{position}")), keep)?;
+        let unreadable = |error| Fault::new("read", &path, error);
+        let source = TolerantFile::new(segment.log()).map_err(unreadable)?;
+        let copied = quarantine::copy(&*self.fs, &source, position, segment.size(), &target);
+        if self.finish_copy(&target, copied)? {
+            return Ok(None);
+        }
+        let (len, mut bytes) = (segment.size() - position, Vec::new());
+        source
+            .read_at(
+                &mut bytes,
+                len.min(MAX_POSTPONED_BYTES).saturate(),
+                position,
+            )
+            .map_err(unreadable)?;
+        if len > MAX_POSTPONED_BYTES {
+            log_dropped(len - MAX_POSTPONED_BYTES, &target);
+        }
+        Ok(Some(PostponedTail { target, bytes }))
+    }
+
+    /// Writes a tail into the space that its truncation has freed. The truncation is complete, so a failure is only logged.
+    pub(in crate::log) fn write_postponed(&self, PostponedTail { target, bytes }: &PostponedTail) {
+        let written = self.fs.open(target, Access::Create).and_then(|file| {
+            write_whole(&*file, bytes)?;
+            file.sync_data()
         });
-        let Err(error) = copied else {
-            return self.sync_dir(&self.dir);
-        };
-        remove_leftover(&*self.fs, &target);
-        let fault = Fault::new("write", &target, error);
-        if kind == SetAside::Diverged && fault.is_no_space() {
-            tracing::warn!(
-                "No space to keep the uncommitted records of a truncation in {}",
-                target.display()
-            );
-            return Ok(());
+        match self.finish_copy(target, written) {
+            Ok(true) => {}
+            Ok(false) => log_dropped(bytes.len().saturate(), target),
+            Err(fault) => {
+                tracing::warn!("Truncated records are not kept: {fault}: {}", fault.kind())
+            }
         }
-        Err(fault)
+    }
+
+    /// Syncs the name of a copy, or removes one that has failed. Returns `false` if the disk is full.
+    fn finish_copy(&self, target: &Path, written: io::Result<()>) -> Result<bool, Fault> {
+        let Err(error) = written else {
+            self.aside.note_file();
+            return self.sync_dir(&self.dir).map(|()| true);
+        };
+        remove_leftover(&*self.fs, target);
+        let fault = Fault::new("write", target, error);
+        if fault.is_no_space() {
+            Ok(false)
+        } else {
+            Err(fault)
+        }
     }
 
     /// Removes a segment's file of batches, or renames it if its records are kept.
     pub(in crate::log) fn remove_batches(
         &self,
         segment: &Segment,
-        keep: Option<SetAside>,
+        keep: Option<Keep>,
     ) -> Result<(), Fault> {
         let path = segment.path(Kind::Log);
-        let Some(kind) = keep.filter(|_| segment.size() > 0) else {
+        let Some(keep) = keep.filter(|_| segment.size() > 0) else {
             return self.remove_if_there(&path);
         };
-        let target = quarantine::free_name(&*self.fs, &path, kind.suffix())?;
+        let target = self.name_for(&path, keep)?;
         self.syncs.note_new_name();
-        self.fs
-            .rename(&path, &target)
-            .map_err(|error| Fault::new("rename", &path, error))
+        let renamed = self.fs.rename(&path, &target);
+        self.aside.note_file();
+        match renamed.map_err(|error| Fault::new("rename", &path, error)) {
+            Err(fault) if fault.is_no_space() => {
+                log_dropped(segment.size(), &target);
+                self.remove_if_there(&path)
+            }
+            renamed => renamed,
+        }
     }
 
     /// Marks the quarantined files of a short log as truncated, if it was elected at an `end` before their records.
@@ -101,47 +213,73 @@ impl Log {
             .filter(|it| it.is_short && it.end > Some(end));
         for (name, _) in short.iter().flat_map(|it| &it.files) {
             let path = self.dir.join(name);
-            let target = quarantine::free_name(
-                &*self.fs,
+            let target = self.name_for(
                 &path.with_extension(""),
-                SetAside::Committed.suffix(),
+                self.keep_as(SetAside::Committed, end),
             )?;
             match self.fs.rename(&path, &target) {
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 renamed => renamed.map_err(|error| Fault::new("rename", &path, error))?,
             }
+            self.aside.note_file();
         }
         Ok(())
     }
 
-    /// Removes old files with diverged records. Returns the number of files with committed ones.
+    /// The number of files with committed records.
     ///
     /// # Errors
     /// [`StorageError`].
     #[doc(hidden)]
-    pub fn review_set_aside(&self, now: Now) -> Result<u32, StorageError> {
+    pub fn review_set_aside(&self, _: Now) -> Result<u32, StorageError> {
+        let files = self.list_set_aside()?;
+        Ok(files
+            .iter()
+            .filter(|it| it.0.kind == Some(SetAside::Committed))
+            .count()
+            .saturate())
+    }
+
+    fn list_set_aside(&self) -> Result<Vec<(FileName, DirEntry)>, StorageError> {
         self.status.check_open()?;
         let entries = self
             .fs
             .read_dir(&self.dir)
             .map_err(|error| Fault::new("list", &self.dir, error))?;
-        let of = |kind: SetAside| {
-            entries
-                .iter()
-                .filter(move |it| it.name.to_string_lossy().ends_with(kind.suffix()))
-        };
-        let mut diverged: Vec<_> = of(SetAside::Diverged).collect();
-        diverged.sort_by_key(|it| Reverse(it.metadata.modified_ms));
-        for (rank, entry) in diverged.into_iter().enumerate() {
-            let limit_ms = if rank < DIVERGED_FILES {
-                DIVERGED_MS
-            } else {
-                RECENT_MS
-            };
-            if now.wall.0.saturating_sub(entry.metadata.modified_ms) > limit_ms {
-                self.remove_if_there(&self.dir.join(&entry.name))?;
-            }
+        let files = entries.into_iter().filter(|it| !it.metadata.is_dir);
+        let files =
+            Vec::from_iter(files.filter_map(|it| Some((FileName::parse(it.name.to_str()?)?, it))));
+        if !files.is_empty() {
+            self.aside.note_file();
         }
-        Ok(of(SetAside::Committed).count().saturate())
+        Ok(files)
+    }
+
+    /// Whether the log may still have to take records back from this file.
+    fn may_salvage(&self, name: FileName) -> bool {
+        name.kind.is_none() && self.incomplete().is_some()
+    }
+
+    /// A walk over a set-aside file; `None` if it is gone.
+    fn walk_set_aside(&self, name: FileName, path: &Path) -> Result<Option<Walk>, Fault> {
+        match self
+            .fs
+            .open(path, Access::Read)
+            .and_then(|it| Ok((it.len()?, it)))
+        {
+            Ok((len, file)) => Ok(Some(Walk::of(file, 0..len, name.base..Offset(i64::MAX)))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(Fault::new("read", path, error)),
+        }
+    }
+
+    /// Changes the directory unless the log is closed, after which the directory may be another log's.
+    fn change_set_aside<T>(
+        &self,
+        change: impl FnOnce() -> Result<T, Fault>,
+    ) -> Result<T, StorageError> {
+        let _flushing = self.flushing.lock();
+        self.status.check_open()?;
+        Ok(change()?)
     }
 }

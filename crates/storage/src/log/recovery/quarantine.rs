@@ -7,8 +7,7 @@
 //! 00000000000000000120.log.4096.quarantined   the bytes from 4096 on of the segment at 120
 //! 00000000000000000340.log.quarantined        a whole segment behind it
 //! ```
-//! A name that is taken gets a number. A replica may salvage their batches. Only the operator removes them,
-//! or the removal of the partition.
+//! A name that is taken gets a number. A replica may salvage their batches. `damage::set_aside` removes them.
 //!
 //! Q1  the bytes are durable under their new name before they are cut off the log
 //! Q2  if this is interrupted, the next start does it again, with the same result

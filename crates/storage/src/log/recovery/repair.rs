@@ -20,7 +20,7 @@ use crate::{
         UNSYNCED,
     },
     fs::{Access, DirEntry, FileSystem},
-    log::{epochs, scan::Scan, segment_list::file::StoredList},
+    log::{damage::set_aside::FileName, epochs, scan::Scan, segment_list::file::StoredList},
 };
 
 /// The files of a log, with their sizes, by offset.
@@ -35,6 +35,8 @@ pub(crate) struct Listing {
     pub(crate) missing: BTreeSet<i64>,
     /// The number of quarantined files.
     pub(crate) quarantined: usize,
+    /// Whether any file has batches that were set aside.
+    pub(crate) has_set_aside: bool,
     /// Whether a file was renamed or removed.
     pub(crate) is_dirty: bool,
     /// Whether a sync of the log has failed.
@@ -59,6 +61,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
         has_list: false,
         missing: BTreeSet::new(),
         quarantined: 0,
+        has_set_aside: false,
     };
     let mut entries = repair.list()?;
     let mut listing = Listing::default();
@@ -106,6 +109,7 @@ pub(crate) fn repair(fs: &dyn FileSystem, dir: &Path) -> Result<Listing, Fault> 
     listing.is_incomplete = repair.is_incomplete;
     listing.missing = repair.missing;
     listing.quarantined = repair.quarantined;
+    listing.has_set_aside = repair.has_set_aside;
     Ok(listing)
 }
 
@@ -119,6 +123,7 @@ struct Repair<'a> {
     has_list: bool,
     missing: BTreeSet<i64>,
     quarantined: usize,
+    has_set_aside: bool,
 }
 
 impl Repair<'_> {
@@ -145,6 +150,16 @@ impl Repair<'_> {
         self.is_incomplete = entries
             .iter()
             .any(|entry| entry.name == file_names::INCOMPLETE);
+        for name in entries.iter().filter_map(|entry| entry.name.to_str()) {
+            self.has_set_aside |= FileName::parse(name).is_some();
+            if name
+                .strip_suffix(FileName::UNFINISHED)
+                .and_then(FileName::parse)
+                .is_some()
+            {
+                self.remove(&self.dir.join(name))?;
+            }
+        }
         for name in STAGED {
             if entries.iter().any(|entry| entry.name == name) {
                 self.remove(&self.dir.join(name))?;

@@ -7,6 +7,7 @@ mod batches;
 mod empty_batches;
 pub(super) mod legacy;
 mod power;
+mod set_aside;
 
 const RETENTION_MS: i64 = 100;
 

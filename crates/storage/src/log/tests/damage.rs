@@ -241,7 +241,7 @@ fn a_damaged_time_index_expires_no_record() {
 }
 
 #[test]
-fn a_truncation_keeps_committed_records_for_good_and_others_for_a_week() {
+fn a_truncation_keeps_committed_records_as_the_topic_does_and_others_for_a_week() {
     for (kind, kept) in [(SetAside::Committed, 3), (SetAside::Diverged, 0)] {
         let fs = stored();
         let bytes = |suffix: &str| -> Vec<u8> {
@@ -254,6 +254,12 @@ fn a_truncation_keeps_committed_records_for_good_and_others_for_a_week() {
         let (before, log) = (bytes(".log"), replica(&fs, true));
         log.truncate_keeping(at(0), Offset(2), kind).unwrap();
         assert_eq!([bytes(".log"), bytes(kind.suffix())].concat(), before);
+        log.update_config(LogConfig {
+            retention_ms: -1,
+            ..small()
+        });
+        log.expire_set_aside(at(8 * 86_400_000), Offset(2), &[])
+            .unwrap();
         assert_eq!(log.review_set_aside(at(8 * 86_400_000)).unwrap(), kept);
         assert_eq!(bytes(kind.suffix()).is_empty(), kept == 0);
     }

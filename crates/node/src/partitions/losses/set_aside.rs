@@ -1,0 +1,53 @@
+//! The review of a partition's set-aside files, of which an open loss keeps all that its topic retains.
+
+use std::sync::Arc;
+
+use ottla_storage::StorageError;
+use ottla_types::Now;
+use tracing::warn;
+
+use crate::{
+    partitions::{HostedPartitions, Output, Partition, output::DiskTask},
+    support::with_causes,
+};
+
+impl HostedPartitions {
+    /// Applies the topic's retention to the files, and lists the spare ones for the budget. Waits for the disk.
+    pub(in crate::partitions) fn expire_set_aside(&self, now: Now, partition: &Partition) {
+        let (id, log) = (partition.id(), partition.log());
+        if !log.has_set_aside() || self.awaits_record(now.mono, id) {
+            return;
+        }
+        let losses = self.losses.0.lock().of(id);
+        let spare = match log.expire_set_aside(now, partition.high_watermark(), &losses) {
+            Ok(spare) => spare,
+            Err(StorageError::Closed | StorageError::Latched(_)) => Vec::new(),
+            Err(error) => {
+                warn!(
+                    "Cannot apply the retention of {} to its set-aside records: {}",
+                    partition.name(),
+                    with_causes(&error)
+                );
+                Vec::new()
+            }
+        };
+        // A new loss empties the list under this lock.
+        let state = self.losses.0.lock();
+        if state.of(id) == losses {
+            partition.list_spare_files(&log, &spare);
+        }
+    }
+
+    /// Orders [`Self::expire_set_aside`] ahead of the next retention check.
+    pub(in crate::partitions) fn expire_set_aside_soon(
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) {
+        if partition.log().has_set_aside() {
+            out.push(DiskTask::optional(
+                partition,
+                |hosted, partition, now, _| hosted.expire_set_aside(now, partition),
+            ));
+        }
+    }
+}
