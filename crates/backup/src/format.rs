@@ -66,6 +66,17 @@ pub(crate) fn open(kind: Kind, bytes: &[u8]) -> Result<(Version, &[u8]), StoreEr
     }
 }
 
+/// The contents of a chunk; `None` for any other object.
+pub(crate) fn batches(bytes: &[u8]) -> Result<Option<&[u8]>, StoreError> {
+    match open(Kind::Chunk, bytes) {
+        Ok((_, contents)) => Ok(Some(contents)),
+        Err(_) if !bytes.starts_with(MAGIC) => Ok(None),
+        Err(_) => open(Kind::Part, bytes)
+            .or_else(|_| open(Kind::State, bytes))
+            .map(|_| None),
+    }
+}
+
 pub(crate) fn encode(value: &impl Stored, version: Version) -> Result<Vec<u8>, EncodeError> {
     let mut writer = Writer::new();
     value.write(&mut writer, version)?;

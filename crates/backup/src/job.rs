@@ -185,8 +185,9 @@ impl Job {
         clock: &dyn Fn() -> WallMs,
     ) -> Result<Outcome, Error> {
         let (listed_at, mut problems) = (clock().0, Vec::new());
-        let times = self.archive.state_times().await;
-        let mut times = times.context_at(&self.archive, "list the backups")?;
+        let index = self.archive.index().await;
+        let index = index.context_at(&self.archive, "list the backups")?;
+        let mut times = Vec::from_iter(index.states.keys().copied());
         if let Some(state) = self
             .pruner
             .resume(&self.archive, &times, &mut problems)
@@ -212,6 +213,7 @@ impl Job {
             clock,
             budget,
             time: listed_at.max(times.last().map_or(0, |it| it.saturating_add(1))),
+            erased: index.erased_topics(),
             lost_chunks: &self.pruner.lost,
             lost_segments: &self.pruner.lost_segments,
             next_checks: self.next_checks.clone(),

@@ -26,6 +26,15 @@ use crate::{
 /// The kind of mark of a restore point whose root cannot be read.
 pub const UNREADABLE: &str = "unreadable";
 
+/// The batches in an unsealed object of a backup; `None` if it is another kind of object than a chunk.
+///
+/// # Errors
+/// When the object is damaged, or has an unknown version.
+#[doc(hidden)]
+pub fn chunk_batches(object: &[u8]) -> Result<Option<&[u8]>, StoreError> {
+    crate::format::batches(object)
+}
+
 /// A choice of restore points. The default is all.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]

@@ -20,5 +20,6 @@ pub(crate) mod runtime;
 pub(crate) mod schema_type;
 pub(crate) mod segments;
 pub(crate) mod subscription;
+pub(crate) mod text_search;
 pub(crate) mod tool_error;
 pub(crate) mod verifiable;

@@ -186,12 +186,16 @@ impl Task<'_> {
             self.copy(deadline).await?;
         }
         rewritten.at(self.log.round.archive)?;
-        let set = self
-            .partition
-            .set
-            .as_ref()
-            .filter(|_| self.policy.is_compacted);
-        let is_due = set.is_some_and(|it| it.is_due_for_replacement(self.log.round.time));
+        let round = self.log.round;
+        // An erasure of the history ends just before the newest state, whose copy may have the erased records too.
+        let spared = round
+            .erased
+            .get(&self.log.key.0)
+            .map(|it| it.saturating_add(1));
+        let is_due = self.partition.set.as_ref().is_some_and(|set| {
+            Some(set.started_at) <= spared && !set.chunks.is_empty()
+                || self.policy.is_compacted && set.is_due_for_replacement(round.time)
+        });
         if self.status == Status::Exact && (is_due || self.partition.next_set.is_some()) {
             self.fill(true, deadline).await?;
         }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use ottla_client::{Admin, relay::BatchFetcher};
-use ottla_types::{Saturate, Uuid, WallMs};
+use ottla_types::{Saturate, TopicId, Uuid, WallMs};
 
 use super::{
     Key, ListedTopic, Options,
@@ -41,6 +41,8 @@ pub(super) struct Round<'a> {
     pub(super) budget: Duration,
     /// The time of the new state.
     pub(super) time: i64,
+    /// The time up to which each topic was erased from the states.
+    pub(super) erased: BTreeMap<TopicId, i64>,
     /// The chunks and segments that are missing or damaged in the bucket.
     pub(super) lost_chunks: &'a BTreeSet<String>,
     pub(super) lost_segments: &'a BTreeSet<Uuid>,

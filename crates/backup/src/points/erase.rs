@@ -4,6 +4,8 @@
 //! E2  a marker is written before anything is deleted, so that a restore reports an erasure and not damage
 //! E3  an interrupted erasure continues when it is planned again
 
+mod history;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};

@@ -4,6 +4,7 @@
 
 mod erase;
 mod list;
+mod search;
 mod verify;
 
 use std::{collections::BTreeSet, ffi::OsString, time::Duration};
@@ -66,6 +67,20 @@ enum Action {
         /// Erase for good; without it, only the plan is shown
         #[arg(long)]
         execute: bool,
+        /// Erase a topic that still exists from all restore points but the newest, and have it copied again
+        #[arg(long, requires = "topic")]
+        history: bool,
+    },
+    /// Search all objects of the bucket for a text, also those of tiered storage, to verify an erasure
+    #[command(
+        after_help = "Exit codes: 0 absent, 1 not all could be checked, 2 wrong arguments, 3 found."
+    )]
+    Search {
+        #[command(flatten)]
+        bucket: BucketOptions,
+        /// The exact text, of up to 4096 bytes
+        #[arg(long, allow_hyphen_values = true)]
+        text: String,
     },
 }
 
@@ -108,9 +123,12 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         let result = match &action {
             Action::List(options) => Box::pin(list::run(options, &io)).await,
             Action::Verify(options) => Box::pin(verify::run(options, &io)).await,
-            Action::Erase { options, execute } => {
-                Box::pin(erase::run(options, *execute, &io)).await
-            }
+            Action::Search { bucket, text } => Box::pin(search::run(bucket, text, &io)).await,
+            Action::Erase {
+                options,
+                execute,
+                history,
+            } => Box::pin(erase::run(options, *execute, *history, &io)).await,
         };
         result.unwrap_or_else(|exception| report::plain(&io, &exception))
     })

@@ -10,6 +10,7 @@ mod journal;
 mod options;
 mod recover;
 mod scram;
+mod search;
 mod settings;
 mod voters;
 
@@ -37,6 +38,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         "format" => format::run(&matches, &io),
         "adopt" => adopt::run(&matches, &io),
         "recover" => recover::run(&matches, &io.out),
+        "search" => search::run(&matches, &io.out),
         "journal" => journal::run(&matches, &io.out),
         "version-mapping" => features::version_mapping(&matches, &io.out),
         "feature-dependencies" => features::dependencies(&matches, &io.out),

@@ -12,13 +12,22 @@ use crate::{
     print::output::{self, Format},
 };
 
-pub(super) async fn run(options: &Options, execute: bool, io: &Io) -> Result<i32, Exception> {
+pub(super) async fn run(
+    options: &Options,
+    execute: bool,
+    history: bool,
+    io: &Io,
+) -> Result<i32, Exception> {
     let store = options.open(execute, io).await?;
     let (cluster, now) = (
         options.cluster(io).await?,
         Timestamp::now().as_millisecond(),
     );
-    let plan = Erasure::plan(&store.bucket, &options.filter(), &cluster.topics, now).await;
+    let plan = if history {
+        Erasure::plan_history(&store.bucket, &options.filter()).await
+    } else {
+        Erasure::plan(&store.bucket, &options.filter(), &cluster.topics, now).await
+    };
     let mut plan = plan.map_err(failure)?;
     if execute {
         let unfinished =

@@ -10,6 +10,7 @@ pub(super) const PROGRAM: Program = Program::new("kafka-storage", "The Kafka sto
         Command::new("random-uuid", "Print a random UUID.", &[]),
 Command::new("recover", "After a crash of Ottla, write back what its journals hold, so that Apache Kafka can take over the log directories.", RECOVER).extension(),
 Command::new("journal", "Compare a journal that was set aside with the logs of its directory, and restore or extract its records.", JOURNAL).extension(),
+Command::new("search", "Search all files of the log directories for a text, to verify an erasure. Exit codes: 0 absent, 1 not all checked, 3 found.", SEARCH).extension(),
 Command::new("adopt", "Create the topics of data whose metadata is gone, such as the log directories of a broker that used ZooKeeper.", ADOPT).extension(),
 ]);
 
@@ -31,13 +32,18 @@ const OVERRIDE_EXTENSION: Argument = Argument {
     ..OVERRIDE
 };
 
-const RECOVER: &[Argument] = &[
-    option(
-        "--config",
-        "The Kafka configuration file to use. Leave it out if the server runs without one.",
-    )
-    .short("-c"),
+const OPTIONAL_CONFIG: Argument = option(
+    "--config",
+    "The Kafka configuration file to use. Leave it out if the server runs without one.",
+)
+.short("-c");
+
+const RECOVER: &[Argument] = &[OPTIONAL_CONFIG, OVERRIDE];
+
+const SEARCH: &[Argument] = &[
+    OPTIONAL_CONFIG,
     OVERRIDE,
+    option("--text", "The exact text, of up to 4096 bytes.").required(),
 ];
 
 const JOURNAL_ACTION: Group = Group::exclusive();
