@@ -28,9 +28,19 @@ function show(figures) {
   notice.hidden = !figures.problem;
 }
 
+/** @param {boolean | null | undefined} isHeld Without a value, the notice stays as it is. */
+function showRetention(isHeld) {
+  const template = /** @type {HTMLTemplateElement} */ (document.getElementById("retention-template"));
+  const shown = document.getElementById("retention-held");
+  if (isHeld && !shown) template.after(template.content.cloneNode(true));
+  if (isHeld === false) shown?.remove();
+}
+
 async function poll() {
   if (document.hidden) return document.addEventListener("visibilitychange", poll, { once: true });
-  show(await load());
+  const figures = await load();
+  show(figures);
+  showRetention(figures.retentionHeld);
   setTimeout(poll, INTERVAL_MS);
 }
 poll();

@@ -61,6 +61,7 @@ impl CommandLine {
         &self.text[self.private..]
     }
 
+    #[cfg(test)]
     pub(crate) fn text(&self) -> &str {
         &self.text
     }

@@ -30,6 +30,8 @@ mod consent;
 mod controller;
 #[doc(hidden)]
 pub mod deleted;
+#[doc(hidden)]
+pub mod deleted_remains;
 mod fault;
 mod features;
 mod image;

@@ -4,8 +4,10 @@
 //! a [`ClientError::Argument`] whose text has the remedy.
 
 mod brokers;
+mod followers;
 mod groups;
 mod listing;
+mod matching;
 mod plan;
 mod policy;
 mod purge;
@@ -14,10 +16,13 @@ mod run;
 
 use ottla_client::ClientError;
 
+pub use followers::wait_for_followers;
 pub use listing::{DeletedTopic, Listing, Selector};
+pub use matching::{Match, plan_matching};
 pub use plan::{Options, Plan};
 pub use policy::DeletionPolicy;
-pub use purge::{backup_advice, purge};
+pub use purge::{backup_advice, purge, purge_all};
+pub use retention::HeldRetention;
 pub use run::Undeleted;
 
 type Result<T> = std::result::Result<T, ClientError>;

@@ -87,6 +87,11 @@ pub struct KeptTopic {
     pub settings: Vec<(String, String)>,
     /// The readable copies on this broker.
     pub copies: Vec<KeptCopy>,
+    /// The partitions of which this broker has an intact copy that was in sync. `None` if the broker cannot tell.
+    pub complete_partitions: Option<Vec<PartitionIndex>>,
+    /// The coordinators' topics whose deletion may have erased offsets in this topic. `None` from an older release, and
+    /// without [`Question::pin`].
+    pub lost_offset_topics: Option<Vec<String>>,
 }
 
 /// One replica of a deleted topic.
@@ -171,4 +176,8 @@ pub struct PartitionPlan {
     pub is_complete: bool,
     /// The brokers that had every committed record at the deletion.
     pub in_sync: Vec<BrokerId>,
+    /// The number of replicas at the deletion. An older controller reports 0.
+    pub former_replicas: i32,
+    /// The number of replicas after the undelete. An older controller reports 0.
+    pub replicas: i32,
 }

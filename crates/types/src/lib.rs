@@ -27,6 +27,8 @@ mod error_code;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
 pub mod extensions;
+#[doc(hidden)]
+pub mod held_retention;
 mod ids;
 pub mod java;
 // Shared by the crates of this workspace, and not part of the public API.

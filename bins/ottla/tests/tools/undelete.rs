@@ -1,5 +1,7 @@
 //! `ottla topics --list-deleted`, `--undelete` and `--purge`.
 
+mod accidents;
+
 use std::fs;
 
 use ottla_client::{
@@ -252,6 +254,7 @@ fn a_loss_needs_consent() {
         block_on(async { cluster.admin().brokers().await.unwrap().len() == 2 })
     });
     delete(&cluster);
+    assert_eq!(deleted(&cluster)[0]["state"], "unknown");
     refused(
         &cluster,
         "topics --undelete --topic orders --execute",

@@ -5,9 +5,11 @@ use std::{
     fmt,
 };
 
+pub(super) use ottla_types::held_retention::UNLIMITED;
 use ottla_types::{
     TopicId, Uuid,
     extensions::Right,
+    held_retention::{self, UPLOAD_AT_ONCE},
     system_topics::{self, OwnSetting},
 };
 use xxhash_rust::xxh3::xxh3_64;
@@ -25,12 +27,6 @@ const DROPPED: [&str; 2] = [
 ];
 /// The local retention of a topic whose settings are unknown, while its retention is off.
 const LOCAL_RETENTION_MS: &str = "3600000";
-/// The settings that turn retention off.
-pub(super) const UNLIMITED: [(&str, &str); 2] = [("retention.ms", "-1"), ("retention.bytes", "-1")];
-const UPLOAD_AT_ONCE: [(&str, &str); 2] = [
-    ("remote.log.copy.disable", "false"),
-    ("remote.copy.lag.ms", "0"),
-];
 
 pub(super) type Map = BTreeMap<String, String>;
 
@@ -155,11 +151,8 @@ impl Origin {
 
     /// Stops deferring the settings that were changed in `own` since the restore. Controllers of earlier releases do not.
     pub(super) fn release_changed(&mut self, own: &Map) {
-        for (key, held) in UNLIMITED.iter().chain(&UPLOAD_AT_ONCE) {
-            if own.get(*key).is_none_or(|it| it.trim() != *held) {
-                self.deferred.remove(*key);
-            }
-        }
+        self.deferred
+            .retain(|key, _| !held_retention::is_changed(own, key));
     }
 }
 

@@ -9,6 +9,7 @@ mod describe;
 mod list;
 mod manage;
 mod partitions;
+mod retention;
 mod settings;
 mod summary;
 mod tiers;
@@ -48,6 +49,7 @@ pub(super) fn routes() -> Router {
             "/topics/{name}/add-partitions",
             post(manage::add_partitions),
         )
+        .route("/topics/{name}/enable-retention", post(retention::enable))
         .route("/topics/{name}/purge", post(manage::purge))
         .route("/topics/{name}/delete", post(manage::delete))
 }

@@ -23,6 +23,7 @@ pub(crate) struct TopicHeader {
     name: String,
     current: TopicTab,
     read_only: bool,
+    csrf: String,
 }
 
 impl askama::filters::HtmlSafe for TopicHeader {}
@@ -33,6 +34,7 @@ impl TopicHeader {
             name: name.to_owned(),
             current,
             read_only: frame.read_only,
+            csrf: frame.csrf.clone(),
         }
     }
 

@@ -9,6 +9,7 @@ use super::{Controller, Draft};
 use crate::{
     ConfigKind, Consent, PartitionEpoch, Topic,
     deleted::{self, Note, State, fields, has_note, stored_notes},
+    deleted_remains::save_offset_topics,
 };
 
 /// The most kept topics, and the most partitions in them. Beyond that the oldest are purged.
@@ -78,6 +79,7 @@ impl Controller {
         draft.extend(fields::clear(&self.image, topic.id));
         if is_kept {
             draft.extend(fields::save(&self.image, topic));
+            draft.extend(save_offset_topics(&self.image, topic.id));
         }
     }
 
@@ -109,7 +111,7 @@ impl Controller {
         true
     }
 
-    /// Moves a note to a later state, and removes its fields.
+    /// Moves a note to a later state, and removes the fields that it no longer needs.
     pub(super) fn advance_note(&self, note: Note, state: State, draft: &mut Draft) {
         let note = Note {
             state,
@@ -118,6 +120,9 @@ impl Controller {
         };
         draft.push(note.to_record());
         draft.extend(fields::clear(&self.image, note.id));
+        if state == State::Closed {
+            draft.extend(save_offset_topics(&self.image, note.id));
+        }
     }
 
     /// Applies the retention and the limits. Returns the time until a kept topic needs the next review.

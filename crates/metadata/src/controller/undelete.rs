@@ -12,7 +12,7 @@ use ottla_protocol::{
     metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
 };
 use ottla_types::{
-    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex,
+    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate,
     cluster_mirror::{LINK, STATE},
     system_topics::SystemTopic,
     text::joined,
@@ -119,9 +119,11 @@ impl Controller {
         }
         let (mut plans, mut partitions) = (Vec::new(), Vec::new());
         for (index, placement) in note.indexes().zip(&placements) {
-            let plan =
+            let mut plan =
                 self.plan_partition(index, placement, &copies.remove(&index).unwrap_or_default());
-            partitions.push(self.undeleted_partition(&note, placement, plan.source)?);
+            let partition = self.undeleted_partition(&note, placement, plan.source)?;
+            plan.replicas = partition.replicas.len().saturate();
+            partitions.push(partition);
             plans.push(plan);
         }
         if let Some(empty) = plans
@@ -223,6 +225,8 @@ impl Controller {
             source,
             is_complete: source.as_ref().is_some_and(is_complete),
             in_sync: placement.in_sync.clone(),
+            former_replicas: placement.replicas.len().saturate(),
+            replicas: 0,
         }
     }
 

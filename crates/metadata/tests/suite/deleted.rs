@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use ottla_metadata::{
     Consent, CreateTopics, DeleteTopics, MetadataVersion, NewTopic, RegisterBroker, TopicSelector,
-    deleted,
+    deleted, deleted_remains::lost_offset_topics,
 };
 use ottla_protocol::deleted_topics::{Action, Change, Undelete};
-use ottla_types::{ErrorCode, PartitionIndex, TopicId, Uuid};
+use ottla_types::{ErrorCode, PartitionIndex, TopicId, Uuid, WallMs, system_topics::OFFSETS_TOPIC};
 
 use crate::support::{World, registration, through_snapshot};
 
@@ -85,6 +85,30 @@ fn a_large_topic_survives_a_snapshot_and_a_failover() {
         world.image().configs().topic("t").unwrap()["ottla.restore.source"],
         long
     );
+}
+
+#[test]
+fn a_new_offsets_topic_is_recognized_by_its_id_until_the_undelete_has_finished() {
+    let mut world = world(&[]);
+    let offsets = || topic(OFFSETS_TOPIC, 1, &[]);
+    create_and_delete(&mut world, vec![topic("t", 1, &[]), offsets()]);
+    world.decide(CreateTopics {
+        topics: vec![offsets()],
+        validate_only: false,
+    });
+    let mut note = deleted::notes(world.image())
+        .find(|it| it.name == "t")
+        .unwrap();
+    // With this time, the note about the old offsets topic is no evidence.
+    note.written_until = WallMs(i64::MAX);
+    assert_eq!(lost_offset_topics(world.image(), &note), [OFFSETS_TOPIC]);
+    assert_eq!(undelete_empty(&mut world, note.id, 1), Ok(()));
+    assert_eq!(lost_offset_topics(world.image(), &note), [OFFSETS_TOPIC]);
+    world.decide(Change {
+        topic: note.id,
+        action: Action::Open,
+    });
+    assert!(lost_offset_topics(world.image(), &note).is_empty());
 }
 
 #[test]

@@ -7,14 +7,14 @@ mod deleted;
 
 use std::borrow::Cow;
 
-use ottla_metadata::{DeleteTopics, DeletedTopic, Image, Refusal, TopicSelector};
+use ottla_metadata::{DeleteTopics, DeletedTopic, Image, Refusal, TopicSelector, system_topics};
 use ottla_protocol::deleted_topics::{Change, Message};
 use ottla_protocol::messages::{
     DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_request::DeleteTopicState,
     delete_topics_response::DeletableTopicResult,
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
-use ottla_types::{ErrorCode, Saturate, Uuid};
+use ottla_types::{ErrorCode, Saturate, Uuid, system_topics::Protection};
 
 use crate::{
     admission::{Admitted, Operation, Resource, TopicKey},
@@ -55,9 +55,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: DeleteTopicsRequest<'_>) -> R
     }
     let image = call.node.image();
     let (mut admitted, mut refused) = (Vec::new(), Vec::new());
+    let is_alone = topics.len() == 1;
     for topic in topics {
         match admit(call, &image, &topic)
-            .and_then(|right| check_protection(call, &image, &topic).map(|()| right))
+            .and_then(|right| check_protection(call, &image, &topic, is_alone).map(|()| right))
         {
             Ok(right) => admitted.push(right.with(topic)),
             Err(outcome) => refused.push(outcome),
@@ -158,21 +159,39 @@ fn admit(
 }
 
 /// Applies this node's `ottla.protected.topics.pattern`, which the controller's file may lack.
+///
+/// A coordinator's topic must also be alone in its request, since tools send the matches of a pattern as plain names. The
+/// controller cannot check that: it does not see the topics that the broker has refused.
 fn check_protection(
     call: &Call<'_>,
     image: &Image,
     topic: &TopicSelector,
+    is_alone: bool,
 ) -> Result<(), DeletedTopic> {
-    let config = call.node.config();
-    let refusal =
-        cost(image, topic).and_then(|(name, _)| config.topic_policy().deletion_refusal(&name));
-    refusal.map_or(Ok(()), |message| {
+    let Some((name, _)) = cost(image, topic) else {
+        return Ok(());
+    };
+    let refuse = |code, message: String| {
         Err(DeletedTopic {
             name: topic.name.clone(),
             id: topic.id,
-            outcome: Err(Refusal::new(ErrorCode::TOPIC_DELETION_DISABLED, message)),
+            outcome: Err(Refusal::new(code, message)),
         })
-    })
+    };
+    if let Some(message) = call.node.config().topic_policy().deletion_refusal(&name) {
+        return refuse(ErrorCode::TOPIC_DELETION_DISABLED, message);
+    }
+    match system_topics::find(image, &name) {
+        Some(row) if row.protection == Protection::KafkaInternal && !is_alone => {
+            let message = format!(
+                "The topic {name} holds {}, and cannot be undeleted, so it is deleted only by a request that names no \
+                 other topic. This refusal does not stop the deletion of the other topics.",
+                row.holds
+            );
+            refuse(ErrorCode::POLICY_VIOLATION, message)
+        }
+        _ => Ok(()),
+    }
 }
 
 fn request_for(

@@ -61,6 +61,8 @@ fn of_undelete() -> Messages {
         source: Some(copy),
         is_complete: true,
         in_sync: vec![BrokerId(7)],
+        former_replicas: 3,
+        replicas: 2,
     };
     let outcome = Outcome {
         error: ErrorCode(3),
@@ -199,6 +201,18 @@ fn of_node() -> Messages {
         ("DescribeLogDirsResponse", reports.into_owned()),
         ("ReportLogs", tagged(ReportLogs::TAG, &logs.encode())),
     ]
+}
+
+#[test]
+fn a_plan_of_an_older_release_has_no_numbers_of_replicas() {
+    let bytes = [
+        1, 23, 0, 3, 1, 1, 109, 1, 14, 4, 1, 8, 2, 4, 6, 232, 7, 8, 12, 1, 1, 1, 14, 1, 16,
+    ];
+    let outcome = Outcome::decode(&bytes).expect("a message");
+    assert_eq!(
+        (outcome.partitions[0].replicas, outcome.retention_ms),
+        (0, 8)
+    );
 }
 
 #[test]

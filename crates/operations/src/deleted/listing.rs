@@ -1,16 +1,25 @@
 //! The deleted topics of a cluster, and the choice of one of them.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt, str::FromStr};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    str::FromStr,
+};
 
 use jiff::Timestamp;
 use ottla_client::{Admin, ClientError};
 use ottla_protocol::deleted_topics::{KeptTopic, Question};
 use ottla_types::{
-    TopicId,
+    Saturate, TopicId,
     text::{Escaped, Quoted, joined},
 };
 
-use super::{Result, brokers::ask_until, refusal};
+use super::{
+    Result,
+    brokers::{Answers, ask_until},
+    refusal,
+};
 
 /// The most candidates that an error names.
 const MAX_CANDIDATES: usize = 10;
@@ -61,6 +70,8 @@ pub struct DeletedTopic {
     pub kept: KeptTopic,
     /// The brokers with copies.
     pub brokers: Vec<i32>,
+    /// The number of registered brokers that have not said which copies they have.
+    unknown_brokers: usize,
 }
 
 impl DeletedTopic {
@@ -73,26 +84,58 @@ impl DeletedTopic {
         }
     }
 
-    /// The state in one word: `kept`, `undeleting`, `undeleted` or `purging`.
+    /// The number of partitions that are known to have a complete copy.
     #[must_use]
-    pub const fn state(&self) -> &'static str {
+    pub fn complete_partitions(&self) -> i32 {
+        BTreeSet::from_iter(self.kept.complete_partitions.iter().flatten())
+            .len()
+            .saturate()
+    }
+
+    /// Whether the topic is neither undeleted nor purged.
+    #[must_use]
+    pub const fn can_be_purged(&self) -> bool {
+        self.kept.undeleted_as.is_none() && !self.kept.is_purged
+    }
+
+    /// The state in one word: `kept`, `partial`, `gone`, `unknown`, `undeleting`, `undeleted` or `purging`.
+    #[must_use]
+    pub fn state(&self) -> &'static str {
         match self.kept.undeleted_as {
             Some(_) if self.kept.is_open => "undeleted",
             Some(_) => "undeleting",
             None if self.kept.is_purged => "purging",
-            None => "kept",
+            None if self.complete_partitions() == self.kept.partitions => "kept",
+            None if self.unknown_brokers > 0 => "unknown",
+            None if self.kept.copy_count > 0 => "partial",
+            None => "gone",
         }
     }
 
-    /// Combines the reports about each topic.
-    pub(super) fn merge<T: IntoIterator<Item = KeptTopic>>(reports: Vec<(i32, T)>) -> Vec<Self> {
-        let mut topics = BTreeMap::<TopicId, Self>::new();
+    /// Combines the reports about each topic. `missing` is the number of brokers without an answer.
+    pub(super) fn merge<T: IntoIterator<Item = KeptTopic>>(
+        reports: Vec<(i32, T)>,
+        missing: usize,
+    ) -> Vec<Self> {
+        let (mut topics, registered) = (BTreeMap::<TopicId, Self>::new(), reports.len() + missing);
         for (broker, reported) in reports {
             for kept in reported {
-                let brokers = Vec::from_iter((kept.copy_count > 0).then_some(broker));
-                match topics.get_mut(&kept.id) {
-                    Some(topic) => topic.add(kept, brokers),
-                    None => _ = topics.insert(kept.id, Self { kept, brokers }),
+                let brokers =
+                    Vec::from_iter((kept.copy_count > 0 || kept.is_pending).then_some(broker));
+                let known = usize::from(kept.complete_partitions.is_some() && !kept.is_pending);
+                if let Some(topic) = topics.get_mut(&kept.id) {
+                    topic.unknown_brokers = topic.unknown_brokers.saturating_sub(known);
+                    topic.add(kept, brokers);
+                } else {
+                    let unknown_brokers = registered - known;
+                    topics.insert(
+                        kept.id,
+                        Self {
+                            kept,
+                            brokers,
+                            unknown_brokers,
+                        },
+                    );
                 }
             }
         }
@@ -110,6 +153,14 @@ impl DeletedTopic {
         kept.copy_count = kept.copy_count.saturating_add(other.copy_count);
         kept.bytes = kept.bytes.saturating_add(other.bytes);
         kept.copies.extend(other.copies);
+        if let Some(complete) = other.complete_partitions {
+            kept.complete_partitions
+                .get_or_insert_default()
+                .extend(complete);
+        }
+        if let Some(lost) = other.lost_offset_topics {
+            kept.lost_offset_topics.get_or_insert_default().extend(lost);
+        }
         self.brokers.extend(brokers);
     }
 }
@@ -129,16 +180,24 @@ impl Listing {
     /// # Errors
     /// If none of them answers, as in a cluster of Apache Kafka.
     pub async fn load(admin: &Admin) -> Result<Self> {
+        Self::load_when(admin, |it| !it.is_pending).await
+    }
+
+    /// Asks all brokers, until each reported topic is settled or the time is over.
+    ///
+    /// # Errors
+    /// Those of [`Self::load`].
+    pub async fn load_when(admin: &Admin, is_settled: impl Fn(&KeptTopic) -> bool) -> Result<Self> {
         let ask = |broker| admin.deleted_topics(broker, Question::default());
-        let answers = ask_until(admin, ask, |all| {
-            all.iter().flat_map(|it| &it.1).all(|it| !it.is_pending)
+        let Answers { given, missing, .. } = ask_until(admin, ask, |all| {
+            all.iter().flat_map(|it| &it.1).all(&is_settled)
         })
         .await?;
-        let mut topics = DeletedTopic::merge(answers.given);
+        let mut topics = DeletedTopic::merge(given, missing.len());
         topics.sort_by_key(|it| Reverse(it.kept.deleted_at));
         Ok(Self {
             topics,
-            unanswered: answers.missing,
+            unanswered: missing,
         })
     }
 

@@ -12,7 +12,7 @@ use ottla_protocol::{
 };
 use ottla_types::{
     PartitionIndex, TopicId,
-    system_topics::TRANSACTION_TOPIC,
+    system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC},
     text::{Escaped, joined},
 };
 
@@ -65,9 +65,23 @@ impl Plan {
     pub async fn make(admin: &Admin, selector: &Selector, options: &Options) -> Result<Self> {
         let name = options.new_name.as_ref().unwrap_or(&selector.name);
         let id = find(admin, selector, name).await?;
+        Self::with_id(admin, selector, id, options).await
+    }
+
+    /// Like [`Self::make`], for a topic whose id is known.
+    ///
+    /// # Errors
+    /// If no broker reports the topic, or the cluster cannot be asked.
+    pub async fn with_id(
+        admin: &Admin,
+        selector: &Selector,
+        id: TopicId,
+        options: &Options,
+    ) -> Result<Self> {
+        let name = options.new_name.as_ref().unwrap_or(&selector.name);
         let reports =
             brokers::reports(admin, id, true, |it| it.is_some_and(|it| !it.is_pending)).await?;
-        let topic = DeletedTopic::merge(reports.given).pop();
+        let topic = DeletedTopic::merge(reports.given, reports.missing.len()).pop();
         let mut plan = Self {
             topic: topic.ok_or_else(|| not_kept(selector))?,
             name: name.clone(),
@@ -84,6 +98,7 @@ impl Plan {
             return Ok(plan);
         }
         plan.add_partitions(admin).await?;
+        plan.notes.extend(plan.lower_replication());
         if !reports.late.is_empty() && plan.loss().is_some() {
             plan.obstacles.push(format!(
                 "Broker(s) {} are running and may have better copies, but have not reported them. Try again, or stop \
@@ -125,6 +140,22 @@ impl Plan {
                 joined(brokers)
             )
         })
+    }
+
+    /// The description of a replication factor that is lower than before the deletion.
+    fn lower_replication(&self) -> Option<String> {
+        let lower = self
+            .partitions
+            .iter()
+            .filter(|it| it.replicas < it.former_replicas);
+        let lowest = lower.clone().min_by_key(|it| it.replicas)?;
+        Some(format!(
+            "The replication factor of {} partition(s) falls from {} to {}, since no broker can replace the unregistered \
+             ones. Add brokers first, or raise it later with ottla reassign-partitions.",
+            lower.count(),
+            lowest.former_replicas,
+            lowest.replicas
+        ))
     }
 
     /// The index, source broker, first offset, end offset and condition of each partition.
@@ -212,6 +243,9 @@ impl Plan {
         self.unknown
             .extend(saved.gap().into_iter().chain(self.earlier_gaps()));
         self.groups = saved.groups;
+        if self.topic.kept.lost_offset_topics.is_none() {
+            self.notes.push(format!("The brokers run an older Ottla, and cannot tell whether {OFFSETS_TOPIC} was deleted too."));
+        }
         let is_active = |it: &SavedGroup| it.has_members && !it.is_share;
         if self.name == self.topic.kept.name && self.groups.iter().any(is_active) {
             let text = "Groups with members get their offsets too. But first stop any consumer that has read a newer topic \
@@ -232,7 +266,19 @@ impl Plan {
             "Records may be missing: an earlier undelete has accepted a loss, or has aborted a transaction whose \
              outcome was unknown.",
         );
-        offsets.into_iter().chain(records).map(str::to_owned)
+        let lost = BTreeSet::from_iter(kept.lost_offset_topics.iter().flatten().cloned());
+        let lost = lost.into_iter().map(|topic| {
+            let groups = if topic == OFFSETS_TOPIC { "consumer groups and share groups" } else { "share groups" };
+            format!(
+                "{topic} was deleted too, so the offsets of {groups} are unknown. Set them with --reset-offsets before \
+                 the consumers start."
+            )
+        });
+        offsets
+            .into_iter()
+            .chain(records)
+            .map(str::to_owned)
+            .chain(lost)
     }
 
     /// Checks the rights of the steps after the topic's return, whose failure would leave the topic closed.
@@ -313,8 +359,15 @@ async fn find(admin: &Admin, selector: &Selector, name: &str) -> Result<TopicId>
     let mut topics = admin.list_topics().await?.into_iter();
     let live = topics.find(|it| it.name == name && selector.id.is_none_or(|id| id == it.id));
     let id = live.ok_or_else(|| not_kept(selector))?.id;
+    let is_found = was_deleted_as(admin, id, &selector.name).await?;
+    is_found.then_some(id).ok_or_else(|| not_kept(selector))
+}
+
+/// Whether the existing topic `id` is an undeleted one that had the name `name`.
+pub(super) async fn was_deleted_as(admin: &Admin, id: TopicId, name: &str) -> Result<bool> {
     let reports = brokers::reports(admin, id, false, |_| true).await?.given;
-    let mut reported = reports.into_iter().filter_map(|it| it.1);
-    let is_undeleted = reported.any(|it| it.name == selector.name);
-    is_undeleted.then_some(id).ok_or_else(|| not_kept(selector))
+    Ok(reports
+        .into_iter()
+        .filter_map(|it| it.1)
+        .any(|it| it.name == name))
 }

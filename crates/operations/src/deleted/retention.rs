@@ -1,16 +1,20 @@
 //! Turns retention off in an undeleted topic, whose oldest records may have expired while nobody could read them.
 //!
-//! The replaced values go into `ottla.restore.source`, from which `ottla restore --enable-retention` sets them again.
+//! The replaced values go into `ottla.restore.source`, from which `ottla restore --enable-retention` or
+//! [`HeldRetention`] sets them again.
+
+use std::collections::BTreeMap;
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource};
 use ottla_protocol::deleted_topics::KeptTopic;
 use ottla_types::{
     TopicId,
     cluster_mirror::{MirrorState, STATE},
-    system_topics::RESTORE_SOURCE,
+    held_retention,
+    system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE},
 };
 
-use super::Result;
+use super::{Result, refusal};
 
 const UNLIMITED: &str = "-1";
 /// The value of a local limit that stands for the total one.
@@ -23,6 +27,67 @@ const LIMITS: [[&str; 2]; 2] = [
 const POLICY: &str = "cleanup.policy";
 const TIERED: &str = "remote.storage.enable";
 const UPLOADS_OFF: &str = "remote.log.copy.disable";
+
+/// The retention that an undeleted or restored topic is waiting for.
+#[derive(Debug)]
+pub struct HeldRetention {
+    topic: ConfigResource,
+    /// The values that the topic gets. `None` stands for the brokers' default.
+    pub settings: Vec<(String, Option<String>)>,
+}
+
+impl HeldRetention {
+    /// Reads the settings of a topic.
+    ///
+    /// # Errors
+    /// If they cannot be read, the topic does not wait for its retention, or its restore has not finished.
+    pub async fn load(admin: &Admin, name: &str) -> Result<Self> {
+        let topic = ConfigResource::topic(name);
+        let held = held_retention::UNLIMITED
+            .iter()
+            .chain(&held_retention::UPLOAD_AT_ONCE);
+        let keys = Vec::from_iter(
+            held.map(|it| it.0)
+                .chain([RESTORE_SOURCE, RESTORE_IN_PROGRESS]),
+        );
+        let entries = settings(admin, topic.clone(), &keys).await?;
+        if value(&entries, RESTORE_IN_PROGRESS).is_some_and(|it| it.eq_ignore_ascii_case("true")) {
+            return Err(refusal(
+                "The restore of the topic has not finished. Run it again.".to_owned(),
+            ));
+        }
+        let text = "The topic is not an undeleted or restored one whose retention is off.";
+        Self::of(&topic, &entries).ok_or_else(|| refusal(text.to_owned()))
+    }
+
+    /// The held retention in the described settings of `topic`, if there is one.
+    #[must_use]
+    pub fn of(topic: &ConfigResource, entries: &[ConfigEntry]) -> Option<Self> {
+        let own = entries.iter().filter(|it| it.is_set_on(topic));
+        let own =
+            BTreeMap::from_iter(own.filter_map(|it| Some((it.name.clone(), it.value.clone()?))));
+        let deferred = held_retention::deferred(&own)?.into_iter();
+        Some(Self {
+            topic: topic.clone(),
+            settings: deferred
+                .map(|(key, value)| (key.to_owned(), value.map(str::to_owned)))
+                .collect(),
+        })
+    }
+
+    /// Gives the topic its settings back.
+    ///
+    /// # Errors
+    /// Without Alter on the cluster and AlterConfigs on the topic, or if the settings are no longer valid.
+    pub async fn enable(&self, admin: &Admin) -> Result<()> {
+        let mut changes = Vec::from_iter(self.settings.iter().map(|(key, value)| match value {
+            Some(value) => AlterConfig::set(key, value),
+            None => AlterConfig::delete(key),
+        }));
+        changes.push(AlterConfig::delete(RESTORE_SOURCE));
+        admin.alter_configs(&self.topic, &changes).await
+    }
+}
 
 pub(super) async fn settings(
     admin: &Admin,

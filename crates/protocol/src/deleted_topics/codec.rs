@@ -123,18 +123,20 @@ newtypes!(
     WallMs
 );
 
+/// The fields after a semicolon get their defaults in the message of an older release, which lacks them.
 macro_rules! structs {
-    ($($name:ty { $($field:ident),* })*) => {$(
+    ($($name:ty { $($field:ident),* $(; $($later:ident),*)? })*) => {$(
         impl Field for $name {
             fn put(&self, w: &mut Writer) {
                 let mut fields = Writer::new();
                 $(self.$field.put(&mut fields);)*
+                $($(self.$later.put(&mut fields);)*)?
                 w.block(&fields.into_vec());
             }
 
             fn get(r: &mut Reader<'_>) -> Result<Self, MessageError> {
                 let fields = &mut Reader::new(r.block()?);
-                Ok(Self { $($field: Field::get(fields)?),* })
+                Ok(Self { $($field: Field::get(fields)?,)* $($($later: get_or_default(fields)?,)*)? })
             }
         }
     )*};
@@ -145,19 +147,27 @@ structs! {
     Report { error, topics, has_more }
     KeptTopic {
         id, name, deleted_at, written_as, written_until, expires_at, partitions, is_tiered, had_other_brokers,
-        may_lack_records, undeleted_as, is_open, is_purged, is_pending, copy_count, bytes, settings, copies
+        may_lack_records, undeleted_as, is_open, is_purged, is_pending, copy_count, bytes, settings, copies;
+        complete_partitions, lost_offset_topics
     }
     KeptCopy { broker, partition, start, end, high_watermark, last_epoch, is_intact }
     Change { topic, action }
     Undelete { name, copies, accept_loss, validate_only }
     Outcome { error, message, partitions, is_closed, retention_ms }
-    PartitionPlan { partition, source, is_complete, in_sync }
+    PartitionPlan { partition, source, is_complete, in_sync; former_replicas, replicas }
 }
 
 structs! {
     GroupsQuestion { topic, returns_as }
     GroupsReport { coordinators, answered, groups }
     SavedGroup { id, is_share, has_members, partitions }
+}
+
+fn get_or_default<T: Field + Default>(r: &mut Reader<'_>) -> Result<T, MessageError> {
+    match r.remaining() {
+        0 => Ok(T::default()),
+        _ => T::get(r),
+    }
 }
 
 impl Field for String {

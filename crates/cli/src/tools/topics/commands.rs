@@ -7,9 +7,13 @@ use std::{
 
 use ottla_client::{Admin, ClientError, NewPartitions, NewTopic, TopicListing, TopicResult};
 use ottla_config::{Scope, find};
-use ottla_types::{ErrorCode, system_topics::is_kafka_internal};
+use ottla_types::{
+    ErrorCode,
+    system_topics::{Protection, is_kafka_internal},
+};
 use tokio::time::sleep;
 
+use super::deleted::advice;
 use crate::{
     args::{lists::topic_pattern, options::Parsed},
     io::Sink,
@@ -177,7 +181,7 @@ fn array(items: &[i32]) -> String {
 }
 
 pub(super) async fn alter(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<(), Exception> {
-    let topics = changeable(admin, parsed, err).await?;
+    let topics = changeable(admin, parsed, &[Protection::Full], err).await?;
     ensure_found(&topics, parsed)?;
     if topics.is_empty() {
         return Ok(());
@@ -225,12 +229,13 @@ pub(super) async fn list(
 }
 
 pub(super) async fn delete(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<(), Exception> {
-    let topics = changeable(admin, parsed, err).await?;
+    let spared = [Protection::Full, Protection::KafkaInternal];
+    let topics = changeable(admin, parsed, &spared, err).await?;
     ensure_found(&topics, parsed)?;
     if topics.is_empty() {
         return Ok(());
     }
-    let names: Vec<_> = topics.into_iter().map(|topic| topic.name).collect();
+    let names: Vec<_> = topics.iter().map(|topic| topic.name.clone()).collect();
     if let Some(error) = first_error(admin.delete_topics(&names).await?) {
         return Err(error.into());
     }
@@ -238,6 +243,9 @@ pub(super) async fn delete(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result
         !topics.iter().any(|topic| names.contains(&topic.name))
     })
     .await;
+    if err.is_terminal() {
+        Box::pin(advice::after_deletion(admin, parsed, &topics, err)).await?;
+    }
     Ok(())
 }
 
@@ -264,11 +272,12 @@ pub(super) async fn matching(
     Ok(topics)
 }
 
-/// Like [`matching`], but a protected system topic is left out unless `--topic` is its name. Brokers do not flag it as
-/// internal, and its refusal would fail the whole command.
+/// Like [`matching`], but a system topic with a protection in `spared` is left out unless `--topic` is its name. Its
+/// refusal would fail the whole command.
 async fn changeable(
     admin: &Admin,
     parsed: &Parsed,
+    spared: &[Protection],
     err: &Sink,
 ) -> Result<Vec<TopicListing>, Exception> {
     let (matched, pattern) = (matching(admin, parsed).await?, text(parsed, "topic")?);
@@ -276,7 +285,7 @@ async fn changeable(
     let rows = admin.system_topics(&names).await;
     let mut topics = Vec::new();
     for (topic, row) in matched.into_iter().zip(rows) {
-        match row?.filter(|it| it.is_protected() && pattern != Some(&*topic.name)) {
+        match row?.filter(|it| spared.contains(&it.protection) && pattern != Some(&*topic.name)) {
             Some(row) => err.line(format_args!(
                 "warning: {} is left unchanged, since it holds {}.",
                 topic.name, row.holds

@@ -1,14 +1,18 @@
 //! `--list-deleted`, `--undelete` and `--purge`, which Apache Kafka's tool does not have.
 
+pub(super) mod advice;
+mod pattern;
+
 use indicatif::HumanBytes;
 use ottla_client::{Admin, ClientError};
 use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
 use ottla_types::{
     WallMs,
-    text::{Escaped, Quoted, date_time, joined, shell_word},
+    text::{Escaped, Quoted, date_time, joined},
 };
 use serde_json::{Value, json};
 
+use self::pattern::Choice;
 use crate::{
     args::options::Parsed,
     io::{Io, Sink},
@@ -58,19 +62,24 @@ pub(super) async fn run(
     io: &Io,
 ) -> Result<i32, Exception> {
     let format = Format::parse(parsed.value("output")?)?;
-    let selector = parsed
-        .value("topic")?
-        .unwrap_or_default()
-        .parse::<Selector>()
-        .map_err(failure)?;
-    match action {
-        Action::List => list(admin, &selector, format, io).await?,
-        Action::Undelete => return undelete(admin, &selector, parsed, format, io).await,
-        Action::Purge => print_all(
+    let choice = Choice::parse(parsed.value("topic")?.unwrap_or_default())?;
+    if let Choice::One(selector) = &choice {
+        advice::about_periods(admin, selector, &io.err).await?;
+    }
+    match (action, &choice) {
+        (Action::List, _) => list(admin, &choice, format, io).await?,
+        (Action::Undelete, Choice::One(it)) => {
+            return undelete(admin, it, parsed, format, io).await;
+        }
+        (Action::Undelete, Choice::Pattern(it)) => {
+            return pattern::undelete(admin, it, parsed, format, io).await;
+        }
+        (Action::Purge, Choice::One(it)) => print_all(
             &io.out,
             "",
-            &deleted::purge(admin, &selector).await.map_err(failure)?,
+            &deleted::purge(admin, it).await.map_err(failure)?,
         ),
+        (Action::Purge, Choice::Pattern(it)) => pattern::purge(admin, it, parsed, io).await?,
     }
     Ok(0)
 }
@@ -86,15 +95,12 @@ fn failure(error: ClientError) -> Exception {
     }
 }
 
-async fn list(admin: &Admin, only: &Selector, format: Format, io: &Io) -> Result<(), Exception> {
+async fn list(admin: &Admin, only: &Choice, format: Format, io: &Io) -> Result<(), Exception> {
     let Listing {
         mut topics,
         unanswered,
     } = Listing::load(admin).await.map_err(failure)?;
-    topics.retain(|it| {
-        (only.name.is_empty() || it.kept.name == only.name)
-            && only.id.is_none_or(|id| id == it.kept.id)
-    });
+    topics.retain(|it| only.lists(it));
     for broker in &unanswered {
         io.err.line(format_args!(
             "{} Its copies are not counted.",
@@ -110,19 +116,23 @@ async fn list(admin: &Admin, only: &Selector, format: Format, io: &Io) -> Result
     } else if topics.is_empty() {
         io.err.line("No deleted topic was found.");
     } else {
-        let headers = [
-            "Topic",
-            "TopicId",
-            "Deleted",
-            "Expires",
-            "Partitions",
-            "Copies",
-            "Size",
-            "State",
-        ];
-        pretty_table::print(&io.out, headers, topics.iter().map(row));
+        print_table(&io.out, &topics);
     }
     Ok(())
+}
+
+fn print_table(out: &Sink, topics: &[DeletedTopic]) {
+    let headers = [
+        "Topic",
+        "TopicId",
+        "Deleted",
+        "Expires",
+        "Partitions",
+        "Copies",
+        "Size",
+        "State",
+    ];
+    pretty_table::print(out, headers, topics.iter().map(row));
 }
 
 fn row(topic: &DeletedTopic) -> [String; 8] {
@@ -151,47 +161,25 @@ async fn undelete(
     format: Format,
     io: &Io,
 ) -> Result<i32, Exception> {
-    let options = Options {
-        new_name: parsed.value("as")?.map(str::to_owned),
-        skips_acls: parsed.has("no-acls"),
-        keeps_retention: parsed.has("keep-retention"),
-    };
-    let mut plan = Plan::make(admin, selector, &options)
+    let mut plan = Plan::make(admin, selector, &options(parsed)?)
         .await
         .map_err(failure)?;
-    if plan.topic.kept.is_open {
-        match format {
-            Format::Text => {
-                let name = Escaped(&plan.name);
-                io.out.line(format_args!(
-                    "{name} is an undeleted topic already. Nothing was changed."
-                ));
-                print_all(&io.out, "UNKNOWN: ", &plan.unknown);
-            }
-            Format::Json => output::json(&io.out, &document(&plan, None)),
-        }
-        return Ok(if plan.unknown.is_empty() {
-            0
-        } else {
-            INCOMPLETE
-        });
-    }
-    let lossy = plan.lossy_partitions();
-    if !lossy.is_empty() && !parsed.has("accept-loss") {
-        plan.obstacles
-            .push("Records may be lost. To undelete without them, add --accept-loss.".to_owned());
-    }
+    require_consent(&mut plan, parsed);
     if format == Format::Text {
         print_plan(&io.out, &plan);
     }
-    let result = match parsed.has("execute") && plan.obstacles.is_empty() {
-        true => Some(plan.run(admin, &lossy).await.map_err(failure)?),
+    let result = match parsed.has("execute") && can_run(&plan) {
+        true => Some(
+            plan.run(admin, &plan.lossy_partitions())
+                .await
+                .map_err(failure)?,
+        ),
         false => None,
     };
     match (format, &result) {
         (Format::Json, _) => output::json(&io.out, &document(&plan, result.as_ref())),
-        (Format::Text, Some(result)) => print_result(&io.out, &plan, result, parsed)?,
-        (Format::Text, None) if plan.obstacles.is_empty() => io
+        (Format::Text, Some(result)) => print_result(&io.out, &plan, result),
+        (Format::Text, None) if can_run(&plan) => io
             .out
             .line("Nothing was changed. Add --execute to undelete."),
         (Format::Text, None) => {}
@@ -201,16 +189,49 @@ async fn undelete(
         io.err.line("Nothing was changed.");
         return Ok(FAILED);
     }
-    let unknown = result.as_ref().map_or(&plan.unknown, |it| &it.unknown);
-    Ok(if lossy.is_empty() && unknown.is_empty() {
+    let done = result.as_ref().map(|it| (&plan, it));
+    advice::after_undelete(admin, parsed, done.as_slice(), format, io).await?;
+    Ok(exit_code(&plan, result.as_ref()))
+}
+
+fn options(parsed: &Parsed) -> Result<Options, Exception> {
+    Ok(Options {
+        new_name: parsed.value("as")?.map(str::to_owned),
+        skips_acls: parsed.has("no-acls"),
+        keeps_retention: parsed.has("keep-retention"),
+    })
+}
+
+/// Makes a loss an obstacle, unless the options accept it.
+fn require_consent(plan: &mut Plan, parsed: &Parsed) {
+    if plan.loss().is_some() && !parsed.has("accept-loss") {
+        plan.obstacles
+            .push("Records may be lost. To undelete without them, add --accept-loss.".to_owned());
+    }
+}
+
+const fn can_run(plan: &Plan) -> bool {
+    plan.obstacles.is_empty() && !plan.topic.kept.is_open
+}
+
+/// The exit code for a plan without obstacles.
+fn exit_code(plan: &Plan, result: Option<&Undeleted>) -> i32 {
+    let unknown = result.map_or(&plan.unknown, |it| &it.unknown);
+    if plan.loss().is_none() && unknown.is_empty() {
         0
     } else {
         INCOMPLETE
-    })
+    }
 }
 
 fn print_plan(out: &Sink, plan: &Plan) {
     let (kept, name) = (&plan.topic.kept, Escaped(&plan.name));
+    if kept.is_open {
+        out.line(format_args!(
+            "{name} is an undeleted topic already. Nothing was changed."
+        ));
+        return print_all(out, "UNKNOWN: ", &plan.unknown);
+    }
     out.line(format_args!(
         "Undelete {}, deleted {}, as {name}",
         plan.topic.selector(),
@@ -255,31 +276,10 @@ fn print_plan(out: &Sink, plan: &Plan) {
     out.flush().unwrap_or_default();
 }
 
-fn print_result(
-    out: &Sink,
-    plan: &Plan,
-    result: &Undeleted,
-    parsed: &Parsed,
-) -> Result<(), Exception> {
+fn print_result(out: &Sink, plan: &Plan, result: &Undeleted) {
     out.line(format_args!("\nUndeleted {}.", Escaped(&plan.name)));
     print_all(out, "", &result.transactions);
     print_all(out, "UNKNOWN: ", &result.unknown);
-    if result.is_retention_off {
-        let mut words = vec![format!("--topic={}", shell_word(&plan.name))];
-        for option in ["bootstrap-server", "command-config"] {
-            words.extend(
-                parsed
-                    .value(option)?
-                    .map(|it| format!("--{option}={}", shell_word(it))),
-            );
-        }
-        out.line(format_args!(
-            "Retention is off, so that it does not delete old records at once. When the consumers have caught up, run:\n  \
-             ottla restore --enable-retention --execute {}",
-            words.join(" ")
-        ));
-    }
-    Ok(())
 }
 
 fn print_all(sink: &Sink, label: &str, lines: &[String]) {
@@ -306,6 +306,7 @@ fn topic_document(topic: &DeletedTopic) -> Value {
         "deletedAtMs": kept.deleted_at.0,
         "expiresAtMs": kept.undeleted_as.is_none().then_some(kept.expires_at.0),
         "partitions": kept.partitions,
+        "completePartitions": topic.can_be_purged().then(|| topic.complete_partitions()),
         "tiered": kept.is_tiered,
         "copies": kept.copy_count,
         "brokers": topic.brokers,
@@ -321,6 +322,8 @@ fn document(plan: &Plan, result: Option<&Undeleted>) -> Value {
             "startOffset": it.source.map(|it| it.start.0),
             "endOffset": it.source.map(|it| it.end.0),
             "complete": it.is_complete,
+            "replicas": (it.replicas > 0).then_some(it.replicas),
+            "formerReplicas": (it.former_replicas > 0).then_some(it.former_replicas),
         })
     });
     let groups = plan.groups.iter().map(|it| {

@@ -104,6 +104,8 @@ pub(super) struct Partition {
     pub(super) is_tiered: bool,
     /// Whether the topic is known to have `ottla.restore.in.progress`.
     pub(super) is_being_restored: bool,
+    /// Whether the topic is known to have `ottla.restore.source`, which an undelete or a restore sets.
+    pub(super) is_recovered: bool,
 }
 
 /// The result of a search for hanging transactions.

@@ -85,6 +85,7 @@ fn partition(index: i32, replicas: &[i32]) -> Partition {
         min_isr: Ok(2),
         is_tiered: false,
         is_being_restored: false,
+        is_recovered: false,
     }
 }
 
@@ -355,6 +356,17 @@ fn faults_of_disks_are_told_apart() {
     seen.expect(
         "Failing: a disk of broker 2 is full.",
         &[Cause::DiskFull, Cause::WritesFail],
+    );
+}
+
+#[test]
+fn a_follower_that_copies_an_undeleted_topic_points_to_no_link() {
+    let mut seen = cluster();
+    let partition = &mut seen.topology().partitions[0];
+    (partition.metadata.isr, partition.is_recovered) = (vec![1, 2], true);
+    seen.expect(
+        "Degraded: 1 partition is under-replicated.",
+        &[Cause::UnderReplicated],
     );
 }
 

@@ -9,18 +9,20 @@ use axum::http::StatusCode;
 use ottla_client::{
     Admin, ConfigEntry, ConfigResource, Isolation, TopicPartition, admin::OffsetQuery,
 };
+use ottla_operations::deleted::HeldRetention;
 use ottla_types::cluster_mirror::{CopyOf, LINK, MirrorState, STATE};
 use tokio::time::timeout;
 
 use crate::{error::Error, format, snapshot::Topic};
 
-const KEYS: [&str; 6] = [
+const KEYS: [&str; 7] = [
     "cleanup.policy",
     "retention.ms",
     "retention.bytes",
     ottla_types::system_topics::RESTORE_IN_PROGRESS,
     STATE,
     LINK,
+    ottla_types::system_topics::RESTORE_SOURCE,
 ];
 /// The longest wait. The values that take longer are unknown.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -42,6 +44,7 @@ struct Cleanup {
     max_age_ms: Option<i64>,
     max_bytes: Option<i64>,
     is_being_restored: bool,
+    held: Option<HeldRetention>,
     mirror_state: MirrorState,
     /// Whether the topic is a copy whose log start follows the source's, so that its limits do not apply.
     follows_source: bool,
@@ -117,7 +120,7 @@ impl Contents {
             match result {
                 Ok(entries) => self
                     .cleanups
-                    .extend(Cleanup::described(&entries).map(|it| (resource.name, it))),
+                    .extend(Cleanup::described(&resource, &entries).map(|it| (resource.name, it))),
                 Err(error) => {
                     self.error.get_or_insert_with(|| error.into());
                 }
@@ -149,6 +152,24 @@ impl Contents {
         self.cleanups
             .get(topic)
             .is_some_and(|it| it.is_being_restored)
+    }
+
+    /// Whether the topic's retention is still off after an undelete or a restore; `None` if its settings are unknown.
+    pub(super) fn is_retention_held(&self, topic: &str) -> Option<bool> {
+        let cleanup = self.cleanups.get(topic)?;
+        let held = cleanup
+            .held
+            .as_ref()
+            .filter(|_| cleanup.deletes && !cleanup.is_being_restored);
+        let mut settings = held.into_iter().flat_map(|it| &it.settings);
+        Some(
+            settings.any(|(key, value)| match (key.as_str(), value.as_deref()) {
+                // Few clusters have a default size limit, so it does not count once the topic has an age limit.
+                ("retention.bytes", None) => cleanup.max_age_ms.is_none(),
+                ("retention.ms" | "retention.bytes", value) => value != Some("-1"),
+                _ => false,
+            }),
+        )
     }
 
     pub(super) fn mirror_state(&self, topic: &str) -> MirrorState {
@@ -199,13 +220,14 @@ impl Contents {
 }
 
 impl Cleanup {
-    fn described(entries: &[ConfigEntry]) -> Option<Self> {
-        let [policy, ms, bytes, restore, state, link] =
+    fn described(topic: &ConfigResource, entries: &[ConfigEntry]) -> Option<Self> {
+        let [policy, ms, bytes, restore, state, link, _] =
             KEYS.map(|key| entries.iter().find(|it| it.name == key)?.value.as_deref());
         let mirror_state = state.map(MirrorState::named).unwrap_or_default();
         let copy_of = link.and_then(CopyOf::parse);
         Some(Self {
             mirror_state,
+            held: HeldRetention::of(topic, entries),
             follows_source: mirror_state.is_copy() && copy_of.is_none_or(|it| it.follows_start),
             is_being_restored: restore.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             ..Self::new(policy?, ms?.parse().ok()?, bytes?.parse().ok()?)
@@ -222,6 +244,7 @@ impl Cleanup {
             max_age_ms: limit(retention_ms),
             max_bytes: limit(retention_bytes),
             is_being_restored: false,
+            held: None,
             mirror_state: MirrorState::Open,
             follows_source: false,
         }

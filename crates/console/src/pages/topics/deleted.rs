@@ -8,7 +8,6 @@ use ottla_types::text::joined;
 
 use crate::{
     change::{Change, Done},
-    command::CommandLine,
     error::{Error, Result},
     form::Fields,
     format,
@@ -114,11 +113,10 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
                     .to_owned(),
             );
         }
+        sentences
+            .extend(deleted::wait_for_followers(admin, std::slice::from_ref(&plan.name)).await);
         if result.is_retention_off {
-            sentences.push(format!(
-                "Its retention is off. When the consumers have caught up, run: {}",
-                enable_retention(&visit, &plan).text()
-            ));
+            sentences.push("Its retention is off until you enable it.".to_owned());
         }
         Ok(Done::new(
             sentences.join(" "),
@@ -129,11 +127,6 @@ pub(super) async fn undelete(visit: Visit, form: Fields) -> Result<Response> {
         .pin("loss", &loss)
         .run(&visit, &form, action)
         .await
-}
-
-fn enable_retention(visit: &Visit, plan: &Plan) -> CommandLine {
-    let command = visit.command("restore").arg("--enable-retention");
-    command.option("--topic", &plan.name).arg("--execute")
 }
 
 fn change_of(title: &str, topic: &DeletedTopic) -> Change {
@@ -237,7 +230,7 @@ pub(super) async fn with_consequences(change: Change, admin: &Admin, topics: &[S
         change.unchecked(format!("{broker} Its copies may not be kept."))
     });
     change.destructive(format!(
-        "{subject} will be gone for clients at once. The data stays on disk for {}, or until a disk runs full. Until \
+        "{subject} will be gone for clients at once. The data stays on disk for {}, or until the space is needed. Until \
          then, you can undelete or purge it under Deleted topics.",
         format::duration(policy.retention_ms)
     ))

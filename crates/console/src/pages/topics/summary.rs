@@ -62,6 +62,7 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         "replicas": format::count(topic.replication_factor),
         "cleanup": contents.policy(&name),
         "retention": contents.retention(&name),
+        "retentionHeld": contents.is_retention_held(&name),
         "groups": groups,
         "problem": Vec::from_iter(problems).join(" "),
     });

@@ -2,11 +2,12 @@
 //!
 //! The request needs DESCRIBE on the cluster, and ALTER to pin. A topic is named only to a client that may describe it.
 
-use std::{cell::Cell, ops::Range, time::Duration};
+use std::{cell::Cell, collections::BTreeSet, ops::Range, time::Duration};
 
 use ottla_metadata::{
     Image,
     deleted::{self, Note, State},
+    deleted_remains,
 };
 use ottla_protocol::deleted_topics::{KeptTopic, Message, PAGE_TOPICS, Question, Report};
 use ottla_tiering::{RemoteLog, SegmentState};
@@ -18,6 +19,8 @@ use crate::{
 };
 
 const PIN_TIME: Duration = Duration::from_secs(300);
+/// The number of replicas after which a page of the list stops reading directories, and relies on the broker's index.
+const MAX_MEASURED: i32 = 2000;
 
 pub(super) fn answer(call: &Call<'_>, question: &[u8]) -> Report {
     let refuse = |error| Report {
@@ -49,6 +52,7 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
             .probing()
             .allows(operation, Resource::Topic(name))
     };
+    let mut measured = 0;
     let mut topics = notes
         .iter()
         .filter(|it| !is_list || it.state != State::Opened)
@@ -58,18 +62,24 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
             if is_erased || !may(Operation::Describe, &note.name) {
                 return None;
             }
-            if !is_list && note.state == State::Kept {
-                if question.pin {
+            if !is_list && question.pin {
+                topic.lost_offset_topics = Some(deleted_remains::lost_offset_topics(&image, note));
+                if note.state == State::Kept {
                     directories.kept().pin(note.id, call.now.mono + PIN_TIME);
                 }
-                // A copy can be judged only with its remote segments, which are unknown shortly after a start.
-                let is_loading = Cell::new(false);
-                topic.copies = directories.describe_copies(note, |index, offsets| {
-                    let answer = is_remote(call, note, index, offsets);
-                    is_loading.update(|it| it || answer.is_none());
-                    answer == Some(true)
-                });
-                topic.is_pending |= is_loading.get() && call.node.config().tiering().is_enabled;
+            }
+            if note.state == State::Kept {
+                let intact = if measured < MAX_MEASURED {
+                    measured += topic.copy_count;
+                    measure(call, note, is_list, &mut topic)
+                } else {
+                    indexed_as_intact(call, note)
+                };
+                let in_sync =
+                    deleted_remains::in_sync_partitions(&image, note, call.node.node_id());
+                topic.complete_partitions = intact
+                    .zip(in_sync)
+                    .map(|(a, b)| a.intersection(&b).copied().collect());
             }
             let name = topic.undeleted_as.as_ref().unwrap_or(&note.name);
             if !is_list && may(Operation::DescribeConfigs, name) {
@@ -88,6 +98,44 @@ fn report(call: &Call<'_>, question: &Question) -> Report {
         topics: topics.by_ref().take(PAGE_TOPICS).collect(),
         has_more: topics.next().is_some(),
     }
+}
+
+/// Adds the copies on disk to `topic`. Returns the partitions of the intact ones, or `None` if they are not known yet.
+fn measure(
+    call: &Call<'_>,
+    note: &Note,
+    is_list: bool,
+    topic: &mut KeptTopic,
+) -> Option<BTreeSet<PartitionIndex>> {
+    // A copy can be judged only with its remote segments, which are unknown shortly after a start.
+    let is_loading = Cell::new(false);
+    let copies = call
+        .node
+        .directories()
+        .describe_copies(note, |index, offsets| {
+            let answer = is_remote(call, note, index, offsets);
+            is_loading.update(|it| it || answer.is_none());
+            answer == Some(true)
+        });
+    let is_loading = is_loading.get() && call.node.config().tiering().is_enabled;
+    let intact = copies
+        .iter()
+        .filter(|it| it.is_intact)
+        .map(|it| it.partition)
+        .collect();
+    topic.copy_count = copies.len().saturate();
+    if !is_list {
+        topic.copies = copies;
+        topic.is_pending |= is_loading;
+    }
+    (!is_loading).then_some(intact)
+}
+
+/// The partitions with an intact copy in the broker's index; `None` if that also depends on remote segments.
+fn indexed_as_intact(call: &Call<'_>, note: &Note) -> Option<BTreeSet<PartitionIndex>> {
+    let replicas = call.node.directories().kept_of(note.id).into_iter();
+    let intact = replicas.filter(|it| it.file.is_intact && it.file.metadata_offset == note.offset);
+    (!note.is_tiered).then(|| intact.map(|it| it.directory.partition.partition).collect())
 }
 
 fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> KeptTopic {
@@ -118,6 +166,8 @@ fn summary(call: &Call<'_>, image: &Image, note: &Note, is_pending: bool) -> Kep
             .saturate(),
         settings: Vec::new(),
         copies: Vec::new(),
+        complete_partitions: None,
+        lost_offset_topics: None,
     }
 }
 

@@ -43,6 +43,7 @@ pub(super) struct TopicSettings {
     min_isr: usize,
     is_tiered: bool,
     is_being_restored: bool,
+    is_recovered: bool,
 }
 
 /// The values of some settings of a resource, with its name.
@@ -71,6 +72,7 @@ impl Details {
                 partition.is_tiered = settings.as_ref().is_ok_and(|it| it.is_tiered);
                 partition.is_being_restored =
                     settings.as_ref().is_ok_and(|it| it.is_being_restored);
+                partition.is_recovered = settings.as_ref().is_ok_and(|it| it.is_recovered);
             }
             let reassignment = self.reassignments.remove(&partition.id);
             partition.adding = reassignment.map(|it| it.adding).unwrap_or_default();
@@ -119,6 +121,7 @@ impl Source<'_> {
                 min_isr: Err(unread.clone()),
                 is_tiered: false,
                 is_being_restored: false,
+                is_recovered: false,
             });
             topology.partitions.extend(partitions);
         }
@@ -164,6 +167,7 @@ impl Source<'_> {
                 "min.insync.replicas",
                 "remote.storage.enable",
                 topic_settings::RESTORE_IN_PROGRESS,
+                topic_settings::RESTORE_SOURCE,
             ];
             let values = self.settings(topics, keys).await;
             let values = values.unwrap_or_else(|error| {
@@ -174,13 +178,14 @@ impl Source<'_> {
                 )
             });
             for (topic, value) in values {
-                let parsed = value.and_then(|[min_isr, is_tiered, is_being_restored]| {
+                let parsed = value.and_then(|[min_isr, is_tiered, is_being_restored, source]| {
                     let min_isr = min_isr.and_then(|it| it.trim().parse().ok());
                     let is_true = |it: String| it.trim().eq_ignore_ascii_case("true");
                     Ok(TopicSettings {
                         min_isr: min_isr.ok_or_else(unset)?,
                         is_tiered: is_tiered.is_some_and(is_true),
                         is_being_restored: is_being_restored.is_some_and(is_true),
+                        is_recovered: source.is_some_and(|it| !it.is_empty()),
                     })
                 });
                 known.insert(topic.into(), (Instant::now(), parsed));

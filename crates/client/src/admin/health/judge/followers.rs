@@ -42,8 +42,7 @@ pub(super) fn check(
     }
     let brief = format!("{} under-replicated", they_are(&lacking));
     let mut text = format!("{brief}: {}.", names(&lacking));
-    let absences = absences(states, &lacking);
-    let followers = Vec::from_iter(absences.keys().copied());
+    let followers = Vec::from_iter(absences(states, &lacking).into_keys());
     let mut finding = Finding::new(Cause::UnderReplicated, String::new());
     if !followers.is_empty() {
         text += &format!(
@@ -55,7 +54,9 @@ pub(super) fn check(
     finding.text = text;
     report.add(Status::Degraded, brief, finding.about(followers));
     if !seen.is_stale() {
-        broken_links(report, seen, &absences);
+        // The followers of an undeleted topic start outside the ISR, and may have to copy all of it.
+        let dropped = Vec::from_iter(lacking.into_iter().filter(|it| !it.is_recovered));
+        broken_links(report, seen, &absences(states, &dropped));
     }
 }
 
