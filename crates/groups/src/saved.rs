@@ -81,6 +81,10 @@ enum Stage {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct SavedOffsets {
     entries: BTreeMap<SavedKey, SavedOffset>,
+    /// The keys of the entries, by topic.
+    by_topic: BTreeMap<TopicId, BTreeSet<SavedKey>>,
+    /// The topics whose entries the next review must visit, although the topic has not changed.
+    due: BTreeSet<TopicId>,
     /// The entries with a value in each producer's open transaction.
     open: BTreeMap<ProducerId, BTreeSet<SavedKey>>,
     /// The time from which `review_offsets` has work, although no topic has changed.
@@ -88,9 +92,34 @@ pub(crate) struct SavedOffsets {
 }
 
 impl SavedOffsets {
+    /// Indexes the key of an entry that is about to be added or changed.
+    fn index(&mut self, key: &SavedKey) {
+        self.by_topic
+            .entry(key.topic)
+            .or_default()
+            .insert(key.clone());
+        self.due.insert(key.topic);
+    }
+
+    fn remove(&mut self, key: &SavedKey) {
+        self.entries.remove(key);
+        if let Some(keys) = self.by_topic.get_mut(&key.topic)
+            && keys.remove(key)
+            && keys.is_empty()
+        {
+            self.by_topic.remove(&key.topic);
+            self.due.remove(&key.topic);
+        }
+    }
+
+    fn keys_of(&self, topic: TopicId) -> impl Iterator<Item = &SavedKey> {
+        self.by_topic.get(&topic).into_iter().flatten()
+    }
+
     /// Copies the values of a group's offset.
     fn absorb(&mut self, key: &SavedKey, name: &Arc<str>, entry: &Entry) -> &mut SavedOffset {
         let is_own = |it: &CommittedOffset| [key.topic, TopicId::ZERO].contains(&it.topic_id);
+        self.index(key);
         let saved = self.entries.entry(key.clone()).or_default();
         saved.topic_name = Arc::clone(name);
         if let Some(value) = entry.latest().filter(|it| is_own(it)) {
@@ -118,6 +147,7 @@ impl SavedOffsets {
             if saved.stage == Stage::Written {
                 saved.stage = Stage::Changed;
             }
+            self.due.insert(key.topic);
             self.review_at = Some(Mono::default());
         }
     }
@@ -134,7 +164,7 @@ impl SavedOffsets {
     pub(crate) fn confirm(&mut self, keys: &[SavedKey]) {
         for key in keys {
             if (self.entries.get(key)).is_some_and(|it| it.stage == Stage::Leaving) {
-                self.entries.remove(key);
+                self.remove(key);
             }
         }
     }
@@ -144,6 +174,7 @@ impl SavedOffsets {
         for key in keys {
             if let Some(saved) = self.entries.get_mut(key) {
                 saved.stage = Stage::Changed;
+                self.due.insert(key.topic);
                 self.review_at = Some(now + RETRY);
             }
         }
@@ -194,13 +225,14 @@ impl Batch {
 impl Coordinator {
     /// Saves the offsets of kept topics, restores those of undeleted topics, and deletes those of purged ones.
     /// Some records of offsets have no topic id, so `deleted_since` finds the topic that had a name at the time of a
-    /// commit, if it was deleted since.
+    /// commit, if it was deleted since. `changed` has the topics whose state may differ from the last review, or is `None` for all.
     ///
     /// The coordinator must be loaded, and `state_of` at least as new as the metadata of all earlier coordinators.
     #[doc(hidden)]
     pub fn review_offsets(
         &mut self,
         now: Now,
+        changed: Option<&[TopicId]>,
         deleted_since: &dyn Fn(&str, WallMs) -> Option<TopicId>,
         state_of: &mut dyn FnMut(TopicId) -> TopicState,
     ) {
@@ -218,7 +250,13 @@ impl Coordinator {
             self.append_if_full(now, batch);
         }
         self.append_batch(now, batch);
-        for key in Vec::from_iter(self.saved.entries.keys().cloned()) {
+        let mut topics = std::mem::take(&mut self.saved.due);
+        match changed {
+            Some(changed) => topics.extend(changed),
+            None => topics.extend(self.saved.by_topic.keys()),
+        }
+        let keys = topics.iter().flat_map(|it| self.saved.keys_of(*it));
+        for key in BTreeSet::from_iter(keys.cloned()) {
             let state = state_of(key.topic);
             self.review_saved(now, key, state, batch);
             self.append_if_full(now, batch);
@@ -361,10 +399,11 @@ impl Coordinator {
     ) -> Result<(), RecordFault> {
         let (key, stored) = record::decode(key, value, offset)?;
         let Some(stored) = stored else {
-            self.saved.entries.remove(&key);
+            self.saved.remove(&key);
             return Ok(());
         };
         let name = stored.topic_name;
+        self.saved.index(&key);
         let saved = self.saved.entries.entry(key.clone()).or_default();
         (saved.topic_name, saved.value) = (Arc::clone(&name), stored.value);
         saved.stage = Stage::Written;
@@ -383,6 +422,13 @@ impl Coordinator {
     #[must_use]
     pub const fn next_offset_review(&self) -> Option<Mono> {
         self.saved.review_at
+    }
+
+    /// Whether a group has saved offsets in a topic.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_saved_offsets(&self, group: &str, topic: TopicId) -> bool {
+        self.saved.keys_of(topic).any(|it| *it.group == *group)
     }
 
     /// The topics for which a group has saved offsets.
@@ -407,8 +453,8 @@ impl Coordinator {
     #[must_use]
     pub fn saved_groups(&self, topic: TopicId) -> Vec<SavedGroup> {
         let mut counts = BTreeMap::<(&str, bool), usize>::new();
-        for key in self.saved.entries.keys() {
-            if key.topic == topic && self.kind(&key.group) != GroupKind::Share {
+        for key in self.saved.keys_of(topic) {
+            if self.kind(&key.group) != GroupKind::Share {
                 *counts.entry((&key.group, false)).or_default() += 1;
             }
         }

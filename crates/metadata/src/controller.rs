@@ -250,8 +250,7 @@ impl Controller {
         self.reports.begin_decision();
         let reply = command.decide(self, &mut draft);
         if draft.may_affect_notes() {
-            self.tasks
-                .review_notes_by(at.now.mono + deleted_notes::MIN_PAUSE);
+            self.tasks.review_notes_after(&draft);
         }
         Decision {
             base_offset: at.next_offset,

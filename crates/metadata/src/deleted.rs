@@ -26,7 +26,7 @@ use ottla_types::{
     },
 };
 
-pub use self::fields::{Source, settings, source};
+pub use self::fields::{Source, rank, settings, source};
 use crate::{ConfigKind, ConfigMap, Image, PartitionEpoch, VersionedRecord, image::config_record};
 
 /// The stage of a deleted topic.
@@ -203,7 +203,11 @@ pub fn changes(old: &Image, new: &Image) -> Vec<TopicId> {
         return ids.into_iter().collect();
     }
     for (one, other) in [(old, new), (new, old)] {
-        for (name, map) in shards(one) {
+        let unshared = one.configs().unshared(ConfigKind::BROKER, other.configs());
+        for (name, map) in unshared
+            .iter()
+            .filter(|it| is_shard(ConfigKind::BROKER, &it.0))
+        {
             let other = other.configs().of(ConfigKind::BROKER, name);
             if other.is_none_or(|it| !Arc::ptr_eq(it, map)) {
                 let differing = with_prefix(map, NOTE.to_owned())
@@ -230,6 +234,11 @@ pub(crate) fn last_undelete_record(offset: Offset) -> VersionedRecord {
 pub(crate) fn stored_notes(image: &Image) -> impl Iterator<Item = Note> {
     let entries = shards(image).flat_map(|(_, map)| with_prefix(map, NOTE.to_owned()));
     entries.filter_map(|(key, text)| Note::parse(id_in(key)?, text))
+}
+
+/// The number of settings in which the notes and their fields are stored.
+pub(crate) fn stored_count(image: &Image) -> usize {
+    shards(image).map(|(_, it)| it.len()).sum()
 }
 
 /// Whether a resource holds notes instead of settings.

@@ -10,8 +10,8 @@
 //! N1  the high watermark passes an append that has to be synced only after its sync, also if later appends
 //!     need none
 //! N2  reads take no lock that an append holds during a system call
-//! N3  an image is published only after the logs of the partitions it adds exist, except in a log directory
-//!     whose disk hangs: requests for those get a retriable error
+//! N3  an image may be published before the logs of the partitions it adds exist: requests for those get a
+//!     retriable error
 //! N4  every map that clients choose the keys of is bounded or seeded
 //! N5  records of the metadata log are reported as durable only after a sync
 //! N6  every request passes `request::admit` before its body is decoded, and every response leaves through

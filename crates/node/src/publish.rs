@@ -1,9 +1,9 @@
 //! Applies new metadata images: created, changed and deleted partitions, and configurations.
 //!
-//! An image is published after its changes were applied, except for new partitions in a log directory whose disk
-//! hangs (N3).
+//! An image is published after its changes were applied, except for new partitions whose logs are not created yet (N3).
 
 mod configs;
+mod creations;
 mod deleted_notes;
 mod log_messages;
 
@@ -36,7 +36,7 @@ impl Node {
     /// afterwards.
     ///
     /// Between the two calls, [`Self::make_partitions`] must run for each of
-    /// [`Self::directories_with_creations`]. The thread waits for those whose disks do not hang (N3).
+    /// [`Self::directories_with_creations`]. The thread need not wait for them (N3).
     pub fn prepare(&self, now: Now, image: Image, out: &mut Vec<Output>) -> Publication {
         let mut changes = topic_changes(&self.image(), &image);
         let mut changed_configs = config_changes(&self.image(), &image);
@@ -106,7 +106,7 @@ impl Node {
             self.coordinators()
                 .groups
                 .settings()
-                .note_deletion_change(&image);
+                .note_deletion_change(&image, &deletions);
         }
         let image = Arc::new(image);
         self.context().image_cell().store(Arc::clone(&image));

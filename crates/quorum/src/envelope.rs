@@ -184,6 +184,13 @@ pub struct ForwardedResponse {
 }
 
 impl ForwardedResponse {
+    /// The API of the response.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn api(&self) -> ApiKey {
+        self.api
+    }
+
     /// The body and its version; `None` if the header is malformed.
     #[must_use]
     pub fn body(&self) -> Option<(Reader<'_>, i16)> {

@@ -44,6 +44,7 @@
 //! # }
 //! ```
 
+pub(crate) mod batches;
 pub mod checkpoint;
 mod clean_shutdown;
 mod error;
@@ -349,19 +350,16 @@ impl LogDirectory {
     }
 
     /// Removes every partition directory that is marked as deleted, perhaps by an earlier process.
-    /// Returns the removed ones.
+    /// Returns the removed ones. One that an open file keeps in place stays.
     ///
     /// # Errors
     /// When the disk fails; the next call removes the rest.
     pub fn finish_deletions(&self) -> Result<Vec<PartitionDirectory>, DirectoryError> {
         let mut marked = self.scan()?.partitions;
         marked.retain(|directory| directory.role == Role::Deleted);
-        for directory in &marked {
-            self.remove_all(&directory.path)?;
-        }
-        if !marked.is_empty() {
-            self.sync()?;
-        }
+        let mut left = marked.clone();
+        self.remove_together(&mut left)?;
+        marked.retain(|it| !left.contains(it));
         Ok(marked)
     }
 
@@ -483,11 +481,7 @@ impl LogDirectory {
         &self,
         directory: &PartitionDirectory,
     ) -> Result<bool, DirectoryError> {
-        let is_unfinished = self.is_unfinished(directory)?;
-        if is_unfinished {
-            self.remove_all(&directory.path)?;
-        }
-        Ok(is_unfinished)
+        Ok(self.is_unfinished(directory)? && remove_unless_busy(&*self.fs, &directory.path)?)
     }
 
     /// Whether a partition directory has a segment file.
@@ -551,7 +545,36 @@ impl LogDirectory {
         self.rename(directory, Role::Current, current_name(&directory.partition))
     }
 
+    /// Renames partition directories to mark them as deleted or stray, with one sync. Returns the outcome for each.
+    ///
+    /// # Errors
+    /// When the sync fails.
+    #[doc(hidden)]
+    pub fn mark_together(
+        &self,
+        role: Role,
+        all: &[(&PartitionDirectory, Uuid)],
+    ) -> Result<Vec<Result<PartitionDirectory, DirectoryError>>, DirectoryError> {
+        let marked = Vec::from_iter(all.iter().map(|(it, unique)| {
+            self.rename_unsynced(it, role, suffixed_name(&it.partition, *unique, role))
+        }));
+        if marked.iter().any(Result::is_ok) {
+            self.sync()?;
+        }
+        Ok(marked)
+    }
+
     fn rename(
+        &self,
+        directory: &PartitionDirectory,
+        role: Role,
+        name: String,
+    ) -> Result<PartitionDirectory, DirectoryError> {
+        let renamed = self.rename_unsynced(directory, role, name)?;
+        self.sync().map(|()| renamed)
+    }
+
+    fn rename_unsynced(
         &self,
         directory: &PartitionDirectory,
         role: Role,
@@ -562,7 +585,6 @@ impl LogDirectory {
         self.fs
             .rename(&directory.path, &path)
             .map_err(DirectoryError::io("rename", &directory.path))?;
-        self.sync()?;
         Ok(PartitionDirectory {
             partition: directory.partition.clone(),
             role,
@@ -581,6 +603,31 @@ impl LogDirectory {
         }
         self.remove_all(&directory.path)?;
         self.sync()
+    }
+
+    /// Like [`Self::remove`], with one sync. It leaves the directories in `marked` that need another attempt.
+    ///
+    /// # Errors
+    /// Those of [`Self::remove`], except that an open file keeps a directory in place.
+    #[doc(hidden)]
+    pub fn remove_together(
+        &self,
+        marked: &mut Vec<PartitionDirectory>,
+    ) -> Result<(), DirectoryError> {
+        let mut busy = Vec::new();
+        for directory in &*marked {
+            if directory.role != Role::Deleted {
+                return Err(DirectoryError::NotDeleted(directory.path.clone()));
+            }
+            if !remove_unless_busy(&*self.fs, &directory.path)? {
+                busy.push(directory.clone());
+            }
+        }
+        if busy.len() < marked.len() {
+            self.sync()?;
+        }
+        *marked = busy;
+        Ok(())
     }
 
     fn remove_all(&self, path: &Path) -> Result<(), DirectoryError> {
@@ -642,6 +689,20 @@ fn make(fs: &dyn FileSystem, path: &Path) -> Result<(), DirectoryError> {
             }
         }
         Err(error) => Err(DirectoryError::io("look at", path)(error)),
+    }
+}
+
+/// Removes a directory, and returns whether it is gone. NFS and FUSE keep a removed file under a hidden name while it is
+/// open, and refuse to remove its directory until then.
+fn remove_unless_busy(fs: &dyn FileSystem, path: &Path) -> Result<bool, DirectoryError> {
+    use io::ErrorKind::{DirectoryNotEmpty, NotFound, ResourceBusy};
+    match fs.remove_dir_all(path) {
+        Err(error) if matches!(error.kind(), DirectoryNotEmpty | ResourceBusy) => {
+            tracing::debug!("{} is still in use: {error}", path.display());
+            Ok(false)
+        }
+        Err(error) if error.kind() != NotFound => Err(DirectoryError::io("remove", path)(error)),
+        _ => Ok(true),
     }
 }
 

@@ -257,6 +257,10 @@ impl Probe<'_> {
                     Quoted(&name)
                 )));
             }
+            let ids = Vec::from_iter(image.topics().iter().map(|it| it.id));
+            if !broker.node().directories_creating(&ids).is_empty() {
+                return Err(Pending::Retry("logs are being created".to_owned()));
+            }
             self.check_replicas(&image)?;
         }
         Ok(())

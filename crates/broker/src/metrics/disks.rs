@@ -68,15 +68,30 @@ pub(super) fn collect(out: &mut Collector<'_>, node: &Node, by_id: &DiskMetricsB
         scrape.add(&disks::WRITTEN_BYTES, &labels, state.journal_written);
         scrape.add(&disks::WRITTEN_BACK_BYTES, &labels, state.written_back);
         scrape.add(&disks::BYPASSES, &labels, state.journal_bypasses);
-        let kept = directories.kept().all(root);
-        let kept_bytes: u64 = kept.iter().map(|it| it.file.bytes).sum();
-        scrape.add(&disks::KEPT_REPLICAS, &labels, kept.len());
+        let (kept, kept_bytes) = directories.kept().totals(root);
+        scrape.add(&disks::KEPT_REPLICAS, &labels, kept);
         scrape.add(&disks::KEPT_BYTES, &labels, kept_bytes);
         scrape.add(
             &disks::RECLAIMED_REPLICAS,
             &labels,
             directories.kept().reclaimed(root),
         );
+        let account = directory.account();
+        for (metric, balance) in [
+            (&disks::VOLUME_BYTES, account.map(|it| it.bytes)),
+            (&disks::VOLUME_INODES, account.and_then(|it| it.inodes)),
+        ] {
+            let Some(it) = balance else { continue };
+            for (state, value) in [
+                ("total", it.total),
+                ("used", it.used()),
+                ("reclaimable", it.reclaimable),
+                ("reserved", it.reserved),
+                ("usable", it.usable()),
+            ] {
+                scrape.add(metric, &[&path, state], value);
+            }
+        }
         let Some(measured) = by_id.get(&directory.id()) else {
             continue;
         };

@@ -3,12 +3,12 @@
 //! For each image, it triggers the creation of new partitions' logs and the removal of deleted
 //! ones, makes the image visible to the request handlers, and then passes the controller's replies
 //! on. So a client that has its response finds the change on this node. The logs of a large topic
-//! take seconds, during which the metadata thread must go on. The thread does not wait for disks
-//! that hang. If a disk is full, it tries again periodically to create the logs. It also applies
-//! changed limits of connections and TLS settings.
+//! take seconds. Only the reply that creates the topic waits that long, and a change of leaders
+//! does not wait at all. If a disk is full, the thread tries again periodically to create the logs.
+//! It also applies changed limits of connections and TLS settings.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet, VecDeque},
     error::Error,
     sync::{
         Arc,
@@ -20,10 +20,10 @@ use std::{
 
 use crossbeam_channel::{Receiver, Sender, after, never, unbounded};
 use ottla_config::{BrokerConfig, ConfigMap, Network};
-use ottla_metadata::Image;
+use ottla_metadata::{Image, topic_changes};
 use ottla_node::{ApplyFault, Node, Output};
 use ottla_quorum::{QuorumOutput, Summary};
-use ottla_types::{Mono, Offset, text::Escaped};
+use ottla_types::{Mono, Offset, Uuid, text::Escaped};
 use tracing::{info, warn};
 
 use super::{
@@ -42,6 +42,8 @@ use crate::{
 
 /// How often the creation of logs is tried again while the disk is full.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest time that a message waits for new logs. Within it, clients never see a partition that is not served yet.
+const LOG_WAIT: Duration = Duration::from_millis(500);
 
 /// A message from the metadata thread to the publisher thread.
 #[derive(Debug)]
@@ -81,13 +83,16 @@ impl Publisher {
             published: Arc::clone(&published),
             started: Some(started),
             new_logs: NewLogs::new(logs_created),
+            messages: received,
+            backlog: VecDeque::new(),
+            is_retrying: false,
             network: None,
             tls_config: node.config(),
             own_config: None,
         };
         let thread = std::thread::Builder::new()
             .name("publisher".to_owned())
-            .spawn(failure.catch_thread(move || publisher_thread.run(&received)))
+            .spawn(failure.catch_thread(move || publisher_thread.run()))
             .map_err(StartError::system("start the publisher thread"))?;
         Ok((
             Self {
@@ -129,6 +134,11 @@ struct PublisherThread {
     /// `None` once the broker has started.
     started: Option<Started>,
     new_logs: NewLogs,
+    messages: Receiver<PublisherMessage>,
+    /// The received messages that are not handled yet, each with the time of its receipt.
+    backlog: VecDeque<(Mono, PublisherMessage)>,
+    /// Whether logs are being created that have lacked space before.
+    is_retrying: bool,
     /// The configuration from which the current limits of connections were taken.
     network: Option<Network>,
     /// The configuration from which the TLS stores were last read.
@@ -138,25 +148,32 @@ struct PublisherThread {
 }
 
 impl PublisherThread {
-    fn run(mut self, messages: &Receiver<PublisherMessage>) {
+    fn run(mut self) {
         // When the creation of logs on a full disk is tried again. Messages in the meantime do not postpone it.
         let mut retry_at: Option<Mono> = None;
         while !self.dispatch.failed.is_set() {
             let mut out = Vec::new();
-            let is_time = retry_at.map_or_else(never, |retry_at| {
-                after(self.clock.until(Some(retry_at), SPACE_RETRY_INTERVAL))
-            });
-            crossbeam_channel::select! {
-                recv(messages) -> message => match message {
-                    Ok(message) => self.handle(message, &mut out),
-                    Err(_) => return,
-                },
-                recv(self.new_logs.logs_created()) -> _ => self.host_created(&mut out),
-                recv(is_time) -> _ => {
-                    retry_at = None;
-                    self.retry_creations(&mut out);
+            if let Some((received_at, message)) = self.backlog.pop_front() {
+                self.handle(message, received_at, &mut out);
+            } else {
+                let timer = |at: Option<Mono>| {
+                    at.map_or_else(never, |_| after(self.clock.until(at, SPACE_RETRY_INTERVAL)))
+                };
+                let (retry, review) = (timer(retry_at), timer(self.new_logs.deadline()));
+                crossbeam_channel::select! {
+                    recv(self.messages) -> message => match message {
+                        Ok(message) => self.handle(message, self.clock.mono(), &mut out),
+                        Err(_) => return,
+                    },
+                    recv(self.new_logs.logs_created()) -> _ => self.host_created(&mut out),
+                    recv(review) -> _ => {}
+                    recv(retry) -> _ => {
+                        retry_at = None;
+                        self.retry_creations(&mut out);
+                    }
                 }
             }
+            self.new_logs.review(&self.dispatch, &mut out);
             self.dispatch.carry_out(out);
             let next = || self.clock.mono() + SPACE_RETRY_INTERVAL;
             let lacks_space = self.node.lacks_space();
@@ -164,37 +181,78 @@ impl PublisherThread {
         }
     }
 
-    /// Waits for the creation of the logs of new partitions, then publishes the image.
-    fn publish(&mut self, image: Image, out: &mut Vec<Output>) {
+    /// Starts the creation of the logs of new partitions, and publishes the image.
+    fn publish(&mut self, image: Image, received_at: Mono, out: &mut Vec<Output>) {
+        let busy = self.node.directories_with_creations();
         let cordoned = self.node.directories().cordoned();
-        let publication = self.node.prepare(self.clock.now(), image, out);
+        let publication = self.node.prepare(self.clock.now(), image.clone(), out);
         if self.node.directories().cordoned() != cordoned {
             // The metadata thread reports cordons to the controller, which places replicas there until then.
             drop(self.dispatch.metadata.send(MetadataMessage::Published));
         }
-        self.new_logs.create(&self.dispatch, self.started.is_some());
+        self.new_logs.create(&self.dispatch);
+        self.wait_for_logs(&image, &busy, received_at + LOG_WAIT);
         if self.dispatch.failed.is_set() {
             return;
         }
         log_faults(&self.node.publish(self.clock.now(), publication, out));
-        for cut in self.node.directories().take_cuts() {
-            warn!("{cut}");
+        self.log_cuts();
+    }
+
+    /// Waits for the new logs of `image`, except in the directories that were `busy` before. The wait ends at `deadline`, or
+    /// when a leader changes. A broker that starts waits for all its logs.
+    fn wait_for_logs(&mut self, image: &Image, busy: &BTreeSet<Uuid>, deadline: Mono) {
+        while !self.node.directories_with_creations().is_subset(busy)
+            && !self.dispatch.failed.is_set()
+        {
+            if self.started.is_some() {
+                self.new_logs
+                    .logs_created()
+                    .recv_timeout(LOG_WAIT)
+                    .unwrap_or_default();
+                continue;
+            }
+            let newest = self.backlog.iter().rev().find_map(|(_, it)| match it {
+                PublisherMessage::Quorum(QuorumOutput::Publish(image)) => Some(image),
+                _ => None,
+            });
+            if self.clock.mono() >= deadline
+                || changes_leaders(&self.node.image(), newest.unwrap_or(image))
+            {
+                return;
+            }
+            crossbeam_channel::select! {
+                recv(self.messages) -> message => match message {
+                    Ok(message) => self.backlog.push_back((self.clock.mono(), message)),
+                    Err(_) => return,
+                },
+                recv(self.new_logs.logs_created()) -> _ => {}
+                default(self.clock.until(Some(deadline), LOG_WAIT)) => {}
+            }
         }
     }
 
     /// Starts to serve partitions whose logs were created after their image had been published.
     fn host_created(&mut self, out: &mut Vec<Output>) {
+        let is_last = self.node.directories_with_creations().is_empty();
         log_faults(&self.node.host_created(self.clock.now(), out));
-        self.new_logs.forget_recovered(&self.dispatch);
+        self.log_cuts();
+        if is_last && std::mem::take(&mut self.is_retrying) && !self.node.lacks_space() {
+            info!("No partition lacks space any more.");
+        }
+    }
+
+    fn log_cuts(&self) {
+        for cut in self.node.directories().take_cuts() {
+            warn!("{cut}");
+        }
     }
 
     fn retry_creations(&mut self, out: &mut Vec<Output>) {
+        self.is_retrying = true;
         self.node.retry_creations();
-        self.new_logs.create(&self.dispatch, false);
+        self.new_logs.create(&self.dispatch);
         self.host_created(out);
-        if !self.node.lacks_space() {
-            info!("No partition lacks space any more.");
-        }
     }
 
     /// Applies the limits of connections if their configuration has changed.
@@ -231,18 +289,21 @@ impl PublisherThread {
         }
     }
 
-    fn handle(&mut self, message: PublisherMessage, out: &mut Vec<Output>) {
+    fn handle(&mut self, message: PublisherMessage, received_at: Mono, out: &mut Vec<Output>) {
         match message {
             PublisherMessage::Quorum(QuorumOutput::Publish(image)) => {
                 let offset = image.position().offset;
-                self.publish(image, out);
+                self.publish(image, received_at, out);
                 self.apply_connection_limits();
                 self.update_listeners();
                 self.published.store(offset.0, Ordering::Release);
             }
-            PublisherMessage::Quorum(QuorumOutput::Replied(token, reply)) => {
+            PublisherMessage::Quorum(QuorumOutput::Replied(Some(token), reply)) => {
+                self.new_logs.hold(&self.dispatch, token, reply);
+            }
+            PublisherMessage::Quorum(QuorumOutput::Replied(None, reply)) => {
                 self.node
-                    .controller_replied(self.clock.now(), token, reply, out);
+                    .controller_replied(self.clock.now(), None, reply, out);
             }
             PublisherMessage::Quorum(QuorumOutput::Registered(epoch)) => {
                 self.node.set_broker_epoch(epoch)
@@ -272,6 +333,19 @@ impl PublisherThread {
             }
         }
     }
+}
+
+/// Whether a partition of `old` has another leader in `new`.
+fn changes_leaders(old: &Image, new: &Image) -> bool {
+    topic_changes(old, new)
+        .changed
+        .iter()
+        .any(|(topic, index)| {
+            let before = old.topics().partition(topic.id, *index);
+            before
+                .zip(topic.partition(*index))
+                .is_some_and(|(before, after)| before.leader != after.leader)
+        })
 }
 
 /// Warns of TLS settings for listeners that do not use TLS.

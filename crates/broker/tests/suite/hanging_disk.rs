@@ -398,3 +398,30 @@ fn a_stop_and_a_start_outlast_a_disk_that_hangs_for_a_while() {
     assert_eq!(client.fetched(), "last");
     node.broker.stop().unwrap();
 }
+
+#[test]
+fn only_its_own_response_waits_for_a_topic_that_is_created_again() {
+    let home = TempDir::new().unwrap();
+    let (node, hanging) = node(&home);
+    let (mut client, mut creator) = (node.connect(), node.connect());
+    client.create("other", 1);
+    let stall = node.disk.stall(Call::Rename, hanging);
+    client.delete("orders");
+    let creating = thread::spawn(move || {
+        creator.create("orders", PARTITIONS);
+        for partition in 0..PARTITIONS {
+            creator.use_partition(1, partition);
+        }
+    });
+    // The topic is published without its logs, and so is the next change.
+    loop {
+        client.put_produce(1, 0, "early");
+        if client.produced_or_refused() != Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+            break;
+        }
+    }
+    client.delete("other");
+    stall.end();
+    creating.join().unwrap();
+    node.broker.stop().unwrap();
+}

@@ -25,6 +25,8 @@ struct Host {
     coordinator: Coordinator,
     log: Vec<Logged>,
     state: TopicState,
+    /// The state at the last review.
+    reviewed: TopicState,
 }
 
 impl Host {
@@ -32,6 +34,7 @@ impl Host {
         let mut host = Self {
             coordinator: Coordinator::new(GroupConfig::default(), 1),
             log: Vec::new(),
+            reviewed: TopicState::Unknown,
             state: TopicState::Live("a".into()),
         };
         host.reload();
@@ -87,8 +90,14 @@ impl Host {
 
     fn review(&mut self, fails: bool) {
         let removed = |name: &str, _| (self.state == TopicState::Kept && name == "a").then_some(ID);
-        self.coordinator
-            .review_offsets(Now::default(), &removed, &mut |_| self.state.clone());
+        let changed = (self.reviewed != self.state).then_some(ID);
+        self.reviewed = self.state.clone();
+        self.coordinator.review_offsets(
+            Now::default(),
+            Some(changed.as_slice()),
+            &removed,
+            &mut |_| self.state.clone(),
+        );
         self.settle(fails);
     }
 
@@ -233,4 +242,20 @@ fn a_purge_deletes_the_saved_records() {
     host.change(TopicState::Purged);
     assert!(matches!(host.log.last(), Some(Logged::Record((key, None))) if is_saved_offset(key)));
     assert_eq!(host.coordinator.saved_groups(ID), []);
+}
+
+#[test]
+fn a_review_skips_the_saved_offsets_of_unchanged_topics() {
+    let mut host = Host::new();
+    host.begin("a", ID, 5);
+    host.end(true);
+    host.state = TopicState::Kept;
+    host.review(false);
+    assert!(host.coordinator.has_saved_offsets("g", ID));
+    host.coordinator.review_offsets(
+        Now::default(),
+        Some(&[Uuid([1; 16])]),
+        &|_, _| None,
+        &mut |id| panic!("{id} has not changed"),
+    );
 }

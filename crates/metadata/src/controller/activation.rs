@@ -6,7 +6,7 @@ use ottla_protocol::metadata::{
     AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord,
     NoOpRecord,
 };
-use ottla_types::Mono;
+use ottla_types::{Mono, Saturate};
 
 use super::{Command, Controller, ControllerConfig, Draft, MIN_ISR};
 use crate::{ConfigKind, ELR_VERSION, VersionedRecord, image::config_record};
@@ -74,7 +74,14 @@ impl Command for Tick {
             controller.tasks.token_check = Some(now);
         }
         if take_due(&mut controller.tasks.notes_review, now, None) {
-            controller.tasks.notes_review = controller.review_notes(draft).map(|pause| now + pause);
+            let pause = controller.review_notes(draft);
+            let least = if draft.is_excessive() {
+                Duration::ZERO
+            } else {
+                least_notes_pause(controller)
+            };
+            controller.tasks.least_notes_pause = least;
+            controller.tasks.notes_review = pause.map(|it| now + it.max(least));
         }
         // One broker per tick, since each decision must be based on the records of the one before (I2).
         if controller.fence_one_stale_broker(draft) {
@@ -169,6 +176,18 @@ pub(super) struct PeriodicTasks {
     balance: Option<Mono>,
     token_check: Option<Mono>,
     notes_review: Option<Mono>,
+    least_notes_pause: Duration,
+}
+
+/// The least time between two reviews of the notes about deleted topics. A review reads all notes, so the time grows with
+/// their number. It delays an expiry by at most a minute, or a tenth of the retention.
+fn least_notes_pause(controller: &Controller) -> Duration {
+    let limit_ms: u64 = match controller.effective.deleted_topic_retention_ms() {
+        ..=0 => 60_000,
+        retention_ms => (retention_ms / 10).min(60_000).saturate(),
+    };
+    let count: u64 = crate::deleted::stored_count(&controller.image).saturate();
+    Duration::from_millis(limit_ms.min(2 * count))
 }
 
 impl PeriodicTasks {
@@ -179,6 +198,7 @@ impl PeriodicTasks {
             balance: config.balance_interval().map(|interval| now + interval),
             token_check: config.token_check_interval().map(|interval| now + interval),
             notes_review: None,
+            least_notes_pause: Duration::ZERO,
         }
     }
 
@@ -190,6 +210,20 @@ impl PeriodicTasks {
     /// Schedules a review of the notes about deleted topics for `at` or earlier.
     pub(super) fn review_notes_by(&mut self, at: Mono) {
         self.notes_review = Some(self.notes_review.map_or(at, |due| due.min(at)));
+    }
+
+    /// Schedules the review of the notes that the records of `draft` need. A new retention applies soon.
+    pub(super) fn review_notes_after(&mut self, draft: &Draft) {
+        let changes_settings = draft.records.iter().any(|it| {
+            matches!(&it.record, MetadataRecord::ConfigRecord(it)
+                if !crate::deleted::is_shard(ConfigKind(it.resource_type), &it.resource_name))
+        });
+        if changes_settings {
+            self.least_notes_pause = Duration::ZERO;
+        }
+        self.review_notes_by(
+            draft.mono() + self.least_notes_pause.max(super::deleted_notes::MIN_PAUSE),
+        );
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {

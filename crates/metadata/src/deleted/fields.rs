@@ -1,6 +1,8 @@
 //! The parts of a note that grow with the topic. Each is a text, stored in numbered pieces.
 
-use ottla_types::{BrokerId, PartitionIndex, TopicId, extensions::cluster_settings::DELETED_FIELD};
+use ottla_types::{
+    BrokerId, PartitionIndex, Saturate, TopicId, extensions::cluster_settings::DELETED_FIELD,
+};
 
 use super::{record, shard, with_prefix};
 use crate::{ConfigMap, Image, Partition, Topic, VersionedRecord};
@@ -59,22 +61,52 @@ pub fn source(image: &Image, id: TopicId, index: PartitionIndex) -> Option<Sourc
 
 /// The placements of a kept topic's partitions; `None` if they are malformed.
 pub(crate) fn placements(image: &Image, id: TopicId) -> Option<Vec<Placement>> {
-    let text: String = pieces(image, id, PLACEMENTS)
+    placements_text(image, id)
+        .split(' ')
+        .map(placement)
+        .collect()
+}
+
+/// The place of a broker among the in-sync replicas of a kept partition, or `u8::MAX` if it was not one of them. It is 0 if
+/// the note does not tell.
+#[must_use]
+pub fn rank(image: &Image, (id, index): (TopicId, PartitionIndex), broker: BrokerId) -> u8 {
+    let text = placements_text(image, id);
+    let found = text.split(' ').nth(index.0.saturate()).and_then(placement);
+    let Some(Placement {
+        mut replicas,
+        in_sync,
+    }) = found
+    else {
+        return 0;
+    };
+    if replicas.iter().any(|it| in_sync.contains(it)) {
+        replicas.retain(|it| in_sync.contains(it));
+    } else if !in_sync.is_empty() {
+        // Only the new replicas of a reassignment were in sync.
+        replicas = in_sync;
+    }
+    let place = (0..u8::MAX).zip(replicas).find(|it| it.1 == broker);
+    place.map_or(u8::MAX, |it| it.0)
+}
+
+fn placements_text(image: &Image, id: TopicId) -> String {
+    pieces(image, id, PLACEMENTS)
         .map(|(_, piece)| &**piece)
-        .collect();
+        .collect()
+}
+
+fn placement(word: &str) -> Option<Placement> {
     let brokers = |list: &str| -> Option<Vec<BrokerId>> {
         list.split_terminator(',')
             .map(|it| it.parse().ok().map(BrokerId))
             .collect()
     };
-    let placement = |word: &str| {
-        let (replicas, in_sync) = word.split_once('/')?;
-        Some(Placement {
-            replicas: brokers(replicas)?,
-            in_sync: brokers(in_sync)?,
-        })
-    };
-    text.split(' ').map(placement).collect()
+    let (replicas, in_sync) = word.split_once('/')?;
+    Some(Placement {
+        replicas: brokers(replicas)?,
+        in_sync: brokers(in_sync)?,
+    })
 }
 
 /// The records that save a topic's placements and settings, without the new replicas and throttles of a reassignment.
@@ -124,7 +156,7 @@ fn key(id: TopicId, field: &str) -> String {
     format!("{DELETED_FIELD}{id}.{field}")
 }
 
-fn pieces<'a>(
+pub(crate) fn pieces<'a>(
     image: &'a Image,
     id: TopicId,
     field: &'static str,
@@ -134,7 +166,7 @@ fn pieces<'a>(
         .flat_map(move |map| with_prefix(map, key(id, field)))
 }
 
-fn write(id: TopicId, field: &str, mut text: &str) -> Vec<VersionedRecord> {
+pub(crate) fn write(id: TopicId, field: &str, mut text: &str) -> Vec<VersionedRecord> {
     let mut records = Vec::new();
     while records.is_empty() || !text.is_empty() {
         let (piece, rest) = text.split_at(text.floor_char_boundary(PIECE_BYTES));

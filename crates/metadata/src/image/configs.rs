@@ -166,6 +166,17 @@ impl Configs {
             .flat_map(|(kind, names)| names.iter().map(move |(name, map)| (*kind, name, map)))
     }
 
+    /// The resources of a kind that may be missing or different in `other`. It does not visit the shared ones.
+    pub(crate) fn unshared(
+        &self,
+        kind: ConfigKind,
+        other: &Self,
+    ) -> Vec<(Arc<str>, Arc<ConfigMap>)> {
+        let none = SharedMap::default();
+        let [own, others] = [self, other].map(|it| it.kinds.get(&kind).unwrap_or(&none));
+        own.unshared(others).cloned().collect()
+    }
+
     /// The resources whose configuration is missing or different in `other`, by kind and name.
     pub(super) fn differing_from(&self, other: &Self) -> Vec<ConfigResource> {
         let (none, mut resources) = (SharedMap::default(), Vec::new());

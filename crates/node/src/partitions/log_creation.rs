@@ -266,6 +266,16 @@ impl HostedPartitions {
         unfinished.map(|pending| pending.directory).collect()
     }
 
+    /// Implements [`Node::directories_creating`](crate::Node::directories_creating).
+    pub(crate) fn directories_creating(&self, topics: &[TopicId]) -> BTreeSet<Uuid> {
+        let state = self.pending_creations.state.lock();
+        let ranges = topics
+            .iter()
+            .map(|id| (*id, PartitionIndex(0))..=(*id, PartitionIndex(i32::MAX)));
+        let pending = ranges.flat_map(|it| state.pending.range(it));
+        pending.map(|(_, it)| it.directory).collect()
+    }
+
     /// Implements [`Node::finished_creations`](crate::Node::finished_creations).
     pub(crate) fn finished_creations(&self) -> u64 {
         let creations = &self.pending_creations;
@@ -276,6 +286,8 @@ impl HostedPartitions {
     pub(crate) fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
         let pending = &self.pending_creations;
         let creations = pending.take_queued(directory);
+        let topics = BTreeSet::from_iter(creations.iter().map(|it| &*it.image.topic.name));
+        self.directories.free_names(directory, &topics);
         for Creation {
             image, index, plan, ..
         } in &creations
@@ -423,7 +435,7 @@ impl HostedPartitions {
         }
     }
 
-    /// Retires a partition that was never hosted, since its topic was deleted.
+    /// Retires a partition that was never hosted, since its topic was deleted or its replica was moved.
     fn retire_created(&self, partition: Arc<Partition>, out: &mut Vec<Output>) {
         partition.retire(out);
         let directory = self.directories.retire(partition);
@@ -450,7 +462,11 @@ impl HostedPartitions {
         let hosted = finished.into_iter().filter_map(|finished| {
             let Finished { creation, outcome } = finished;
             let of_topic = &creation.image;
+            let record = image.topics().partition(of_topic.topic.id, creation.index);
+            let has_left = record.is_some_and(|it| !it.replicas.contains(&self.context.node_id()))
+                && of_topic.offset < image.position().offset;
             match outcome {
+                Ok(opened) if has_left => self.retire_created(opened.partition, out),
                 Ok(opened) => return Some((creation, opened)),
                 // The end of the start reports lost replicas.
                 Err(DirectoryError::Lost) => {}

@@ -62,11 +62,7 @@ fn a_topic_comes_back_closed_with_its_start_and_settings() {
 
     let mut node = start(&disk);
     assert_eq!(node.node().directories().all()[0].metrics().strays, 0);
-    assert!(
-        node.problems()
-            .concat()
-            .contains("2 replica(s) of deleted topics")
-    );
+    assert!(node.problems().concat().contains("--purge"));
     let copies = node.kept_copies(id);
     for (name, code) in [
         (&**name, ErrorCode::TOPIC_ALREADY_EXISTS),
@@ -327,4 +323,114 @@ fn the_marker_of_a_late_undelete_is_refused_in_an_open_topic() {
     let markers = response.read(WriteTxnMarkersResponse::decode).markers;
     let code = markers[0].topics[0].partitions[0].error_code;
     assert_eq!(code, ErrorCode::INVALID_TXN_STATE);
+}
+
+#[test]
+fn many_replicas_are_kept_durably_with_shared_syncs() {
+    const COUNT: i32 = 70;
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let config = config(&[RETENTION, ("ottla.journal.bytes", "1")]);
+    let mut node = TestNode::start(Arc::new(disk.clone()), config).expect("a start");
+    let id = node.create_topic("t", COUNT, &[]).topic_id;
+    let fill = |node: &mut TestNode, value| {
+        for index in 0..COUNT {
+            let records = batch(node.now().wall, &[value], None);
+            assert_eq!(node.produce("t", index, records).error_code, OK);
+        }
+    };
+    let journal = |node: &TestNode| node.node().directories().all()[0].metrics().journal_written;
+    fill(&mut node, "old");
+    let before = journal(&node);
+    disk.fail_directory_syncs(Some(Path::new("/data/t-5")));
+    assert_eq!(node.delete_topic("t"), OK);
+    assert_eq!((strays(&disk).len(), journal(&node) - before), (70, 4096));
+    disk.fail_directory_syncs(None);
+    node.create_topic("t", COUNT, &[]);
+    fill(&mut node, "new");
+
+    let mut node = start(&disk.crash(Crash::LoseUnsynced));
+    node.undelete(id, "u");
+    for index in 0..COUNT {
+        for (topic, value) in [("t", "new"), ("u", "old")] {
+            assert_eq!(
+                node.read_all(topic, index).1,
+                [(0, value.to_owned())].into()
+            );
+        }
+    }
+}
+
+#[test]
+fn copies_are_ranked_by_their_place_among_the_in_sync_replicas() {
+    let _capture = capture();
+    let mut cluster = ottla_testkit::world::Cluster::separate(2, 1, &[RETENTION]);
+    cluster.create_topic("t", &[2, 1], &[]);
+    let id = crate::undelete::delete(&mut cluster, 1);
+    cluster.run_for(Duration::from_secs(1));
+    let rank = |broker| {
+        cluster
+            .node(broker)
+            .node()
+            .directories()
+            .kept()
+            .of(0, id, None)[0]
+            .file
+            .rank
+    };
+    assert_eq!([1, 2].map(rank), [1, 0]);
+}
+
+#[test]
+fn set_aside_records_are_reclaimable_only_without_an_open_loss() {
+    use ottla_types::{
+        LeaderEpoch, Offset,
+        loss::{Loss, cause},
+    };
+    let _capture = capture();
+    for has_loss in [false, true] {
+        let disk = MemoryFileSystem::new();
+        let mut node = start(&disk);
+        let id = deleted_topic(&mut node, "t", "a");
+        let loss = Loss::new(
+            (id, PartitionIndex(0)),
+            Offset(1)..Offset(2),
+            LeaderEpoch(0),
+            cause::ELECTION,
+            node.now().wall,
+        );
+        if has_loss {
+            assert_eq!(node.configure((4, ""), &loss.key(), Loss::VALUE), OK);
+        }
+        node.stop().expect("a clean stop");
+        disk.replace(
+            &strays(&disk)[0].join("00000000000000000001.log.truncated"),
+            b"b",
+        )
+        .expect("a disk");
+        let mut node = start(&disk);
+        node.checkpoint().expect("a disk");
+        assert_eq!(
+            node.node().directories().kept().footprint(0).is_zero(),
+            has_loss
+        );
+    }
+}
+
+#[test]
+fn an_open_file_only_delays_the_removal_of_its_directory() {
+    let (_capture, disk) = (capture(), MemoryFileSystem::new());
+    let mut node = start(&disk);
+    assert_eq!(node.configure((4, ""), RETENTION.0, "0"), OK);
+    deleted_topic(&mut node, "t", "a");
+    let count = || {
+        disk.read_dir(Path::new("/data"))
+            .expect("a directory")
+            .len()
+    };
+    let before = count();
+    disk.fail_at(disk.steps(), std::io::ErrorKind::DirectoryNotEmpty);
+    for left in [before, before - 1] {
+        node.remove_deleted().expect("a working disk");
+        assert_eq!(count(), left);
+    }
 }

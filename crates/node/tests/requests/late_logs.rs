@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use ottla_metadata::Image;
+use ottla_protocol::metadata::{MetadataRecord, PartitionChangeRecord};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{TestNode, batch, config};
-use ottla_types::{ErrorCode, LeaderEpoch};
+use ottla_types::{ErrorCode, LeaderEpoch, Uuid};
 
 const OK: ErrorCode = ErrorCode::NONE;
 const NOT_YET: ErrorCode = ErrorCode::NOT_LEADER_OR_FOLLOWER;
@@ -70,4 +72,29 @@ fn a_topic_may_be_deleted_and_created_again_before_it_has_logs() {
     let mut node = start(&disk);
     assert_eq!(node.node().all_partitions().len(), 1);
     assert_eq!(node.read_all("late", 0).1.len(), 1);
+}
+
+#[test]
+fn a_replica_that_is_moved_away_before_it_has_a_log_is_not_hosted() {
+    let mut node = start(&MemoryFileSystem::new());
+    node.hold_logs();
+    let change = PartitionChangeRecord {
+        topic_id: node.create_topic("late", 1, &[]).topic_id,
+        partition_id: 0,
+        leader: 9,
+        replicas: Some(vec![9]),
+        isr: Some(vec![9]),
+        directories: Some(vec![Uuid::UNASSIGNED_DIR]),
+        ..PartitionChangeRecord::default()
+    };
+    let (mut image, out) = (Image::clone(&node.node().image()), &mut Vec::new());
+    let mut position = image.position();
+    position.offset = position.offset.plus(1);
+    image
+        .apply(position, &MetadataRecord::PartitionChangeRecord(change))
+        .expect("a partition");
+    let publication = node.node().prepare(node.now(), image, out);
+    node.node().publish(node.now(), publication, out);
+    node.release_logs();
+    assert!(node.node().all_partitions().is_empty());
 }

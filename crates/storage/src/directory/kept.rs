@@ -5,29 +5,40 @@
 //! K1  a directory has its file before it gets its `-stray` name, and the file counts only under that name
 //! K2  a stray without a valid file of a known version is never erased
 //! K3  a replica leaves the list under the lock of its root, so it is either erased or brought back
+//! K4  a replica with set-aside records is held, and so never erased for space, until it is known to have no open loss
 
+mod erasing;
 mod file;
+mod list;
 mod reclaiming;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
 
-use ottla_types::{Mono, PartitionIndex, TopicId, TopicPartition, Uuid};
+use ottla_types::{Mono, PartitionIndex, TopicId, TopicPartition, WallMs, extensions::files};
 use parking_lot::Mutex;
 use tracing::warn;
 
 pub use self::file::{KEPT, KeptFile};
+use self::list::{Key, List};
 use super::{
-    DirectoryError, LogDirectory, PartitionDirectory, Role, current_name, read, suffixed_name,
+    DirectoryError, LogDirectory, PartitionDirectory, Role,
+    batches::{KEPT_WITH_VOLUME, in_parallel, keeping_threads},
+    current_name, read, suffixed_name,
 };
-use crate::fs::{FileSystem, remove_leftover};
+use crate::fs::{Access, FileSystem, Footprint, remove_leftover, write_whole};
+
+/// The unit in which files and directories are assumed to take space.
+const BLOCK: u64 = 4096;
 
 /// A kept replica.
 #[derive(Clone, Debug)]
@@ -36,6 +47,26 @@ pub struct KeptReplica {
     pub directory: PartitionDirectory,
     /// The contents of the replica's `ottla.kept`.
     pub file: KeptFile,
+    contents: Contents,
+}
+
+/// A summary of the files in a replica's directory.
+#[derive(Clone, Copy, Debug)]
+struct Contents {
+    /// The space of the directory and its files, including `ottla.kept`.
+    footprint: Footprint,
+    segment_bytes: u64,
+    /// Whether it may have set-aside records that were committed.
+    has_set_aside: bool,
+}
+
+impl Contents {
+    /// The contents of a directory that has only its `ottla.kept`.
+    const EMPTY: Self = Self {
+        footprint: Footprint::new(2 * BLOCK, 2),
+        segment_bytes: 0,
+        has_set_aside: false,
+    };
 }
 
 /// The kept replicas in all directories of a node.
@@ -46,7 +77,7 @@ pub struct KeptReplicas {
     roots: Vec<Root>,
     /// The topics that an undelete is about to use, with the end of each pin.
     pins: Mutex<BTreeMap<TopicId, Mono>>,
-    /// The number of replicas that were erased.
+    /// The number of times that replicas were erased.
     erased: AtomicU64,
 }
 
@@ -54,15 +85,15 @@ pub struct KeptReplicas {
 #[derive(Debug, Default)]
 struct Root {
     path: PathBuf,
-    /// The kept replicas, possibly several of one partition. The lock is never held during I/O.
-    replicas: Mutex<BTreeMap<Key, Arc<KeptReplica>>>,
+    /// The kept replicas. The lock is never held during I/O.
+    replicas: Mutex<List>,
+    /// The directories whose removal must be repeated, since an open file has kept them in place.
+    busy: Mutex<BTreeSet<PathBuf>>,
     /// The lock that is held while a replica is erased or brought back (K3).
     leaving: Mutex<()>,
     /// The number of replicas that were erased to free space.
     reclaimed: AtomicU64,
 }
-
-type Key = (TopicId, PartitionIndex, PathBuf);
 
 impl KeptReplica {
     fn key(&self) -> Key {
@@ -89,20 +120,32 @@ impl KeptReplicas {
         })
     }
 
-    /// Moves the kept replicas among `found` into the list.
+    /// Moves the kept replicas among `found` into the list. It takes the deleted directories too, for [`Self::remove_busy`].
     pub fn load(&self, root: usize, found: &mut Vec<PartitionDirectory>) {
         found.retain(|directory| {
+            if let (Role::Deleted, Some(root)) = (directory.role, self.roots.get(root)) {
+                root.busy.lock().insert(directory.path.clone());
+                return false;
+            }
             let file = (directory.role == Role::Stray)
                 .then(|| self.read_file(directory))
                 .flatten();
             let Some(file) = file else {
                 return true;
             };
+            let contents = self.contents(directory).unwrap_or_else(|error| {
+                warn!("The size of a kept replica is unknown: {error}");
+                Contents {
+                    has_set_aside: true,
+                    ..Contents::EMPTY
+                }
+            });
             self.insert(
                 root,
                 Arc::new(KeptReplica {
                     directory: directory.clone(),
                     file,
+                    contents,
                 }),
             );
             false
@@ -132,29 +175,90 @@ impl KeptReplicas {
 
     fn insert(&self, root: usize, replica: Arc<KeptReplica>) {
         if let Some(root) = self.roots.get(root) {
-            root.replicas.lock().insert(replica.key(), replica);
+            root.replicas.lock().insert(replica);
         }
     }
 
-    /// Keeps the directory of a closed log, durably (K1). The size in `file` is set here.
+    /// Keeps the directories of closed logs, durably (K1) and with shared syncs. The size in each file is set here. Returns the
+    /// outcome for each.
     ///
     /// # Errors
-    /// When the disk fails or is full.
+    /// When a shared sync fails.
     pub fn keep(
         &self,
         (root, handle): (usize, &LogDirectory),
+        all: &[(PartitionDirectory, KeptFile)],
+    ) -> Result<Vec<Result<(), DirectoryError>>, DirectoryError> {
+        let mut written = Vec::from_iter(
+            all.iter()
+                .map(|(directory, file)| self.write_file(handle, directory, *file)),
+        );
+        let is_synced = all.len() >= KEPT_WITH_VOLUME
+            && self
+                .fs
+                .sync_volumes(&[handle.path()])
+                .map_err(DirectoryError::io("sync the volume of", handle.path()))?;
+        if !is_synced {
+            let synced = in_parallel(&written, keeping_threads(all.len()), |it| {
+                it.as_ref().map_or(Ok(()), |it| self.sync_file(it))
+            });
+            written = synced
+                .into_iter()
+                .zip(written)
+                .map(|(synced, it)| synced.and(it))
+                .collect();
+        }
+        let ready = Vec::from_iter(
+            written
+                .iter()
+                .flatten()
+                .map(|it| (&it.directory, it.file.unique)),
+        );
+        let mut marked = handle.mark_together(Role::Stray, &ready)?.into_iter();
+        let outcomes = written.into_iter().map(|replica| {
+            let replica = replica?;
+            if let Some(directory) = marked.next().transpose()? {
+                self.insert(
+                    root,
+                    Arc::new(KeptReplica {
+                        directory,
+                        ..replica
+                    }),
+                );
+            }
+            Ok(())
+        });
+        Ok(outcomes.collect())
+    }
+
+    fn write_file(
+        &self,
+        handle: &LogDirectory,
         directory: &PartitionDirectory,
         mut file: KeptFile,
-    ) -> Result<(), DirectoryError> {
-        file.bytes = self.measure(directory)?;
-        let path = directory.path.join(KEPT);
-        handle
-            .fs
-            .replace(&path, file.encode().as_bytes())
+    ) -> Result<KeptReplica, DirectoryError> {
+        let (contents, path) = (self.contents(directory)?, directory.path.join(KEPT));
+        file.bytes = contents.segment_bytes;
+        let opened = handle.fs.open(&path, Access::Create);
+        opened
+            .and_then(|it| write_whole(&*it, file.encode().as_bytes()))
             .map_err(DirectoryError::io("write", &path))?;
-        let directory = handle.mark_stray(directory, file.unique)?;
-        self.insert(root, Arc::new(KeptReplica { directory, file }));
-        Ok(())
+        Ok(KeptReplica {
+            directory: directory.clone(),
+            file,
+            contents,
+        })
+    }
+
+    fn sync_file(&self, replica: &KeptReplica) -> Result<(), DirectoryError> {
+        let path = replica.directory.path.join(KEPT);
+        let synced = self
+            .fs
+            .open(&path, Access::Read)
+            .and_then(|it| it.sync_data());
+        synced
+            .and_then(|()| self.fs.sync_dir(&replica.directory.path))
+            .map_err(DirectoryError::io("sync", &path))
     }
 
     /// Makes a kept replica the current one of `name`, durably. `None` if it was erased meanwhile.
@@ -197,30 +301,70 @@ impl KeptReplicas {
     /// # Errors
     /// When the disk fails.
     pub fn measure(&self, directory: &PartitionDirectory) -> Result<u64, DirectoryError> {
+        Ok(self.contents(directory)?.segment_bytes)
+    }
+
+    fn contents(&self, directory: &PartitionDirectory) -> Result<Contents, DirectoryError> {
         let entries = match self.fs.read_dir(&directory.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             entries => entries.map_err(DirectoryError::io("list", &directory.path))?,
         };
-        let segments = entries.iter().filter(|it| {
-            Path::new(&it.name)
-                .extension()
-                .is_some_and(|it| it == "log")
-        });
-        Ok(segments.map(|it| it.metadata.len).sum())
+        let mut contents = Contents::EMPTY;
+        for entry in entries.iter().filter(|it| it.name != KEPT) {
+            let (name, len) = (entry.name.to_string_lossy(), entry.metadata.len);
+            let has_suffix = |suffix: &str| name.ends_with(suffix);
+            contents.footprint =
+                contents.footprint + Footprint::new(len.next_multiple_of(BLOCK), 1);
+            contents.segment_bytes += if has_suffix(".log") { len } else { 0 };
+            contents.has_set_aside |= has_suffix(".truncated") || has_suffix(files::QUARANTINED);
+        }
+        Ok(contents)
+    }
+
+    fn with_list<T: Default>(&self, root: usize, work: impl FnOnce(&mut List) -> T) -> T {
+        self.roots
+            .get(root)
+            .map_or_else(T::default, |it| work(&mut it.replicas.lock()))
     }
 
     /// Whether no replica is kept.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.roots.iter().all(|it| it.replicas.lock().is_empty())
+        self.roots
+            .iter()
+            .all(|it| it.replicas.lock().all.is_empty())
     }
 
-    /// The replicas in one directory, by topic id.
+    /// The space that [`Self::release`] can free in one directory.
     #[must_use]
-    pub fn all(&self, root: usize) -> Vec<Arc<KeptReplica>> {
-        let root = self.roots.get(root);
-        root.map(|it| it.replicas.lock().values().cloned().collect())
-            .unwrap_or_default()
+    pub fn footprint(&self, root: usize) -> Footprint {
+        self.with_list(root, |it| it.reclaimable)
+    }
+
+    /// The number of replicas in one directory, and the size of their segments.
+    #[must_use]
+    pub fn totals(&self, root: usize) -> (usize, u64) {
+        self.with_list(root, |it| (it.all.len(), it.segment_bytes))
+    }
+
+    /// The topics with a replica in one directory that was deleted at `time` or earlier.
+    #[must_use]
+    pub fn deleted_until(&self, root: usize, time: WallMs) -> BTreeSet<TopicId> {
+        self.with_list(root, |list| {
+            let old = list.by_age.iter().take_while(|it| it.0 <= time);
+            old.map(|(_, key)| key.0).collect()
+        })
+    }
+
+    /// Holds the replicas with set-aside records whose partition has an open loss, and ends the other holds (K4).
+    pub fn review_holds(&self, has_open_loss: impl Fn((TopicId, PartitionIndex)) -> bool) {
+        for root in &self.roots {
+            let keys = Vec::from_iter(root.replicas.lock().holds.keys().cloned());
+            for key in keys {
+                let is_held = has_open_loss((key.0, key.1));
+                root.replicas.lock().set_hold(&key, is_held);
+            }
+        }
     }
 
     /// The replicas of a topic in one directory: those of one partition, or of all.
@@ -238,6 +382,7 @@ impl KeptReplicas {
         let is_wanted = |key: &Key| key.0 == topic && index.is_none_or(|it| it == key.1);
         let replicas = root.replicas.lock();
         replicas
+            .all
             .range(first..)
             .take_while(|(key, _)| is_wanted(key))
             .map(|(_, it)| Arc::clone(it))
@@ -262,45 +407,6 @@ impl KeptReplicas {
         let mut pins = self.pins.lock();
         pins.retain(|_, until| now < *until);
         pins.keys().copied().collect()
-    }
-
-    /// Erases a replica. Returns whether it was still kept.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub fn erase(&self, root: usize, replica: &KeptReplica) -> Result<bool, DirectoryError> {
-        let Some(root) = self.roots.get(root) else {
-            return Ok(false);
-        };
-        let (_leaving, key) = (root.leaving.lock(), replica.key());
-        if !root.replicas.lock().contains_key(&key) {
-            return Ok(false);
-        }
-        self.remove_files(&root.path, &replica.directory, replica.file.unique)
-            .map_err(DirectoryError::io("remove", &replica.directory.path))?;
-        self.erased.fetch_add(1, Ordering::AcqRel);
-        root.replicas.lock().remove(&key);
-        Ok(true)
-    }
-
-    fn remove_files(
-        &self,
-        root: &Path,
-        directory: &PartitionDirectory,
-        unique: Uuid,
-    ) -> io::Result<()> {
-        let marked = root.join(suffixed_name(&directory.partition, unique, Role::Deleted));
-        let path = match self.fs.rename(&directory.path, &marked) {
-            // A full disk may refuse the new name. If the removal is then interrupted, the smaller size marks the copy as damaged.
-            Err(error) if reclaiming::is_no_space(&error) => &directory.path,
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => self.fs.sync_dir(root).map(|()| &marked)?,
-        };
-        match self.fs.remove_dir_all(path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            // Some file systems release the blocks only with their next commit.
-            _ => self.fs.sync_dir(root),
-        }
     }
 }
 

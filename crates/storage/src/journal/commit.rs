@@ -1,5 +1,7 @@
 //! A commit that is being assembled and written.
 
+mod voiding;
+
 use std::{io, sync::Arc};
 
 use ottla_types::Offset;

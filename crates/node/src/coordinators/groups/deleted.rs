@@ -91,6 +91,10 @@ impl Groups {
             return;
         }
         let is_first = self.reviews.position.is_none();
+        let changed = self
+            .reviews
+            .position
+            .and_then(|it| self.settings.deletion_changes_after(it));
         (self.reviews.position, self.reviews.retry_at) = (Some(image.position().offset), None);
         let announced = &mut self.reviews.announced;
         announced.retain(|id, (_, until)| now.mono < *until && deleted::is_kept(&image, *id));
@@ -103,7 +107,7 @@ impl Groups {
         };
         let mut states = BTreeMap::new();
         self.coordinator
-            .review_offsets(now, &deleted_since, &mut |id| {
+            .review_offsets(now, changed.as_deref(), &deleted_since, &mut |id| {
                 states
                     .entry(id)
                     .or_insert_with(|| state_of(&image, id))
@@ -117,8 +121,19 @@ impl Groups {
             return false;
         };
         let is_named = |name: &str| group.topics.iter().flatten().any(|it| it.name == name);
-        let mut saved = self.coordinator.saved_topics(&group.group_id).into_iter();
-        saved.any(|id| match self.settings.image().topics().by_id(id) {
+        let image = self.settings.image();
+        let saved = match group.topics.as_ref().zip(self.reviews.position) {
+            Some((topics, _)) => {
+                let named = topics
+                    .iter()
+                    .filter_map(|it| image.topics().id_of(&it.name));
+                let ids = named.chain(self.reviews.announced.keys().copied());
+                ids.filter(|id| self.coordinator.has_saved_offsets(&group.group_id, *id))
+                    .collect()
+            }
+            None => self.coordinator.saved_topics(&group.group_id),
+        };
+        saved.into_iter().any(|id| match image.topics().by_id(id) {
             Some(topic) => group.topics.is_none() || is_named(&topic.name),
             None => {
                 let announced = self.reviews.announced.get(&id);

@@ -1,7 +1,7 @@
 //! The state that all group coordinators of a node share: their settings, and the topics of the cluster.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     sync::{
         Arc,
         atomic::{AtomicI64, Ordering},
@@ -17,8 +17,11 @@ use ottla_groups::{
     Topic, Topics,
 };
 use ottla_metadata::{Image, Topic as TopicRecord, deleted, topic_changes};
-use ottla_types::{BrokerId, Offset, Saturate};
+use ottla_types::{BrokerId, Offset, Saturate, TopicId};
 use parking_lot::Mutex;
+
+/// The number of images whose deletions are remembered. A coordinator that is further behind reviews all its saved offsets.
+const RECENT_IMAGES: usize = 64;
 
 /// The settings of the group coordinators.
 #[derive(Debug)]
@@ -32,6 +35,8 @@ pub(crate) struct GroupSettings {
     topics: Mutex<KnownTopics>,
     /// The position of the last image that has deleted, undeleted or purged a topic.
     last_deletion_change: AtomicI64,
+    /// The topics that recent images have deleted, undeleted or purged, by position, the newest first.
+    recent_deletions: Mutex<VecDeque<(Offset, Vec<TopicId>)>>,
 }
 
 /// The topics of a metadata image. They are updated when a group needs them.
@@ -48,6 +53,7 @@ impl GroupSettings {
             defaults: ArcSwap::from_pointee(own_settings(config, &ConfigMap::new())),
             image,
             topics: Mutex::default(),
+            recent_deletions: Mutex::default(),
             last_deletion_change: AtomicI64::new(Offset::NONE.0),
         }
     }
@@ -79,10 +85,21 @@ impl GroupSettings {
         self.image.load_full()
     }
 
-    /// Notes that `image` deletes, undeletes or purges a topic. To be called before it is published.
-    pub(crate) fn note_deletion_change(&self, image: &Image) {
+    /// Notes that `image` deletes, undeletes or purges `topics`. To be called before it is published.
+    pub(crate) fn note_deletion_change(&self, image: &Image, topics: &[TopicId]) {
+        let mut recent = self.recent_deletions.lock();
+        recent.push_front((image.position().offset, topics.to_vec()));
+        recent.truncate(RECENT_IMAGES);
         self.last_deletion_change
             .store(image.position().offset.0, Ordering::Release);
+    }
+
+    /// The topics that were deleted, undeleted or purged after `position`; `None` if it is too old.
+    pub(super) fn deletion_changes_after(&self, position: Offset) -> Option<Vec<TopicId>> {
+        let recent = self.recent_deletions.lock();
+        let newer = recent.iter().take_while(|it| it.0 > position);
+        (newer.clone().count() < RECENT_IMAGES)
+            .then(|| newer.flat_map(|it| &it.1).copied().collect())
     }
 
     pub(super) fn last_deletion_change(&self) -> Offset {

@@ -21,7 +21,7 @@ use ottla_storage::{
     },
     fs::FileSystem,
 };
-use ottla_types::{LeaderEpoch, Now, Offset, TopicId, TopicPartition};
+use ottla_types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicId, TopicPartition};
 use tracing::{info, warn};
 
 use super::{Directories, Directory, DirectoryError, Plan, lost::is_assigned};
@@ -91,7 +91,13 @@ impl Directories {
     }
 
     /// The contents of `ottla.kept` for a closed log.
-    pub(super) fn kept_file(&self, note: &Note, log: &Log, high_watermark: Offset) -> KeptFile {
+    pub(super) fn kept_file(
+        &self,
+        note: &Note,
+        index: PartitionIndex,
+        log: &Log,
+        high_watermark: Offset,
+    ) -> KeptFile {
         let end = log.log_end_offset();
         KeptFile {
             topic: note.id,
@@ -105,33 +111,63 @@ impl Directories {
             last_epoch: log.epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE),
             is_intact: log.incomplete().is_none() && log.damaged_segments().is_empty(),
             bytes: 0,
+            rank: self.latest().map_or(0, |it| {
+                deleted::rank(&it.image, (note.id, index), self.node)
+            }),
         }
     }
 
-    /// Keeps the directory of a closed log. On a full disk it is deleted instead, since its name must become free.
-    pub(super) fn keep(
+    fn keep(
         &self,
         dir_index: usize,
         directory: &PartitionDirectory,
         file: KeptFile,
     ) -> Result<(), DirectoryError> {
+        self.keep_together(dir_index, &[(directory.clone(), file)])?
+            .into_iter()
+            .collect()
+    }
+
+    /// Keeps the directories of closed logs, and returns the outcome for each. On a full disk they are deleted instead, since
+    /// their names must become free.
+    pub(super) fn keep_together(
+        &self,
+        dir_index: usize,
+        all: &[(PartitionDirectory, KeptFile)],
+    ) -> Result<Vec<Result<(), DirectoryError>>, DirectoryError> {
         let log_dir = self.at(dir_index)?;
-        match self
-            .kept
-            .keep((dir_index, &log_dir.handle), directory, file)
-        {
-            Err(error) if error.fault().is_some_and(|it| it.is_no_space()) => {
-                warn!(
-                    "{} is not kept for an undelete, because the disk is full.",
-                    directory.path.display()
-                );
-                self.mark_deleted(dir_index, directory)?;
-                self.remove_deleted(log_dir)
-            }
-            kept => self
-                .report_error(log_dir, kept)
-                .map(|()| log_dir.drop_offsets(&directory.partition)),
-        }
+        let kept = self.report_error(log_dir, self.kept.keep((dir_index, &log_dir.handle), all))?;
+        let outcomes = all
+            .iter()
+            .zip(kept)
+            .map(|((directory, file), kept)| match kept {
+                Err(error) if error.fault().is_some_and(|it| it.is_no_space()) => {
+                    warn!(
+                        "{} is not kept for an undelete, because the disk is full.",
+                        directory.path.display()
+                    );
+                    self.mark_deleted(dir_index, directory)?;
+                    self.remove_deleted(log_dir)
+                }
+                kept => {
+                    self.report_error(log_dir, kept)?;
+                    log_dir.drop_offsets(&directory.partition);
+                    // A purge in the meantime has not found this replica.
+                    if self
+                        .note(file.topic)
+                        .is_some_and(|(it, _)| it.state == State::Purged)
+                    {
+                        log_dir.purged.lock().insert(file.topic);
+                    }
+                    Ok(())
+                }
+            });
+        Ok(outcomes.collect())
+    }
+
+    /// Syncs and closes a log (K1).
+    fn close_to_keep(&self, log: &Log) -> Result<(), StorageError> {
+        Log::close_to_keep(&*self.fs, &[log]).into_iter().collect()
     }
 
     /// Returns a copy to the kept replicas as damaged, since its log is shorter than `file` says (K3).
@@ -142,7 +178,7 @@ impl Directories {
         log: &Log,
         file: KeptFile,
     ) -> Result<(), DirectoryError> {
-        close_to_keep(log)?;
+        self.close_to_keep(log)?;
         let (end, recovery_point) = (log.log_end_offset(), log.recovery_point());
         self.keep(
             dir_index,
@@ -234,8 +270,8 @@ impl Directories {
             self.log_config(&config),
             unclean,
         )?;
-        close_to_keep(&log)?;
-        let mut file = self.kept_file(note, &log, high_watermark);
+        self.close_to_keep(&log)?;
+        let mut file = self.kept_file(note, directory.partition.partition, &log, high_watermark);
         let is_emptied = file.end == Offset(0)
             && log_dir
                 .listed
@@ -364,14 +400,5 @@ impl Directories {
             deleted::source(&latest.image, topic, index).filter(|_| may_lead)
         });
         source.unwrap_or(Source::Empty)
-    }
-}
-
-/// Syncs and closes a log (K1). It can be repeated. Without space for the indexes, the next opening rebuilds them.
-pub(super) fn close_to_keep(log: &Log) -> Result<(), StorageError> {
-    match log.flush().and_then(|_| log.close_clean()) {
-        Ok(_) | Err(StorageError::Closed) => Ok(()),
-        Err(StorageError::Io(fault)) if fault.is_no_space() && log.fault().is_none() => Ok(()),
-        Err(error) => Err(error),
     }
 }

@@ -1,28 +1,21 @@
 //! The expiry and purge of kept replicas, and the reports about them.
 
-use std::{
-    ops::Range,
-    sync::{Arc, atomic::Ordering},
-};
+use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
-use ottla_metadata::deleted::{self, Note, State};
+use ottla_metadata::deleted::{self, Note};
 use ottla_protocol::deleted_topics::KeptCopy;
 use ottla_storage::directory::kept::KeptReplica;
-use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid};
+use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid, WallMs};
 use tracing::{info, warn};
 
 use super::{Directories, Directory, DirectoryError, lost::is_assigned};
 use crate::{
     health::{Problem, Severity},
-    support::with_causes,
+    support::{Summary, with_causes},
 };
 
-/// The free bytes that kept replicas leave on a disk, or a twentieth of it if that is less. The margin serves the journal,
-/// other processes, and file systems that report a lack of space only at a sync.
-const MARGIN: i64 = 1 << 30;
-
 impl Directories {
-    fn online_roots(&self) -> impl Iterator<Item = (usize, &Directory)> {
+    pub(super) fn online_roots(&self) -> impl Iterator<Item = (usize, &Directory)> {
         self.all.iter().enumerate().filter(|(_, it)| it.is_online())
     }
 
@@ -31,14 +24,14 @@ impl Directories {
         let mut holders = Vec::new();
         for (root, directory) in self.online_roots() {
             if !self.kept.of(root, topic, None).is_empty() {
-                directory.has_purged.store(true, Ordering::Release);
+                directory.purged.lock().insert(topic);
                 holders.push(directory.id);
             }
         }
         holders
     }
 
-    /// Erases the replicas of purged topics in one log directory, and as many others as its free space requires. With
+    /// Erases the replicas of purged topics in one log directory, and as many others as the budget requires. With
     /// `now`, it erases the expired ones too, since Apache Kafka and older releases purge nothing as controllers.
     pub(crate) fn review_kept(
         &self,
@@ -48,68 +41,61 @@ impl Directories {
         let Some((root, _)) = self.online_roots().find(|(_, it)| it.id == directory.id) else {
             return Ok(());
         };
-        if directory.has_purged.swap(false, Ordering::AcqRel) || now.is_some() {
-            self.erase_ended(root, now)?;
-        }
-        let is_short = || {
-            self.space(directory)
-                .is_some_and(|(total, free)| free < MARGIN.min(total / 20))
-        };
-        while !self.kept.is_empty() && is_short() && self.kept.reclaim(root) {}
+        let purged = std::mem::take(&mut *directory.purged.lock());
+        self.erase_ended(root, &purged, now)
+            .inspect_err(|_| directory.purged.lock().extend(&purged))?;
+        self.keep_budget(directory);
         Ok(())
     }
 
-    fn erase_ended(&self, root: usize, now: Option<Now>) -> Result<(), DirectoryError> {
-        let (log_dir, all) = (self.at(root)?, self.kept.all(root));
-        let Some(latest) = self.latest() else {
+    fn erase_ended(
+        &self,
+        root: usize,
+        purged: &BTreeSet<TopicId>,
+        now: Option<Now>,
+    ) -> Result<(), DirectoryError> {
+        let (log_dir, Some(latest)) = (self.at(root)?, self.latest()) else {
             return Ok(());
         };
-        let pinned = now
-            .map(|now| self.kept.review_pins(now.mono))
-            .unwrap_or_default();
-        for replicas in all.chunk_by(|a, b| a.file.topic == b.file.topic) {
-            let Some(first) = replicas.first() else {
-                continue;
-            };
-            let (topic, name) = (first.file.topic, &first.directory.partition.topic);
-            let note = deleted::note(&latest.image, topic);
-            let is_purged = note.as_ref().is_some_and(|it| it.state == State::Purged);
-            let deleted_at = note
-                .as_ref()
-                .map_or(first.file.deleted_at, |it| it.deleted_at);
-            let expires_at = deleted_at
-                .0
-                .saturating_add(latest.config.deleted_topic_retention_ms());
-            let has_expired =
-                now.is_some_and(|it| it.wall.0 >= expires_at) && !pinned.contains(&topic);
-            let mut count = 0;
-            for replica in replicas.iter().take_while(|_| is_purged || has_expired) {
-                let id = (topic, replica.directory.partition.partition);
-                // An assigned replica of an undeleted topic needs its copy until its log is opened.
-                if !is_assigned(&latest.image, id, self.node)
-                    || self.all.iter().any(|it| it.listed.contains(id))
-                {
-                    count +=
-                        usize::from(self.report_error(log_dir, self.kept.erase(root, replica))?);
-                }
-            }
-            if count > 0 {
-                if is_purged && note.is_some_and(|it| it.expires_at.0 < expires_at) {
-                    // The journal has the bytes of a purged topic until other commits overwrite them, so it is replaced.
-                    log_dir.journal().give_up();
-                }
-                info!(
-                    "Erased {count} replica(s) of the deleted topic {name} with topic id {topic} in {}: it has \
-                     expired, or was purged.",
-                    log_dir.path().display()
-                );
-            }
+        let retention_ms = latest.config.deleted_topic_retention_ms();
+        let note = |topic: &TopicId| deleted::note(&latest.image, *topic);
+        let mut topics = purged.clone();
+        if let Some(now) = now {
+            let limit = WallMs(now.wall.0.saturating_sub(retention_ms));
+            let (old, pinned) = (
+                self.kept.deleted_until(root, limit),
+                self.kept.review_pins(now.mono),
+            );
+            topics.extend(
+                old.difference(&pinned)
+                    .filter(|it| note(it).is_none_or(|it| it.deleted_at <= limit)),
+            );
+        }
+        let mut ended = Vec::from_iter(topics.iter().flat_map(|it| self.kept.of(root, *it, None)));
+        // An assigned replica of an undeleted topic needs its copy until its log is opened.
+        ended.retain(|replica| {
+            let id = (replica.file.topic, replica.directory.partition.partition);
+            !is_assigned(&latest.image, id, self.node)
+                || self.all.iter().any(|it| it.listed.contains(id))
+        });
+        let erased = self.report_error(log_dir, self.kept.erase(root, &ended))?;
+        let is_early = |it: Note| it.expires_at.0 < it.deleted_at.0.saturating_add(retention_ms);
+        if purged.iter().filter_map(note).any(is_early) {
+            // The journal has the bytes of a purged topic until other commits overwrite them, so it is replaced.
+            log_dir.journal().give_up();
+        }
+        let names: Summary = erased.iter().map(|it| &it.directory.partition).collect();
+        if let Some(count) = names.count() {
+            info!(
+                "Erased {count} replica(s) of deleted topics in {} ({names}): they have expired, or were purged.",
+                log_dir.path().display()
+            );
         }
         Ok(())
     }
 
     /// The topics with replicas that are neither kept nor deleted yet.
-    pub(crate) fn closing_topics(&self) -> std::collections::BTreeSet<TopicId> {
+    pub(crate) fn closing_topics(&self) -> BTreeSet<TopicId> {
         let of = |it: &Directory| Vec::from_iter(it.retired.lock().iter().map(|it| it.topic_id()));
         self.online().flat_map(of).collect()
     }
@@ -165,19 +151,15 @@ impl Directories {
         bases.min().map(Offset)
     }
 
-    /// The notice with the size of the kept replicas, if they have any records.
+    /// The notice about the kept replicas, if they have any records. It has no figures, since `ottla health` shows one
+    /// text for all brokers.
     pub(crate) fn kept_notice(&self) -> Option<Problem> {
-        let replicas = Vec::from_iter(
-            self.online_roots()
-                .flat_map(|(root, _)| self.kept.all(root)),
-        );
-        let bytes: u64 = replicas.iter().map(|it| it.file.bytes).sum();
-        let text = format!(
-            "{} replica(s) of deleted topics take {} MiB, until they expire or the disk needs the space. \
-             `ottla topics --list-deleted` shows the topics that can be undeleted.",
-            replicas.len(),
-            bytes.div_ceil(1 << 20)
-        );
-        (bytes > 0).then(|| Problem::new(Severity::Notice, "deleted topics are kept", text))
+        let text = "Deleted topics take disk space until they expire or the space is needed. \
+                    `ottla topics --list-deleted` shows their sizes, and `ottla topics --purge --topic NAME` erases one now.";
+        let has_records = self
+            .online_roots()
+            .any(|(root, _)| self.kept.totals(root).1 > 0);
+        has_records
+            .then(|| Problem::new(Severity::Notice, "deleted topics are kept", text.to_owned()))
     }
 }

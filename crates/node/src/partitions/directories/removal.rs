@@ -3,14 +3,44 @@
 //! The thread that applies the metadata must not wait for a disk: it only retires the partitions. The threads of
 //! their log directory rename and delete the files.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_storage::directory::{PartitionDirectory, Role};
+use ottla_storage::{
+    Log,
+    directory::{PartitionDirectory, Role, kept::KeptFile},
+};
 use ottla_types::Uuid;
 use parking_lot::MutexGuard;
+use tracing::debug;
 
-use super::{Directories, Directory, DirectoryError, keeping::close_to_keep};
-use crate::partitions::partition::Partition;
+use super::{Directories, Directory, DirectoryError};
+use crate::{partitions::partition::Partition, support::with_causes};
+
+/// The most partitions that share their syncs.
+const BATCH: usize = 512;
+
+/// A retired partition whose log is closed, with its `ottla.kept` if it is to be kept.
+struct Closed<'a> {
+    partition: &'a Arc<Partition>,
+    directory: PartitionDirectory,
+    file: Option<KeptFile>,
+}
+
+/// The partitions of a batch whose directories are renamed, and the first error of the others.
+#[derive(Default)]
+struct Progress<'a> {
+    done: Vec<&'a Arc<Partition>>,
+    error: Option<DirectoryError>,
+}
+
+impl Progress<'_> {
+    /// Returns the value, or notes the error.
+    fn check<T>(&mut self, outcome: Result<T, impl Into<DirectoryError>>) -> Option<T> {
+        outcome
+            .map_err(|it| _ = self.error.get_or_insert(it.into()))
+            .ok()
+    }
+}
 
 impl Directories {
     /// Hands a partition of a deleted topic over to [`Self::remove_retired`], without disk access. Returns the id
@@ -25,7 +55,11 @@ impl Directories {
 
     /// Whether the directory has partitions that [`Self::remove_retired`] must remove.
     pub(crate) fn has_retired(directory: &Directory) -> bool {
-        !directory.retired.lock().is_empty()
+        Self::retired_count(directory) > 0
+    }
+
+    pub(crate) fn retired_count(directory: &Directory) -> usize {
+        directory.retired.lock().len()
     }
 
     /// Keeps the directories of retired partitions for an undelete, or renames them to `-delete` ones, which
@@ -34,7 +68,17 @@ impl Directories {
         self.remove_retired_if(directory, |_| true)
     }
 
-    /// Like [`Self::remove_retired`], for some partitions. It waits for at most one partition of another thread.
+    /// Removes the retired partitions of topics that are about to be created again, so that they share their syncs.
+    pub(crate) fn free_names(&self, directory: Uuid, topics: &BTreeSet<&str>) {
+        if let Some(directory) = self.by_id(directory)
+            && let Err(error) = self.remove_retired_if(directory, |it| topics.contains(it.topic()))
+        {
+            // The creation of each log tries again, and reports its own error.
+            debug!("A deleted topic is still in place: {}", with_causes(&error));
+        }
+    }
+
+    /// Like [`Self::remove_retired`], for some partitions. Each batch waits for at most one of another thread.
     pub(super) fn remove_retired_if(
         &self,
         directory: &Directory,
@@ -49,91 +93,145 @@ impl Directories {
                 .cloned(),
         );
         let mut outcome = Ok(());
-        for partition in wanted.into_iter().rev() {
+        for batch in wanted.chunks(BATCH) {
             let removing = directory.removing.lock();
-            // Only the holder of `removing` takes entries out, so the position stays valid.
-            let position = directory
+            // Only the holder of `removing` takes entries out.
+            let left = BTreeSet::from_iter(directory.retired.lock().iter().map(Arc::as_ptr));
+            let batch = Vec::from_iter(batch.iter().filter(|it| left.contains(&Arc::as_ptr(it))));
+            let mut progress = Progress::default();
+            let closed = self.close_retired(directory, &batch, &mut progress);
+            // A move that has just ended has changed a partition's log directory.
+            for (dir_index, log_dir) in self.all.iter().enumerate() {
+                let own = closed
+                    .iter()
+                    .filter(|it| it.partition.directory() == log_dir.id);
+                let renamed = self.rename_closed(dir_index, own, &mut progress);
+                progress.check(renamed);
+            }
+            if directory.is_online() {
+                let forgotten = self.forget_first_dirty(directory, &progress.done);
+                outcome = outcome.and(progress.error.map_or(forgotten, Err));
+            } else {
+                progress.done = batch;
+            }
+            let done = BTreeSet::from_iter(progress.done.into_iter().map(Arc::as_ptr));
+            directory
                 .retired
                 .lock()
-                .iter()
-                .rposition(|it| Arc::ptr_eq(it, &partition));
-            if let Some(position) = position {
-                match self.remove(directory, &partition) {
-                    Err(error) if directory.is_online() => outcome = outcome.and(Err(error)),
-                    _ => {
-                        let _removed = directory.retired.lock().remove(position);
-                        let forgotten = self.forget_first_dirty(directory, &partition);
-                        outcome = outcome.and(forgotten);
-                    }
-                }
-            }
+                .retain(|it| !done.contains(&Arc::as_ptr(it)));
             MutexGuard::unlock_fair(removing);
         }
         outcome
     }
 
-    /// Closes the log and renames its directory. It can be repeated after an error.
-    fn remove(&self, log_dir: &Directory, partition: &Partition) -> Result<(), DirectoryError> {
-        let note = self
-            .reason_to_keep(partition.id())
-            .filter(|_| log_dir.is_online());
-        let closed =
-            partition.abandon_log(|log| note.as_ref().map_or(Ok(()), |_| close_to_keep(log)));
-        if let Some(fault) = partition.log().fault() {
-            self.report(log_dir.id, fault);
-        }
-        let log = closed?;
-        // A move that has just ended has changed the log directory.
-        let dir_index = self
-            .all
-            .iter()
-            .position(|it| it.id == partition.directory());
-        let dir_index = dir_index.ok_or(DirectoryError::NoneOnline)?;
-        let directory = PartitionDirectory {
-            partition: partition.name(),
-            role: Role::Current,
-            path: log.dir().to_owned(),
-        };
-        match note {
-            Some(note) => self.keep(
-                dir_index,
-                &directory,
-                self.kept_file(&note, &log, partition.high_watermark()),
-            ),
-            None => self.mark_deleted(dir_index, &directory),
-        }
-    }
-
-    fn forget_first_dirty(
+    /// Closes logs for good, and syncs those that are to be kept. It can be repeated after an error.
+    fn close_retired<'a>(
         &self,
         log_dir: &Directory,
-        partition: &Partition,
-    ) -> Result<(), DirectoryError> {
-        if !log_dir.is_online() {
-            return Ok(());
+        batch: &[&'a Arc<Partition>],
+        progress: &mut Progress<'a>,
+    ) -> Vec<Closed<'a>> {
+        let mut all = Vec::from_iter(batch.iter().map(|it| {
+            let note = self.reason_to_keep(it.id()).filter(|_| log_dir.is_online());
+            (*it, it.retired_log(), note)
+        }));
+        let kept = all.iter().filter(|(.., note)| note.is_some());
+        let kept: Vec<&Log> = kept.map(|(_, log, _)| &**log).collect();
+        let mut synced = Log::close_to_keep(&*self.fs, &kept).into_iter();
+        all.retain(|(.., note)| {
+            note.is_none() || progress.check(synced.next().transpose()).is_some()
+        });
+        let logs: Vec<&Log> = all.iter().map(|(_, log, _)| &**log).collect();
+        progress.check(log_dir.journal().void_together(&logs));
+        all.retain(|(_, log, _)| progress.check(log.abandon()).is_some());
+        for partition in batch {
+            if let Some(fault) = partition.log().fault() {
+                self.report(log_dir.id, fault);
+            }
         }
-        let name = &partition.name();
-        let forgotten = log_dir.change_first_dirty(|offsets| offsets.remove(name).is_some());
-        self.report_error(log_dir, forgotten)
+        let closed = all.into_iter().map(|(partition, log, note)| Closed {
+            partition,
+            directory: PartitionDirectory {
+                partition: partition.name(),
+                role: Role::Current,
+                path: log.dir().to_owned(),
+            },
+            file: note
+                .map(|it| self.kept_file(&it, partition.index(), &log, partition.high_watermark())),
+        });
+        closed.collect()
     }
 
-    /// Deletes the `-delete` directories in one log directory. Apache Kafka waits for `file.delete.delay.ms`
-    /// first. Here that is not needed: readers keep their open files.
-    pub(crate) fn remove_deleted(&self, directory: &Directory) -> Result<(), DirectoryError> {
-        let is_here =
-            |(dir_index, _): &mut (usize, PartitionDirectory)| self.is_at(*dir_index, directory);
-        let deleted: Vec<_> = self.deleted.lock().extract_if(.., is_here).collect();
-        for (_, deleted) in deleted {
-            if directory.is_online() {
-                self.report_error(directory, directory.handle.remove(&deleted))?;
+    /// Keeps the directories of closed logs in one log directory, or marks them as deleted.
+    fn rename_closed<'a: 'c, 'c>(
+        &self,
+        dir_index: usize,
+        closed: impl Iterator<Item = &'c Closed<'a>>,
+        progress: &mut Progress<'a>,
+    ) -> Result<(), DirectoryError> {
+        let log_dir = self.at(dir_index)?;
+        if !log_dir.is_online() {
+            progress.done.extend(closed.map(|it| it.partition));
+            return Ok(());
+        }
+        let (kept, deleted): (Vec<_>, Vec<_>) = closed.partition(|it| it.file.is_some());
+        let files = Vec::from_iter(
+            kept.iter()
+                .filter_map(|it| Some((it.directory.clone(), it.file?))),
+        );
+        for (it, outcome) in kept.iter().zip(self.keep_together(dir_index, &files)?) {
+            if progress.check(outcome).is_some() {
+                progress.done.push(it.partition);
+            }
+        }
+        let names = Vec::from_iter(deleted.iter().map(|it| (&it.directory, self.unique.uuid())));
+        let marked =
+            self.report_error(log_dir, log_dir.handle.mark_together(Role::Deleted, &names))?;
+        for (it, marked) in deleted.iter().zip(marked) {
+            log_dir.drop_offsets(&it.directory.partition);
+            if let Some(marked) = progress.check(self.report_error(log_dir, marked)) {
+                self.deleted.lock().push((dir_index, marked));
+                progress.done.push(it.partition);
             }
         }
         Ok(())
     }
 
-    fn is_at(&self, dir_index: usize, directory: &Directory) -> bool {
-        self.all
-            .get(dir_index)
-            .is_some_and(|at| at.id == directory.id)
+    fn forget_first_dirty(
+        &self,
+        log_dir: &Directory,
+        partitions: &[&Arc<Partition>],
+    ) -> Result<(), DirectoryError> {
+        let forgotten = log_dir.change_first_dirty(|offsets| {
+            partitions
+                .iter()
+                .filter_map(|it| offsets.remove(&it.name()))
+                .count()
+                > 0
+        });
+        self.report_error(log_dir, forgotten)
+    }
+
+    /// Deletes the `-delete` directories in one log directory. Apache Kafka waits for `file.delete.delay.ms`
+    /// first. Here that is not needed: readers keep their open files. Where an open file keeps its directory in
+    /// place, the next call tries again.
+    pub(crate) fn remove_deleted(&self, directory: &Directory) -> Result<(), DirectoryError> {
+        let Some((root, _)) = self.online_roots().find(|(_, it)| it.id == directory.id) else {
+            return Ok(());
+        };
+        let mut marked = Vec::from_iter(
+            self.deleted
+                .lock()
+                .extract_if(.., |it| it.0 == root)
+                .map(|it| it.1),
+        );
+        let removed = directory.handle.remove_together(&mut marked);
+        self.deleted
+            .lock()
+            .extend(marked.into_iter().map(|it| (root, it)));
+        self.report_error(
+            directory,
+            removed.and_then(|()| self.kept.remove_busy(root)),
+        )
     }
 }

@@ -1,6 +1,6 @@
 //! The evidence that a new leader lacks committed records. An unclean election alone is none.
 
-use std::{ops::Range, sync::Arc};
+use std::{cell::LazyCell, ops::Range, sync::Arc};
 
 use ottla_metadata::{Image, LeaderRecoveryState, Partition as PartitionRecord};
 use ottla_storage::directory::inventory::ReplicaId;
@@ -10,7 +10,10 @@ use ottla_types::{
     loss::{Loss, cause},
 };
 
-use crate::partitions::{HostedPartitions, Output, Partition, Truncation, output::DiskTask};
+use crate::{
+    context::has_metadata,
+    partitions::{HostedPartitions, Output, Partition, Truncation, output::DiskTask},
+};
 
 const EVERYTHING: Range<Offset> = Offset(0)..Loss::UNKNOWN_END;
 
@@ -28,6 +31,21 @@ fn is_unclean(record: &PartitionRecord) -> bool {
 }
 
 impl HostedPartitions {
+    /// Lets the budget erase the kept replicas whose set-aside records are the evidence of no open loss.
+    pub(in crate::partitions) fn review_kept_evidence(&self) {
+        let image = self.context.image();
+        // The records in memory follow a published image only a moment later.
+        let stored = LazyCell::new(|| Loss::all(super::keys(&image)));
+        self.directories.kept().review_holds(|id| {
+            let known = self.losses.0.lock().of(id);
+            !has_metadata(&image)
+                || known
+                    .iter()
+                    .chain(stored.iter())
+                    .any(|it| it.id == id && it.is_open())
+        });
+    }
+
     /// The committed records that a truncation removes, if the leader has lost them.
     pub(in crate::partitions) fn lost_by(
         &self,

@@ -33,6 +33,8 @@ pub struct KeptFile {
     pub is_intact: bool,
     /// The size of the segments.
     pub bytes: u64,
+    /// The replica's place among its partition's copies. Those of a higher rank are erased first. Older files have 0.
+    pub rank: u8,
 }
 
 impl KeptFile {
@@ -41,7 +43,7 @@ impl KeptFile {
     pub fn encode(&self) -> String {
         let text = format!(
             "version 1\ntopic_id {}\ndirectory {}\ndeleted_at {}\nmetadata_offset {}\nstart {}\nend {}\n\
-             high_watermark {}\nrecovery_point {}\nlast_epoch {}\nintact {}\nbytes {}\n",
+             high_watermark {}\nrecovery_point {}\nlast_epoch {}\nintact {}\nbytes {}\nrank {}\n",
             self.topic,
             self.unique,
             self.deleted_at.0,
@@ -52,7 +54,8 @@ impl KeptFile {
             self.recovery_point.0,
             self.last_epoch.0,
             self.is_intact,
-            self.bytes
+            self.bytes,
+            self.rank
         );
         format!("{text}crc32c {}\n", crc32c(text.as_bytes()))
     }
@@ -77,6 +80,7 @@ impl KeptFile {
             last_epoch: LeaderEpoch(value(lines, "last_epoch")?),
             is_intact: value(lines, "intact")?,
             bytes: value(lines, "bytes")?,
+            rank: value(lines, "rank").unwrap_or(0),
         })
     }
 }

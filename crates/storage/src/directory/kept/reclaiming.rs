@@ -1,4 +1,4 @@
-//! A file system that erases kept replicas, oldest first, instead of refusing a write for lack of space.
+//! A file system that erases kept replicas instead of refusing a write for lack of space.
 //!
 //! Writes are positional, so a refused one can be repeated. A failed sync cannot, since it may have dropped its bytes.
 
@@ -9,13 +9,10 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use tracing::warn;
-
-use super::{KeptReplica, KeptReplicas, Root};
-use crate::fs::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles, Volume, release};
-
-/// The largest difference in free space at which two directories on volumes of equal size count as on the same volume.
-const SAME_VOLUME_BYTES: u64 = 16 << 20;
+use super::KeptReplicas;
+use crate::fs::{
+    Access, DirEntry, File, FileSystem, Footprint, Lock, Metadata, OpenFiles, Volume, release,
+};
 
 pub(super) fn is_no_space(error: &io::Error) -> bool {
     matches!(
@@ -31,48 +28,17 @@ impl KeptReplicas {
         Arc::new(Reclaiming(Arc::clone(self)))
     }
 
-    /// Erases the oldest replica on the volume of a directory. Returns whether one is gone.
-    pub fn reclaim(&self, full: usize) -> bool {
-        let pins = self.pins.lock().clone();
-        let age = |it: &KeptReplica| (pins.contains_key(&it.file.topic), it.file.metadata_offset);
-        let candidates = self.roots.iter().enumerate().filter_map(|(index, root)| {
-            let oldest = root
-                .replicas
-                .lock()
-                .values()
-                .min_by_key(|it| age(it))
-                .cloned()?;
-            (index == full || self.is_same_volume(root, self.roots.get(full)?))
-                .then_some((index, root, oldest))
-        });
-        let mut candidates = Vec::from_iter(candidates);
-        candidates.sort_by_key(|(.., it)| age(it));
-        candidates.into_iter().any(|(index, root, replica)| {
-            let (erased, path) = (self.erase(index, &replica), replica.directory.path.display());
-            match &erased {
-                Ok(true) => {
-                    root.reclaimed.fetch_add(1, Ordering::Relaxed);
-                    warn!(
-                        "Erased {path} ({} bytes) before its expiry, because the disk is running out of space. \
-                         An undelete of its topic now needs another broker's copy.",
-                        replica.file.bytes
-                    );
-                }
-                Ok(false) => {}
-                Err(error) => warn!("The disk is running out of space, and a deleted topic stays: {error}"),
-            }
-            erased.is_ok()
-        })
-    }
-
-    fn is_same_volume(&self, one: &Root, other: &Root) -> bool {
-        match [one, other].map(|it| self.fs.space(&it.path)) {
-            [Ok(Some(one)), Ok(Some(other))] => {
-                one.0 == other.0 && one.1.abs_diff(other.1) <= SAME_VOLUME_BYTES
-            }
-            [Ok(None), Ok(None)] => true,
-            _ => false,
-        }
+    /// Erases the most dispensable replica on the volume of a directory. Returns whether any space was freed.
+    fn reclaim(&self, full: usize) -> bool {
+        // The size tells project quotas on one device apart.
+        let device = |index: usize| {
+            let volume = self.fs.volume(&self.roots.get(index)?.path).ok()?;
+            Some(volume.map(|it| (it.device, it.total.bytes)))
+        };
+        let holders = (0..self.roots.len()).filter(|it| !self.footprint(*it).is_zero());
+        let roots = holders
+            .filter(|it| *it == full || device(*it).is_some_and(|it| Some(it) == device(full)));
+        self.release(&Vec::from_iter(roots), Footprint::new(0, 1))
     }
 
     fn root_of(&self, path: &Path) -> Option<usize> {

@@ -1,17 +1,14 @@
 //! Closing logs cleanly: one alone, or many with a few syncs of their whole volume.
 
-use std::{
-    path::Path,
-    sync::atomic::{AtomicUsize, Ordering},
-    thread,
-};
+use std::{path::Path, sync::Arc};
 
 use ottla_types::Offset;
 
 use crate::{
+    directory::batches::{KEPT_WITH_VOLUME, in_parallel, keeping_threads},
     fault::Fault,
     fs::FileSystem,
-    log::{Log, StorageError},
+    log::{Log, Member, StorageError, sync_together},
 };
 
 impl Log {
@@ -31,6 +28,44 @@ impl Log {
         self.release_files();
         self.leave_own_directory()?;
         Ok(self.durable_end_offset())
+    }
+
+    /// Syncs and closes the logs of deleted topics, with shared syncs. Returns the outcome for each. It can be repeated.
+    /// Without space for the indexes, the next opening rebuilds them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn close_to_keep(fs: &dyn FileSystem, logs: &[&Self]) -> Vec<Result<(), StorageError>> {
+        let threads = keeping_threads(logs.len());
+        let is_many = logs.iter().filter(|it| it.is_dirty()).count() >= KEPT_WITH_VOLUME;
+        let synced = is_many.then(|| sync_together(fs, logs)).flatten();
+        let synced = synced.unwrap_or_else(|| in_parallel(logs, threads, |log| log.flush()));
+        let ready = logs.iter().zip(&synced).filter(|it| it.1.is_ok());
+        let ready = Vec::from_iter(ready.map(|it| *it.0));
+        let closed = if is_many {
+            close_together(fs, &ready, threads)
+        } else {
+            in_parallel(&ready, threads, |log| log.close_clean())
+        };
+        let mut closed = closed.into_iter();
+        let outcomes = logs.iter().zip(synced).map(|(log, synced)| {
+            match synced.and_then(|_| closed.next().transpose()) {
+                Ok(_) | Err(StorageError::Closed) => Ok(()),
+                Err(StorageError::Io(fault)) if fault.is_no_space() && log.fault().is_none() => {
+                    Ok(())
+                }
+                Err(error) => Err(error),
+            }
+        });
+        outcomes.collect()
+    }
+
+    /// Refuses all further changes, ahead of [`Self::abandon`]. Returns the log's part of the journal, unless the log has failed.
+    pub(crate) fn begin_abandoning(&self) -> Option<Arc<Member>> {
+        let _flushing = self.flushing.lock();
+        let _writer = self.writer.lock();
+        self.status.close();
+        let membership = self.journal.get().filter(|_| self.fault().is_none())?;
+        Some(Arc::clone(membership.member()))
     }
 
     fn end_appends(&self) -> Result<(), StorageError> {
@@ -158,41 +193,6 @@ fn refuse(logs: &[&Log], error: std::io::Error) -> Vec<Result<Offset, StorageErr
         Err(fault.clone().into())
     };
     logs.iter().map(refuse).collect()
-}
-
-fn in_parallel<T: Sync, R: Send>(
-    items: &[T],
-    threads: usize,
-    work: impl Fn(&T) -> R + Sync,
-) -> Vec<R> {
-    let next = AtomicUsize::new(0);
-    let run = || {
-        let mut done = Vec::new();
-        loop {
-            let place = next.fetch_add(1, Ordering::Relaxed);
-            match items.get(place) {
-                Some(item) => done.push((place, work(item))),
-                None => return done,
-            }
-        }
-    };
-    let threads = threads.min(items.len());
-    if threads <= 1 {
-        return items.iter().map(work).collect();
-    }
-    let mut done: Vec<(usize, R)> = thread::scope(|scope| {
-        // This thread takes part, so the work is also done if the system refuses the others.
-        let spawn = |_| thread::Builder::new().spawn_scoped(scope, run).ok();
-        let running: Vec<_> = (1..threads).map_while(spawn).collect();
-        let own = run();
-        let finished = running.into_iter().map(thread::ScopedJoinHandle::join);
-        finished
-            .flat_map(|done| done.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .chain(own)
-            .collect()
-    });
-    done.sort_unstable_by_key(|(place, _)| *place);
-    done.into_iter().map(|(_, result)| result).collect()
 }
 
 /// From this many changed logs on, syncing the volume is faster: closing a log alone takes some five
