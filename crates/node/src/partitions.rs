@@ -25,6 +25,7 @@ mod directories;
 mod disk_space;
 mod dropped_writes;
 mod fetch_wait;
+mod handover;
 mod health;
 mod isr_proposals;
 mod journals;

@@ -178,6 +178,7 @@ extensions! {
         REPLICAS: &str = "ottla.replicas", "Log directory: the replicas that have had records there.";
         DIRECTORIES: &str = "ottla.directories", "Log and metadata directories: the node's present and former directories.";
         UNCONFIRMED: &str = "ottla.unconfirmed", "Log or metadata directory: the operator deletes this marker to confirm that missing data is lost.";
+        HANDOVER: &str = "ottla.handover", "Log directory: the records that this broker had appended as a leader, and not acknowledged, at its last clean stop.";
         SCRUB: &str = "ottla.scrub", "Log directory: the position and the findings of the scan for damage.";
         SPACE_PROBE: &str = ".ottla-probe", "Log directory: a temporary file that tests for free space.";
         SEGMENT_LIST: &str = "09223372036854775807.index.cleaned",
@@ -192,7 +193,7 @@ extensions! {
         RESTART_EPOCHS: &str = "ottla.restart-epochs.tmp", "Partition: the leader epochs with which a tiered log is about to start again.";
         RESTART_SNAPSHOT: &str = "ottla.restart-snapshot.tmp", "Partition: the producer snapshot with which a tiered log is about to start again.";
         KEPT: &str = "ottla.kept", "Partition of a deleted topic: the state of the replica at the deletion.";
-        RESERVE: &str = ".ottla-reserve", "Metadata directory: space that is released when the disk is full.";
+        RESERVE: &str = ".ottla-reserve", "Log and metadata directories: space that is released when the disk is full.";
         LOG_END: &str = "ottla.log-end", "Metadata log of a controller: the end of the log.";
         VOTE_COPY: &str = "quorum-state.tmp", "Metadata log: a copy of `quorum-state` with a checksum. Apache Kafka replaces it at its next vote.";
         STAGED_VOTE: &str = "ottla.quorum-state.tmp", "Metadata log: the next `quorum-state`, while it is written.";

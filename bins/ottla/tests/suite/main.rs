@@ -11,6 +11,7 @@ mod damaged_metadata;
 mod deployments;
 mod disk_full;
 mod dynamic_settings;
+mod erasure;
 #[path = "../inputs/mod.rs"]
 mod inputs;
 mod joining;

@@ -26,6 +26,7 @@ mod opening;
 mod placing;
 mod removal;
 mod replica_list;
+mod space;
 mod start;
 mod unclaimed;
 mod unclaimed_index;
@@ -57,10 +58,9 @@ use ottla_storage::{
     fs::FileSystem,
     journal::Journal,
 };
-use ottla_types::{BrokerEpoch, BrokerId, Now, Offset, Saturate, TopicId, TopicPartition, Uuid};
+use ottla_types::{BrokerEpoch, BrokerId, Now, Offset, TopicId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 pub(crate) use placing::Plan;
-use tracing::warn;
 pub(crate) use unclaimed::is_replica;
 
 use self::{
@@ -101,8 +101,8 @@ pub struct Directory {
     retired: Mutex<Vec<Arc<Partition>>>,
     /// Held while these directories are renamed.
     removing: Mutex<()>,
-    /// Whether it has kept replicas of a topic that was just purged.
-    has_purged: AtomicBool,
+    /// The purged topics of which it still has kept replicas.
+    purged: Mutex<BTreeSet<TopicId>>,
     space: Arc<DirectorySpace>,
     responsiveness: Responsiveness,
     /// Number of partition directories found at the start.
@@ -346,18 +346,5 @@ impl Directories {
             outcome = outcome.and(written);
         }
         outcome
-    }
-
-    /// Total and free bytes of a directory's file system; `None` if they are unknown.
-    pub(crate) fn space(&self, directory: &Directory) -> Option<(i64, i64)> {
-        let path = directory.path();
-        let (total, free) = self.fs.space(path).unwrap_or_else(|error| {
-            warn!(
-                "The free space of log directory {} is unknown: {error}",
-                path.display()
-            );
-            None
-        })?;
-        Some((total.saturate(), free.saturate()))
     }
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_types::Mono;
+use ottla_config::TopicConfig;
+use ottla_metadata::{ConfigKind, ConfigMap};
+use ottla_types::{Mono, held_retention};
 
 use super::HostedPartitions;
 use crate::health::{HealthSource, LASTING, Problem, Severity, Subject};
@@ -11,6 +13,8 @@ impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
         self.report_closed(problems);
+        self.report_held_retention(problems);
+        problems.extend(self.directories.inode_problems());
         self.dropped_writes.report(now, problems);
         let all = self.all_partitions();
         let waits = all
@@ -46,6 +50,39 @@ impl HostedPartitions {
             let problem = Problem::new(Severity::Degraded, "an undelete is not finished", text);
             problems.push(problem.naming([Subject::Topic(partition.topic().into())]));
         }
+    }
+
+    /// Adds a notice for each topic whose retention is still off after an undelete or a restore.
+    fn report_held_retention(&self, problems: &mut Vec<Problem>) {
+        let image = self.context.image();
+        let topics = image.configs().resources(ConfigKind::TOPIC);
+        for (topic, _) in topics.filter(|(_, own)| self.is_retention_held(own)) {
+            let text = format!(
+                "The retention of {topic} is still off after its undelete or restore, so the topic keeps growing. When its \
+                 consumers have caught up, run `ottla restore --enable-retention --topic={topic} --execute`."
+            );
+            let brief = "retention is still off after an undelete or a restore";
+            problems.push(Problem::new(Severity::Notice, brief, text).of_topic(topic));
+        }
+    }
+
+    /// Whether `ottla restore --enable-retention` would give a limit to a topic with the settings `own`.
+    fn is_retention_held(&self, own: &ConfigMap) -> bool {
+        let Some(deferred) = held_retention::deferred(own) else {
+            return false;
+        };
+        let mut enabled = own.clone();
+        for (key, value) in deferred {
+            match value {
+                Some(value) => enabled.insert(key.to_owned(), value.to_owned()),
+                None => enabled.remove(key),
+            };
+        }
+        let resolve = |it| TopicConfig::resolve_lenient(&self.context.config(), it).0;
+        let (now, then) = (resolve(own), resolve(&enabled));
+        now.cleanup.delete
+            && !now.is_being_restored()
+            && (now.retention_ms, now.retention_bytes) != (then.retention_ms, then.retention_bytes)
     }
 
     /// Adds a problem if the metadata names this broker as the leader of partitions that it does not serve.

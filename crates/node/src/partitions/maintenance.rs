@@ -287,6 +287,7 @@ impl HostedPartitions {
             let checkpointed = self.checkpoint_log(now, &partition, out);
             outcome = outcome.and(checkpointed);
         }
+        self.review_kept_evidence();
         let reviewed = self.in_directory(directory, out, |it| {
             self.directories.review_kept(it, Some(now))
         });
@@ -298,7 +299,7 @@ impl HostedPartitions {
         out.extend(self.deletions.take().into_iter().map(Output::Wake));
         let log_dir = self.directories.by_id(directory);
         if let Some(log_dir) = log_dir.filter(|log_dir| log_dir.is_online()) {
-            self.look_for_space(now.mono, log_dir, out);
+            self.look_for_space(now, log_dir, out);
         }
         if log_dir.is_some_and(|log_dir| log_dir.journal().is_half_full()) {
             out.push(Output::KeepJournal(directory));
@@ -319,7 +320,7 @@ impl HostedPartitions {
         let mut stored = self.checkpoint(now, partition.directory(), u64::MAX, out);
         if stored.as_ref().is_err_and(DirectoryError::is_shortage) {
             // The deletion itself may free the space.
-            let deleted = partition.apply_retention(now).map_err(DirectoryError::from);
+            let deleted = self.retain(now, partition).map_err(DirectoryError::from);
             partition.report_log_failure(out);
             stored =
                 deleted.and_then(|()| self.checkpoint(now, partition.directory(), u64::MAX, out));
@@ -354,6 +355,7 @@ impl HostedPartitions {
                     outcome = outcome.and(Err(fault));
                 }
             }
+            self.store_tails(directory);
             // Remove the journal, which Apache Kafka would ignore. If it is still needed for a log that was not
             // closed, it stays, and the next start recovers it.
             match directory.journal().remove() {
@@ -387,7 +389,7 @@ impl HostedPartitions {
             if self.awaits_record(now.mono, partition.id()) {
                 continue;
             }
-            match partition.apply_retention(now) {
+            match self.retain(now, partition) {
                 // The topic was deleted meanwhile, or the directory is offline.
                 Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
                 Err(fault) => {
@@ -395,7 +397,9 @@ impl HostedPartitions {
                     outcome = outcome.and(Err(fault));
                 }
             }
+            self.expire_set_aside(now, partition);
         }
+        self.review_journal(directory, out);
         outcome
     }
 }

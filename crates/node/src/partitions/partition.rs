@@ -34,13 +34,16 @@ mod read;
 mod restore;
 mod role;
 mod schema_check;
+mod set_aside;
 mod share_read;
 mod stalls;
 mod stored_start;
 mod sync_turn;
+mod tail;
 mod tiered;
 mod unacknowledged;
 mod uncommitted_bytes;
+mod volume_space;
 mod writeback;
 mod writers;
 
@@ -73,10 +76,12 @@ pub(crate) use produce::{
 };
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
+pub(crate) use volume_space::{Claim, VolumeSpace};
 pub(crate) use read::{FoundOffset, OffsetQuery, ReadBound, ReadOutcome, ReadRequest};
 pub(crate) use restore::RestoredBatches;
 pub(crate) use role::LeaderAndIsr;
 pub(crate) use schema_check::{SchemaOutcome, Schemas};
+pub(crate) use set_aside::SetAsideFiles;
 pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
@@ -413,6 +418,7 @@ impl Partition {
         });
         let is_changed = make(&old.log, install)?;
         if is_changed {
+            old.space.set_aside().forget(self.id());
             // The setting may have changed while the new log was opened.
             self.log().set_tiered(old.log.is_tiered());
             self.log().set_replicated(old.log.is_replicated());
@@ -541,23 +547,14 @@ impl Partition {
     /// error.
     pub(crate) fn retire(&self, out: &mut Vec<Output>) {
         self.retired.store(true, Ordering::Release);
+        self.unlist_spare_files();
         self.wake_all(out);
     }
 
-    /// Closes the log of a retired partition, so that it no longer accesses its files: a new topic may
-    /// soon use the same directory. `save` runs first, after the last append. Waits for the disk.
-    ///
-    /// # Errors
-    /// When the log cannot be closed. Its directory must not be removed then.
-    pub(crate) fn abandon_log(
-        &self,
-        save: impl FnOnce(&Log) -> Result<(), StorageError>,
-    ) -> Result<CurrentLog, StorageError> {
+    /// The log of a retired partition, after its last append. Waits for the disk.
+    pub(crate) fn retired_log(&self) -> CurrentLog {
         let _appending = self.append_lock.lock();
-        let log = self.log();
-        save(&log)?;
-        log.abandon()?;
-        Ok(log)
+        self.log()
     }
 
     /// Wakes all requests that wait for the partition, since its log takes no more appends.
@@ -580,15 +577,10 @@ impl Partition {
         }
     }
 
-    /// Whether the disk of its log directory is full.
-    pub(crate) fn is_disk_full(&self) -> bool {
-        self.log.load().space.is_full()
-    }
-
     /// Records the error of an append if the disk has caused it.
     fn note_append_error(&self, error: &AppendError) {
         match error {
-            AppendError::NoSpace(_) => self.log.load().space.set_full(true),
+            AppendError::NoSpace(_) => self.log.load().space.note_exhausted(),
             AppendError::Storage(error) => self.note_storage_error(error),
             _ => {}
         }
@@ -602,7 +594,7 @@ impl Partition {
             Some(fault) if is_journal_full(fault) => {
                 debug!("A change of {} waits for the journal.", self.name());
             }
-            Some(fault) if fault.is_no_space() => log.0.space.set_full(true),
+            Some(fault) if fault.is_no_space() => log.0.space.note_exhausted(),
             Some(fault) => warn!(
                 "The log of {} cannot be written: {}",
                 self.name(),
