@@ -91,7 +91,8 @@ pub fn generate(root: &Path) -> Result<BTreeMap<String, String>, CodegenError> {
         files.insert(format!("{folder}json.rs"), json::json(&messages));
         for message in messages {
             let name = format!("{folder}{}.rs", snake(&message.name));
-            files.insert(name, module(message, release));
+            let accepted = releases::accepted_versions(&releases, message);
+            files.insert(name, module(message, release, accepted));
         }
     }
     Ok(files)
@@ -99,12 +100,15 @@ pub fn generate(root: &Path) -> Result<BTreeMap<String, String>, CodegenError> {
 
 struct Gen<'m> {
     message: &'m Message,
+    /// The versions outside which `encode` and `decode` of the message fail, if they check them.
+    accepted: Option<Versions>,
     out: String,
 }
 
-fn module(message: &Message, release: &releases::Release) -> String {
+fn module(message: &Message, release: &releases::Release, accepted: Option<Versions>) -> String {
     let mut generator = Gen {
         message,
+        accepted,
         out: String::from(HEAD),
     };
     generator
@@ -282,6 +286,24 @@ impl Gen<'_> {
                 .push_str("            unknown_tags: UnknownTags::default(),\n");
         }
         self.out.push_str("        }\n    }\n}\n");
+    }
+
+    /// Emits the start of `encode` or `decode`: the docs of its errors, its signature, and the check of the version, which
+    /// returns `refusal`. The structs within a message rely on the message's check.
+    fn begin_function(&mut self, item: &Struct, errors: &str, signature: &str, refusal: &str) {
+        let accepted = self.accepted.filter(|_| item.name == self.message.name);
+        let more = accepted.map_or("", |_| ", or this type has no such version");
+        emitln!(
+            self.out,
+            "    ///\n    /// # Errors\n    /// {errors}{more}.\n    {signature} {{"
+        );
+        if let Some(Versions { first, last }) = accepted {
+            emitln!(
+                self.out,
+                "        if !matches!(version, {first}..={last}) {{\n            return Err({refusal});\n        }}"
+            );
+        }
+        self.form_line();
     }
 
     fn form_line(&mut self) {

@@ -1,5 +1,5 @@
-//! A proxy that prints every request and response between Kafka clients and a cluster. It uses only this crate and
-//! the standard library.
+//! A proxy between Kafka clients and a cluster, which decodes and logs every message, and rewrites the brokers' addresses.
+//! It uses only this crate and the standard library.
 //!
 //! ```sh
 //! cargo run -p ottla-protocol --example logging_proxy -- 127.0.0.1:9192 localhost:9092
@@ -8,7 +8,7 @@
 //!
 //! A client uses its bootstrap address only to ask for the addresses of the brokers, and then connects to those. To
 //! stay in between, the proxy opens a port for each broker, and replaces the addresses in all responses with its own.
-//! It does not support TLS.
+//! It also hides the APIs and versions that it cannot decode. It supports neither TLS nor version 0 of SaslHandshake.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "an example")]
 
 use std::{
@@ -16,19 +16,15 @@ use std::{
     collections::BTreeMap,
     env,
     error::Error,
-    io::{Read as _, Write as _},
+    io::Read as _,
     net::{IpAddr, Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Mutex, mpsc},
     thread,
 };
 
 use ottla_protocol::{
-    ApiKey, FrameSplitter, encode_response,
-    messages::{
-        DescribeClusterResponse, FetchResponse, FindCoordinatorResponse, MetadataResponse,
-        ProduceRequest, ProduceResponse, ShareAcknowledgeResponse, ShareFetchResponse,
-    },
-    parse_request, parse_response,
+    AnyRequest, AnyResponse, ApiKey, Bytes, DecodeErrorKind, Frame, FrameSplitter, Writer,
+    messages::v4_4::ApiVersionsResponse, parse_request,
 };
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -116,49 +112,52 @@ impl Proxy {
         &self,
         peer: SocketAddr,
         broker: &TcpStream,
-        mut client: &TcpStream,
+        client: &TcpStream,
         pending: &mpsc::Receiver<Pending>,
     ) -> Result<()> {
         let own_ip = client.local_addr()?.ip();
         for_each_frame(broker, |frame| {
             // A broker answers the requests of a connection in order.
             let Pending { api, version } = pending.try_recv()?;
-            let (header, mut body) = parse_response(api, version, frame)?;
+            let (header, mut response) = AnyResponse::decode_shared(api, version, frame)?;
             let id = header.correlation_id;
             println!(
                 "{peer} <- #{id} {} v{version}, {} bytes",
                 api.name(),
                 frame.len()
             );
-
-            // Decodes the body, replaces the addresses in one of its lists, and encodes it again.
-            macro_rules! redirected {
-                ($response:ident, $list:ident) => {{
-                    let mut response = $response::decode(&mut body, version)?;
-                    for node in &mut response.$list {
-                        self.redirect(own_ip, &mut node.host, &mut node.port)?;
-                    }
-                    encode_response(version, id, &response)?.to_vec()?
-                }};
-            }
-            let bytes = match api {
-                ApiKey::METADATA => redirected!(MetadataResponse, brokers),
-                ApiKey::DESCRIBE_CLUSTER => redirected!(DescribeClusterResponse, brokers),
-                ApiKey::FIND_COORDINATOR if version < 4 => {
-                    let mut response = FindCoordinatorResponse::decode(&mut body, version)?;
-                    self.redirect(own_ip, &mut response.host, &mut response.port)?;
-                    encode_response(version, id, &response)?.to_vec()?
-                }
-                ApiKey::FIND_COORDINATOR => redirected!(FindCoordinatorResponse, coordinators),
-                // These name the new leader when a partition has moved (KIP-951).
-                ApiKey::PRODUCE => redirected!(ProduceResponse, node_endpoints),
-                ApiKey::FETCH => redirected!(FetchResponse, node_endpoints),
-                ApiKey::SHARE_FETCH => redirected!(ShareFetchResponse, node_endpoints),
-                ApiKey::SHARE_ACKNOWLEDGE => redirected!(ShareAcknowledgeResponse, node_endpoints),
-                _ => with_length(frame)?,
-            };
-            Ok(client.write_all(&bytes)?)
+            self.rewrite(own_ip, &mut response)?;
+            Ok(response.encode(version, &header)?.write_to(client)?)
         })
+    }
+
+    /// Replaces all addresses that a client may connect to, and limits the versions that it may use.
+    fn rewrite(&self, own_ip: IpAddr, response: &mut AnyResponse<'_>) -> Result<()> {
+        // Each API has its own type for a node.
+        macro_rules! redirect_all {
+            ($nodes:expr) => {
+                for node in &mut $nodes {
+                    self.redirect(own_ip, &mut node.host, &mut node.port)?;
+                }
+            };
+        }
+        match response {
+            AnyResponse::ApiVersions(it) => hide_unknown_versions(it),
+            AnyResponse::Metadata(it) => redirect_all!(it.brokers),
+            AnyResponse::DescribeCluster(it) => redirect_all!(it.brokers),
+            AnyResponse::FindCoordinator(it) => {
+                // Versions before 4 have one address instead of the list.
+                self.redirect(own_ip, &mut it.host, &mut it.port)?;
+                redirect_all!(it.coordinators);
+            }
+            // These name the new leader when a partition has moved (KIP-951).
+            AnyResponse::Produce(it) => redirect_all!(it.node_endpoints),
+            AnyResponse::Fetch(it) => redirect_all!(it.node_endpoints),
+            AnyResponse::ShareFetch(it) => redirect_all!(it.node_endpoints),
+            AnyResponse::ShareAcknowledge(it) => redirect_all!(it.node_endpoints),
+            _ => {}
+        }
+        Ok(())
     }
 
     /// Replaces the address of a broker with a port of the proxy, which is opened on first use.
@@ -182,14 +181,25 @@ impl Proxy {
     }
 }
 
+/// Keeps the lowest versions as they are: librdkafka compresses only if a broker lists version 0 of Produce.
+fn hide_unknown_versions(response: &mut ApiVersionsResponse<'_>) {
+    response.api_keys.retain_mut(|api| {
+        let Some(known) = AnyRequest::versions(ApiKey(api.api_key)) else {
+            return false;
+        };
+        api.max_version = api.max_version.min(*known.end());
+        api.min_version <= api.max_version && known.contains(&api.max_version)
+    });
+}
+
 fn forward_requests(
     peer: SocketAddr,
     client: &TcpStream,
-    mut broker: &TcpStream,
+    broker: &TcpStream,
     pending: mpsc::Sender<Pending>,
 ) -> Result<()> {
     for_each_frame(client, |frame| {
-        let (header, mut body) = parse_request(frame)?;
+        let (header, _) = parse_request(frame)?;
         let (api, version) = (ApiKey(header.request_api_key), header.request_api_version);
         println!(
             "{peer} -> #{} {} v{version}, {} bytes, client {:?}",
@@ -198,16 +208,38 @@ fn forward_requests(
             frame.len(),
             header.client_id.unwrap_or_default()
         );
-        // A Produce request with acks=0 is the only request without a response.
-        if api != ApiKey::PRODUCE || ProduceRequest::decode(&mut body, version)?.acks != 0 {
+        let (forwarded, expects_response) = match AnyRequest::decode_shared(frame) {
+            Ok((header, request)) => (request.encode(&header)?, request.expects_response()),
+            Err(error)
+                if api == ApiKey::API_VERSIONS
+                    && error.kind == DecodeErrorKind::UnknownVersion(version) =>
+            {
+                (with_impossible_version(frame), true)
+            }
+            Err(error) => return Err(error.into()),
+        };
+        if expects_response {
             pending.send(Pending { api, version })?;
         }
-        Ok(broker.write_all(&with_length(frame)?)?)
+        Ok(forwarded.write_to(broker)?)
     })
 }
 
+/// Changes an ApiVersions request that is too new for the proxy, so that the broker refuses it too. The client then
+/// repeats it at a version that all three know.
+fn with_impossible_version(request: &Bytes) -> Frame {
+    let mut writer = Writer::with_length_prefix();
+    writer.i16(ApiKey::API_VERSIONS.0);
+    writer.i16(i16::MAX);
+    writer.put_shared(request.slice(4..));
+    writer.into_frame()
+}
+
 /// Calls `each` with every message of the stream, without its length prefix.
-fn for_each_frame(mut stream: &TcpStream, mut each: impl FnMut(&[u8]) -> Result<()>) -> Result<()> {
+fn for_each_frame(
+    mut stream: &TcpStream,
+    mut each: impl FnMut(&Bytes) -> Result<()>,
+) -> Result<()> {
     let mut splitter = FrameSplitter::new(MAX_FRAME_BYTES);
     let mut buffer = vec![0; 64 << 10];
     loop {
@@ -221,20 +253,37 @@ fn for_each_frame(mut stream: &TcpStream, mut each: impl FnMut(&[u8]) -> Result<
     }
 }
 
-fn with_length(frame: &[u8]) -> Result<Vec<u8>> {
-    Ok([&i32::try_from(frame.len())?.to_be_bytes(), frame].concat())
-}
-
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
     use ottla_protocol::{
-        encode_request,
-        messages::{MetadataRequest, RequestHeader, metadata_response::MetadataResponseBroker},
+        ErrorCode, encode_request, encode_response,
+        messages::{
+            MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader,
+            metadata_response::MetadataResponseBroker, v4_4::api_versions_response::ApiVersion,
+        },
+        parse_response,
     };
 
     use super::*;
 
-    /// Starts a broker that answers Metadata requests with its own address, and ignores all others.
+    /// The refusal of an ApiVersions request, with the highest version of some APIs.
+    fn refusal(apis: &[(i16, i16)]) -> Frame {
+        let api_keys = apis.iter().map(|&(api_key, max_version)| ApiVersion {
+            api_key,
+            max_version,
+            ..ApiVersion::default()
+        });
+        let response = ApiVersionsResponse {
+            error_code: ErrorCode::UNSUPPORTED_VERSION,
+            api_keys: api_keys.collect(),
+            ..ApiVersionsResponse::default()
+        };
+        encode_response(0, 0, &response).unwrap()
+    }
+
+    /// Starts a broker that answers Metadata requests with its own address, refuses versions above 9, and ignores the rest.
     fn start_broker() -> Broker {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -252,7 +301,9 @@ mod tests {
                     let (header, _) = parse_request(frame)?;
                     if ApiKey(header.request_api_key) == ApiKey::METADATA {
                         let frame = encode_response(12, header.correlation_id, &response)?;
-                        (&stream).write_all(&frame.to_vec()?)?;
+                        frame.write_to(&stream)?;
+                    } else if header.request_api_version > 9 {
+                        refusal(&[(18, 9), (999, 0)]).write_to(&stream)?;
                     }
                     Ok(())
                 });
@@ -278,6 +329,22 @@ mod tests {
         let (_, mut body) = parse_response(ApiKey::METADATA, 12, &bytes[4..])?;
         let broker = MetadataResponse::decode(&mut body, 12)?.brokers.remove(0);
         Ok((broker.host.into_owned(), broker.port.try_into()?))
+    }
+
+    #[test]
+    fn a_newer_client_and_broker_are_limited_to_the_versions_of_the_proxy() -> Result<()> {
+        let (broker, listener) = (start_broker(), TcpListener::bind("127.0.0.1:0")?);
+        let address = listener.local_addr()?;
+        thread::spawn(move || Proxy::new(address.ip()).serve(&listener, &broker));
+
+        let mut stream = TcpStream::connect(address)?;
+        // The header of an ApiVersions request of version 9.
+        stream.write_all(b"\0\0\0\x0b\0\x12\0\x09\0\0\0\0\xff\xff\0")?;
+        stream.shutdown(Shutdown::Write)?;
+        let mut bytes = Vec::new();
+        stream.read_to_end(&mut bytes)?;
+        assert_eq!(bytes, refusal(&[(18, 5)]).to_vec()?);
+        Ok(())
     }
 
     #[test]

@@ -16,7 +16,7 @@ pub trait Request {
     /// Appends the message to `w`, without a header, at `version`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or the message has no such version.
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
 }
 
@@ -28,7 +28,7 @@ pub trait Response {
     /// Appends the message to `w`, without a header, at `version`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or the message has no such version.
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>;
 
     /// Sets how long the client is throttled because of a quota. Does nothing for responses without
@@ -47,7 +47,7 @@ pub trait Response {
 /// of `R` and `version` are written. The broker's response has the same correlation id.
 ///
 /// # Errors
-/// If a field of `body` is set that `version` cannot express.
+/// If a field of `body` is set that `version` cannot express, or the message has no such version.
 pub fn encode_request<R: Request>(
     version: i16,
     header: &RequestHeader<'_>,
@@ -68,7 +68,7 @@ pub fn encode_request<R: Request>(
 /// connection. `version` and `correlation_id` must be those of the request.
 ///
 /// # Errors
-/// If a field of `body` is set that `version` cannot express.
+/// If a field of `body` is set that `version` cannot express, or the message has no such version.
 pub fn encode_response<R: Response>(
     version: i16,
     correlation_id: i32,

@@ -1,10 +1,35 @@
 //! The messages of Apache Kafka's protocol: encode and decode every request, response and stored
-//! record of Kafka 4.3, at every version.
+//! record of Kafka 4.3 and 4.4, at every version.
+//!
+//! | To | Use |
+//! |---|---|
+//! | split the bytes of a connection into messages | [`FrameSplitter`] |
+//! | decode, change and encode any message, as a proxy does | [`AnyRequest`], [`AnyResponse`] |
+//! | call one API, as a client does | [`encode_request`], [`parse_response`], [`messages`] |
+//! | answer one API, as a broker does | [`parse_request`], [`encode_response`] |
+//! | send an encoded message | [`Frame::write_to`] |
+//!
+//! A proxy changes a request and passes it on, without a copy of its record batches. The example `logging_proxy` is a
+//! complete one, which also rewrites the addresses of brokers.
+//!
+//! ```
+//! use std::{error::Error, net::TcpStream};
+//!
+//! use ottla_protocol::{AnyRequest, Bytes};
+//!
+//! fn forward(frame: &Bytes, broker: &TcpStream) -> Result<(), Box<dyn Error>> {
+//!     let (header, mut request) = AnyRequest::decode_shared(frame)?;
+//!     if let AnyRequest::Metadata(metadata) = &mut request && header.request_api_version >= 4 {
+//!         metadata.allow_auto_topic_creation = false;
+//!     }
+//!     Ok(request.encode(&header)?.write_to(broker)?)
+//! }
+//! ```
 //!
 //! A client asks a broker for its topics:
 //!
 //! ```no_run
-//! use std::{error::Error, io::{Read, Write}, net::TcpStream};
+//! use std::{error::Error, io::Read, net::TcpStream};
 //!
 //! use ottla_protocol::{
 //!     ApiKey, Request, encode_request, parse_response,
@@ -22,7 +47,7 @@
 //!         client_id: Some("example".into()),
 //!         ..RequestHeader::default()
 //!     };
-//!     broker.write_all(&encode_request(version, &header, request)?.to_vec()?)?;
+//!     encode_request(version, &header, request)?.write_to(&*broker)?;
 //!     let mut length = [0; 4];
 //!     broker.read_exact(&mut length)?;
 //!     let mut frame = vec![0; usize::try_from(i32::from_be_bytes(length))?];
@@ -128,13 +153,15 @@
 //! version of its request decodes it at version 0, and asks again at a version that both support, or at
 //! version 0 if the broker gave none, as those before Kafka 2.4 do.
 //!
-//! [`parse_request`] accepts every API and version, because a broker has to respond to some that it
-//! does not support: compare them with [`ApiKey::versions`] before you decode the body. To refuse a
-//! request with bytes after its last field, call [`Reader::finish`] afterwards.
+//! Encoding or decoding a request or response fails at a version that its type does not have. [`parse_request`] reads the
+//! header at every API and version, because a broker has to respond to some that it does not support. To refuse a
+//! request with bytes after its last field, call [`Reader::finish`] after decoding it. The types of stored records and
+//! of the consumer protocol do not check the version, since Kafka reads some of them at versions that it does not know.
 //!
 //! The types directly in [`messages`] are those of Kafka 4.3, and [`ApiKey::versions`] has their versions.
 //! They never change. The messages that Kafka 4.4 has added or changed are other types, in
-//! [`messages::v4_4`]; each has all versions of its message. See [`ApiKey::latest_versions`].
+//! [`messages::v4_4`]; each has all versions of its message. See [`ApiKey::latest_versions`]. A type of Kafka 4.3 also
+//! accepts a version that Kafka 4.4 has added without a change of the layout.
 //!
 //! A field that the version does not have is left out if the protocol allows that. Otherwise encoding
 //! fails with an [`EncodeError`] that names the field.
@@ -147,7 +174,7 @@
 //!
 //! # Guarantees
 //!
-//! - P1: decoding never panics, and does not copy text and bytes.
+//! - P1: decoding never panics, and `decode` does not copy text and bytes.
 //! - P2: a value that can be encoded at a version is decoded to the same value at that version,
 //!   also the tagged fields that this crate does not know.
 //!
@@ -156,6 +183,7 @@
 //!
 //! Spec: the message definitions of Apache Kafka 4.3 and 4.4; KIP-482 (flexible versions).
 
+mod any;
 mod api_key;
 mod compat;
 #[doc(hidden)]
@@ -187,6 +215,7 @@ mod recode;
 mod records;
 #[doc(hidden)]
 pub mod saved_offsets;
+#[cfg_attr(not(api_check), doc(hidden))]
 pub mod scrub_report;
 mod splitter;
 
@@ -195,13 +224,20 @@ pub mod messages {
     pub use crate::generated::*;
 }
 
+pub use any::{AnyRequest, AnyResponse};
 pub use api_key::ApiKey;
+#[doc(no_inline)]
+pub use bytes::Bytes;
+#[cfg_attr(not(api_check), doc(hidden))]
 pub use compat::Fault;
 pub use frame::{
     Request, Response, encode_request, encode_response, parse_request, parse_response,
 };
 pub use ottla_types::{ErrorCode, Uuid};
-pub use ottla_wire::{Chunk, DecodeError, EncodeError, Frame, Reader, UnknownTags, Writer};
+pub use ottla_wire::{
+    Chunk, DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, Frame, Reader, UnknownTags,
+    Writer,
+};
 pub use persisted::{RecordError, group, metadata, share, transaction};
 pub use recode::{RecodeError, recode};
 pub use records::Records;

@@ -12,7 +12,7 @@ use ottla_wire::{Chunk, EncodeError, Form, Writer};
 /// arrived, pass [`as_slice`](Self::as_slice) to the crate `ottla-records`.
 #[derive(Clone, Debug)]
 pub enum Records<'a> {
-    /// Borrowed bytes. A decoded message always has this variant, which borrows from its frame.
+    /// Borrowed bytes. `decode` gives this variant, which borrows from the frame.
     View(&'a [u8]),
     /// Chunks in memory or in files, one after the other. Encoding the message does not copy them.
     Shared(Vec<Chunk>),
@@ -70,6 +70,16 @@ impl<'a> Records<'a> {
         match self {
             Self::View(bytes) => Records::Shared(vec![Bytes::copy_from_slice(bytes).into()]),
             Self::Shared(chunks) => Records::Shared(chunks),
+        }
+    }
+
+    /// Turns a view into a shared part of `frame`, from which it must have been decoded.
+    pub(crate) fn share(&mut self, frame: &Bytes) {
+        if let Self::View(bytes) = *self {
+            *self = Self::Shared(match bytes {
+                [] => Vec::new(),
+                _ => vec![frame.slice_ref(bytes).into()],
+            });
         }
     }
 

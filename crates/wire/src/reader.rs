@@ -348,6 +348,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length in compact form; `None` for null.
+    #[inline]
     fn compact_len(&mut self, what: &'static str) -> Result<Option<usize>, DecodeError> {
         let raw = self.uvarint()?;
         let Some(length) = raw.checked_sub(1) else {
@@ -361,6 +362,7 @@ impl<'a> Reader<'a> {
             .map_err(|_| self.error(what, DecodeErrorKind::InvalidLength(i64::from(length))))
     }
 
+    #[inline]
     fn text_len(&mut self, form: Form) -> Result<Option<usize>, DecodeError> {
         let length = match form {
             Form::Compact => self.compact_len("string")?,
@@ -376,6 +378,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline]
     fn block_len(&mut self, what: &'static str, form: Form) -> Result<Option<usize>, DecodeError> {
         match form {
             Form::Compact => self.compact_len(what),
@@ -488,6 +491,17 @@ impl<'a> Reader<'a> {
     /// Reads the number of elements that an array has, in compact form.
     pub fn compact_array_len(&mut self) -> Result<usize, DecodeError> {
         self.array_len_as(Form::Compact)
+    }
+
+    /// Reads a section of tagged fields if it is empty, as most are. Returns whether it was.
+    #[doc(hidden)]
+    #[inline]
+    pub fn skip_empty_tags(&mut self) -> bool {
+        let [0, rest @ ..] = self.rest else {
+            return false;
+        };
+        self.rest = rest;
+        true
     }
 
     /// Reads the size of a tagged field, or the number of tagged fields.

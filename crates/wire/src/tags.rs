@@ -69,6 +69,7 @@ impl<'a> UnknownTags<'a> {
 
     /// The same fields, without a borrow from the bytes that they were read from.
     #[must_use]
+    #[inline]
     pub fn into_owned(self) -> UnknownTags<'static> {
         UnknownTags {
             entries: Cow::Owned(self.entries.into_owned()),

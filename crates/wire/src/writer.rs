@@ -221,6 +221,7 @@ impl Writer {
         varint::write_u32(&mut self.buffer, value);
     }
 
+    #[inline]
     fn block_len(&mut self, what: &'static str, form: Form, len: usize) -> Result<(), EncodeError> {
         let Ok(length) = i32::try_from(len) else {
             return Err(too_long(what, len));

@@ -1,47 +1,64 @@
 //! Generates the `decode` function of a struct: fields in order, then tagged fields.
 
-use super::{Gen, condition, ident, method, unreachable_kind};
+use super::{Gen, condition, default_of, ident, method, unreachable_kind};
 use crate::schema::{Field, Struct, Type, Versions};
 
 impl Gen<'_> {
     pub(super) fn decode(&mut self, item: &Struct, lt: bool, flexible: bool) {
         let reader = if lt { "Reader<'a>" } else { "Reader<'_>" };
-        emitln!(
-            self.out,
-            "    /// Decodes a value that was encoded at `version` from the front of `r`.\n    ///\n    /// # Errors\n    /// If the bytes are incomplete or malformed.\n    pub fn decode(r: &mut {reader}, version: i16) -> Result<Self, DecodeError> {{"
+        self.out.push_str(
+            "    /// Decodes a value that was encoded at `version` from the front of `r`.\n",
         );
-        self.form_line();
-        let all = self.message.versions;
-        self.out
-            .push_str("        let mut value = Self::default();\n");
-        for field in item.fields.iter().filter(|field| field.tag.is_none()) {
-            let have = field.versions.and(all);
-            if have.is_empty() {
-                continue;
-            }
-            let read = self.read_expression(field, have);
-            let assign = format!("value.{} = {read};", ident(field));
-            match condition(have, all) {
-                None => {
-                    emitln!(self.out, "        {assign}");
-                }
-                Some(when) => {
-                    emitln!(
-                        self.out,
-                        "        if {when} {{\n            {assign}\n        }}"
-                    );
-                }
-            }
+        self.begin_function(
+            item,
+            "If the bytes are incomplete or malformed",
+            &format!("pub fn decode(r: &mut {reader}, version: i16) -> Result<Self, DecodeError>"),
+            &format!("cannot_decode_version(r, \"{}\", version)", item.name),
+        );
+        // The fields of a struct expression are evaluated in the order in which they are written.
+        let mut fields = String::new();
+        for field in &item.fields {
+            emitln!(
+                fields,
+                "            {}: {},",
+                ident(field),
+                self.initial_value(field)
+            );
+        }
+        if flexible && item.fields.iter().any(|field| field.tag.is_some()) {
+            emitln!(
+                self.out,
+                "        let mut value = Self {{\n{fields}            unknown_tags: UnknownTags::default(),\n        }};"
+            );
+            self.decode_tags(item);
+            self.out.push_str("        Ok(value)\n    }\n\n");
+            return;
         }
         if flexible {
-            self.decode_tags(item);
+            fields.push_str("            unknown_tags: unknown_tags(r, form)?,\n");
         }
-        self.out.push_str("        Ok(value)\n    }\n\n");
+        emitln!(
+            self.out,
+            "        Ok(Self {{\n{fields}        }})\n    }}\n"
+        );
+    }
+
+    /// The expression that reads a field. It gives the default if the field is tagged, or the version lacks it.
+    fn initial_value(&self, field: &Field) -> String {
+        let have = field.versions.and(self.message.versions);
+        if have.is_empty() || field.tag.is_some() {
+            return default_of(field);
+        }
+        let read = self.read_expression(field, have);
+        match condition(have, self.message.versions) {
+            None => read,
+            Some(when) => format!("if {when} {{ {read} }} else {{ {} }}", default_of(field)),
+        }
     }
 
     fn decode_tags(&mut self, item: &Struct) {
         self.out.push_str(
-            "        if form == Form::Compact {\n            let mut section = TagSection::begin(r)?;\n            while let Some(tag) = section.next(r)? {\n                match tag {\n",
+            "        if has_tags(r, form) {\n            let mut section = TagSection::begin(r)?;\n            while let Some(tag) = section.next(r)? {\n                match tag {\n",
         );
         let all = self.message.versions;
         for field in &item.fields {

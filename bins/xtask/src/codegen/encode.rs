@@ -5,10 +5,14 @@ use crate::schema::{Field, Struct, Type, Versions};
 
 impl Gen<'_> {
     pub(super) fn encode(&mut self, item: &Struct, flexible: bool) {
-        self.out.push_str(
-            "    /// Appends the encoding at `version` to `w`.\n    ///\n    /// # Errors\n    /// If a field is set that `version` cannot express.\n    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {\n",
+        self.out
+            .push_str("    /// Appends the encoding at `version` to `w`.\n");
+        self.begin_function(
+            item,
+            "If a field is set that `version` cannot express",
+            "pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError>",
+            &format!("cannot_encode_version(\"{}\", version)", item.name),
         );
-        self.form_line();
         let all = self.message.versions;
         for field in &item.fields {
             let tagged = field.tag.is_some();

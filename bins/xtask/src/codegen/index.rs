@@ -21,6 +21,7 @@ pub(super) fn files(releases: &[Release]) -> BTreeMap<String, String> {
         index.push_str(&modules(release));
         if release.module.is_none() {
             index.push_str(&all_releases(releases));
+            index.push_str(&each_api(releases));
         }
         files.insert(format!("{}mod.rs", release.folder()), index);
     }
@@ -61,6 +62,28 @@ fn all_releases(releases: &[Release]) -> String {
            macro_rules! each_message {\n    ($apply:ident) => {\n        $apply! {\n"
         + &rows
         + "        }\n    };\n}\npub(crate) use each_message;\n"
+}
+
+/// A macro over the variants of `AnyRequest` and `AnyResponse`.
+fn each_api(releases: &[Release]) -> String {
+    let mut parts = releases.split_inclusive(|it| it.name == releases::OF_ENUMS);
+    let mut rows = String::new();
+    for (key, definitions) in releases::requests(parts.next().unwrap_or_default()) {
+        let Some((release, request)) = definitions.last() else {
+            continue;
+        };
+        let name = request.name.trim_end_matches("Request");
+        let path = release.folder().replace('/', "::");
+        emitln!(
+            rows,
+            "            {key} {name} {path}{name}Request, {path}{name}Response;"
+        );
+    }
+    "\n/// Applies a macro to the key, the name, the request type and the response type of each API.\n\
+     macro_rules! each_api {\n    ($apply:ident) => {\n        $apply! {\n"
+        .to_owned()
+        + &rows
+        + "        }\n    };\n}\npub(crate) use each_api;\n"
 }
 
 /// For each family of persisted records, a module with its messages, and a macro that applies another macro to their

@@ -10,13 +10,16 @@ use std::{
 };
 
 use super::CodegenError;
-use crate::schema::{self, Message};
+use crate::schema::{self, Message, Versions};
 
 /// The release whose messages are all in `schema`.
 pub(crate) const FIRST: &str = "4.3";
 
 /// The later releases, oldest first.
 pub(crate) const LATER: [&str; 1] = ["4.4"];
+
+/// The release whose messages `AnyRequest` and `AnyResponse` hold. It is fixed, since a variant cannot change its type.
+pub(super) const OF_ENUMS: &str = "4.4";
 
 /// The messages that a Kafka release has added or changed.
 pub(crate) struct Release {
@@ -76,6 +79,37 @@ pub(crate) fn requests(releases: &[Release]) -> BTreeMap<i16, Vec<(&Release, &Me
         }
     }
     requests
+}
+
+/// The versions that the type of a request or response accepts: its own, and those that later releases have added without
+/// a change of the layout.
+///
+/// `None` for other messages. Kafka reads metadata records and the consumer protocol at versions that it does not know.
+pub(super) fn accepted_versions(releases: &[Release], message: &Message) -> Option<Versions> {
+    if !matches!(message.kind.as_str(), "request" | "response") {
+        return None;
+    }
+    let mut accepted = message.versions;
+    let all = releases
+        .iter()
+        .flat_map(|it| it.families.values().flatten());
+    for later in all.filter(|it| it.name == message.name) {
+        while accepted.last < later.versions.last && !changes_after(later, accepted.last) {
+            accepted.last += 1;
+        }
+    }
+    Some(accepted)
+}
+
+/// Whether the layout of a message differs between `version` and the next one.
+fn changes_after(message: &Message, version: i16) -> bool {
+    let fields = message.structs.iter().flat_map(|it| &it.fields);
+    let ranges = fields.flat_map(|it| {
+        let tagged = it.tag.map(|(_, versions)| versions);
+        [Some(it.versions), Some(it.nullable), tagged, it.flexible]
+    });
+    let mut ranges = ranges.flatten().chain([message.flexible]);
+    ranges.any(|it| !it.is_empty() && (it.last == version || it.first == version + 1))
 }
 
 fn read_families(directory: &Path) -> Result<BTreeMap<String, Vec<Message>>, CodegenError> {

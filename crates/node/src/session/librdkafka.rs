@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use ottla_protocol::{ApiKey, messages::ApiVersionsRequest, parse_request};
+use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
 use ottla_types::{Mono, text::Quoted};
 use tracing::info;
 

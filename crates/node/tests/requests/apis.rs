@@ -171,7 +171,8 @@ fn fetch_offsets(node: &mut TestNode) {
 #[test]
 fn invalid_requests_close_the_connection() {
     let mut node = node();
-    let token = node.put(2, &m::ProduceRequest::default());
+    // An empty Produce request of version 2, which the codec does not encode.
+    let token = node.put_frame(b"\0\0\0\x02\0\0\0\x01\xff\xff\0\x01\0\0\0\0\0\0\0\0");
     assert_eq!(node.answer(token), Some(Answer::Closed));
     let token = node.put(0, &m::VoteRequest::default());
     assert_eq!(node.answer(token), Some(Answer::Closed));

@@ -52,25 +52,17 @@ impl<'a> AccessControlEntryRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.id = r.uuid()?;
-        value.resource_type = r.i8()?;
-        value.resource_name = r.string_as(form)?;
-        value.pattern_type = r.i8()?;
-        value.principal = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.operation = r.i8()?;
-        value.permission_type = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            id: r.uuid()?,
+            resource_type: r.i8()?,
+            resource_name: r.string_as(form)?,
+            pattern_type: r.i8()?,
+            principal: r.string_as(form)?,
+            host: r.string_as(form)?,
+            operation: r.i8()?,
+            permission_type: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -41,42 +41,30 @@ impl<'a> AddPartitionsToTxnRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "AddPartitionsToTxnRequest", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 4 {
-            value.transactions = r.array(form, version, AddPartitionsToTxnTransaction::decode)?;
-        }
-        if version <= 3 {
-            value.v3_and_below_transactional_id = r.string_as(form)?;
-        }
-        if version <= 3 {
-            value.v3_and_below_producer_id = r.i64()?;
-        }
-        if version <= 3 {
-            value.v3_and_below_producer_epoch = r.i16()?;
-        }
-        if version <= 3 {
-            value.v3_and_below_topics = r.array(form, version, AddPartitionsToTxnTopic::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactions: if version >= 4 { r.array(form, version, AddPartitionsToTxnTransaction::decode)? } else { Vec::new() },
+            v3_and_below_transactional_id: if version <= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            v3_and_below_producer_id: if version <= 3 { r.i64()? } else { 0 },
+            v3_and_below_producer_epoch: if version <= 3 { r.i16()? } else { 0 },
+            v3_and_below_topics: if version <= 3 { r.array(form, version, AddPartitionsToTxnTopic::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("AddPartitionsToTxnRequest", version));
+        }
         let form = Form::of(version >= 3);
         if version >= 4 { w.array(form, &self.transactions, version, AddPartitionsToTxnTransaction::encode)?; } else if !self.transactions.is_empty() {
             return Err(not_in_version("transactions", version));
@@ -155,32 +143,14 @@ impl<'a> AddPartitionsToTxnTransaction<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 4 {
-            value.transactional_id = r.string_as(form)?;
-        }
-        if version >= 4 {
-            value.producer_id = r.i64()?;
-        }
-        if version >= 4 {
-            value.producer_epoch = r.i16()?;
-        }
-        if version >= 4 {
-            value.verify_only = r.bool()?;
-        }
-        if version >= 4 {
-            value.topics = r.array(form, version, AddPartitionsToTxnTopic::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactional_id: if version >= 4 { r.string_as(form)? } else { Cow::Borrowed("") },
+            producer_id: if version >= 4 { r.i64()? } else { 0 },
+            producer_epoch: if version >= 4 { r.i16()? } else { 0 },
+            verify_only: if version >= 4 { r.bool()? } else { false },
+            topics: if version >= 4 { r.array(form, version, AddPartitionsToTxnTopic::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -251,19 +221,11 @@ impl<'a> AddPartitionsToTxnTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

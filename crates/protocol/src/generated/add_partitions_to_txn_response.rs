@@ -41,37 +41,29 @@ impl<'a> AddPartitionsToTxnResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "AddPartitionsToTxnResponse", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        if version >= 4 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if version >= 4 {
-            value.results_by_transaction = r.array(form, version, AddPartitionsToTxnResult::decode)?;
-        }
-        if version <= 3 {
-            value.results_by_topic_v3_and_below = r.array(form, version, AddPartitionsToTxnTopicResult::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: if version >= 4 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            results_by_transaction: if version >= 4 { r.array(form, version, AddPartitionsToTxnResult::decode)? } else { Vec::new() },
+            results_by_topic_v3_and_below: if version <= 3 { r.array(form, version, AddPartitionsToTxnTopicResult::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("AddPartitionsToTxnResponse", version));
+        }
         let form = Form::of(version >= 3);
         w.i32(self.throttle_time_ms);
         if version >= 4 { w.i16(self.error_code.0); }
@@ -161,23 +153,11 @@ impl<'a> AddPartitionsToTxnResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 4 {
-            value.transactional_id = r.string_as(form)?;
-        }
-        if version >= 4 {
-            value.topic_results = r.array(form, version, AddPartitionsToTxnTopicResult::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactional_id: if version >= 4 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_results: if version >= 4 { r.array(form, version, AddPartitionsToTxnTopicResult::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -236,19 +216,11 @@ impl<'a> AddPartitionsToTxnTopicResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.results_by_partition = r.array(form, version, AddPartitionsToTxnPartitionResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            results_by_partition: r.array(form, version, AddPartitionsToTxnPartitionResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -303,19 +275,11 @@ impl<'a> AddPartitionsToTxnPartitionResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.partition_error_code = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            partition_error_code: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

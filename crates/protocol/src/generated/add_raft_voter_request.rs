@@ -45,35 +45,31 @@ impl<'a> AddRaftVoterRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "AddRaftVoterRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.cluster_id = r.nullable_string_as(form)?;
-        value.timeout_ms = r.i32()?;
-        value.voter_id = r.i32()?;
-        value.voter_directory_id = r.uuid()?;
-        value.listeners = r.array(form, version, Listener::decode)?;
-        if version >= 1 {
-            value.ack_when_committed = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            cluster_id: r.nullable_string_as(form)?,
+            timeout_ms: r.i32()?,
+            voter_id: r.i32()?,
+            voter_directory_id: r.uuid()?,
+            listeners: r.array(form, version, Listener::decode)?,
+            ack_when_committed: if version >= 1 { r.bool()? } else { true },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("AddRaftVoterRequest", version));
+        }
         let form = Form::of(version >= 0);
         match &self.cluster_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         w.i32(self.timeout_ms);
@@ -141,20 +137,12 @@ impl<'a> Listener<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -38,32 +38,28 @@ impl<'a> AlterPartitionReassignmentsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "AlterPartitionReassignmentsRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.timeout_ms = r.i32()?;
-        if version >= 1 {
-            value.allow_replication_factor_change = r.bool()?;
-        }
-        value.topics = r.array(form, version, ReassignableTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            timeout_ms: r.i32()?,
+            allow_replication_factor_change: if version >= 1 { r.bool()? } else { true },
+            topics: r.array(form, version, ReassignableTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("AlterPartitionReassignmentsRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.timeout_ms);
         if version >= 1 { w.bool(self.allow_replication_factor_change); } else if !self.allow_replication_factor_change {
@@ -123,19 +119,11 @@ impl<'a> ReassignableTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, ReassignablePartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, ReassignablePartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -190,19 +178,11 @@ impl<'a> ReassignablePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.replicas = r.nullable_array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            replicas: r.nullable_array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

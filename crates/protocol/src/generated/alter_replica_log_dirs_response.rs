@@ -36,29 +36,27 @@ impl<'a> AlterReplicaLogDirsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.results = r.array(form, version, AlterReplicaLogDirTopicResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=2) {
+            return Err(cannot_decode_version(r, "AlterReplicaLogDirsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            results: r.array(form, version, AlterReplicaLogDirTopicResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_encode_version("AlterReplicaLogDirsResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.results, version, AlterReplicaLogDirTopicResult::encode)?;
@@ -126,19 +124,11 @@ impl<'a> AlterReplicaLogDirTopicResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, AlterReplicaLogDirPartitionResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, AlterReplicaLogDirPartitionResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -194,19 +184,11 @@ impl<'a> AlterReplicaLogDirPartitionResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -35,29 +35,27 @@ impl<'a> AlterShareGroupOffsetsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.topics = r.array(form, version, AlterShareGroupOffsetsRequestTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "AlterShareGroupOffsetsRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            topics: r.array(form, version, AlterShareGroupOffsetsRequestTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("AlterShareGroupOffsetsRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.string_as(form, &self.group_id)?;
         w.array(form, &self.topics, version, AlterShareGroupOffsetsRequestTopic::encode)?;
@@ -113,19 +111,11 @@ impl<'a> AlterShareGroupOffsetsRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, AlterShareGroupOffsetsRequestPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, AlterShareGroupOffsetsRequestPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -180,19 +170,11 @@ impl<'a> AlterShareGroupOffsetsRequestPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.start_offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            start_offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

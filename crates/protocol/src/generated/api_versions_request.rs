@@ -37,33 +37,27 @@ impl<'a> ApiVersionsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=4) {
+            return Err(cannot_decode_version(r, "ApiVersionsRequest", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.client_software_name = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.client_software_version = r.string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            client_software_name: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            client_software_version: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=4) {
+            return Err(cannot_encode_version("ApiVersionsRequest", version));
+        }
         let form = Form::of(version >= 3);
         if version >= 3 { w.string_as(form, &self.client_software_name)?; }
         if version >= 3 { w.string_as(form, &self.client_software_version)?; }

@@ -51,16 +51,23 @@ impl<'a> ApiVersionsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.api_keys = r.array(form, version, ApiVersion::decode)?;
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "ApiVersionsResponse", version));
         }
-        if form == Form::Compact {
+        let form = Form::of(version >= 3);
+        let mut value = Self {
+            error_code: ErrorCode(r.i16()?),
+            api_keys: r.array(form, version, ApiVersion::decode)?,
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            supported_features: Vec::new(),
+            finalized_features_epoch: -1,
+            finalized_features: Vec::new(),
+            zk_migration_ready: false,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -79,8 +86,11 @@ impl<'a> ApiVersionsResponse<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("ApiVersionsResponse", version));
+        }
         let form = Form::of(version >= 3);
         w.i16(self.error_code.0);
         w.array(form, &self.api_keys, version, ApiVersion::encode)?;
@@ -181,20 +191,12 @@ impl<'a> ApiVersion<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.api_key = r.i16()?;
-        value.min_version = r.i16()?;
-        value.max_version = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            api_key: r.i16()?,
+            min_version: r.i16()?,
+            max_version: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -253,26 +255,12 @@ impl<'a> SupportedFeatureKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.min_version = r.i16()?;
-        }
-        if version >= 3 {
-            value.max_version = r.i16()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            min_version: if version >= 3 { r.i16()? } else { 0 },
+            max_version: if version >= 3 { r.i16()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -338,26 +326,12 @@ impl<'a> FinalizedFeatureKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.max_version_level = r.i16()?;
-        }
-        if version >= 3 {
-            value.min_version_level = r.i16()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            max_version_level: if version >= 3 { r.i16()? } else { 0 },
+            min_version_level: if version >= 3 { r.i16()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

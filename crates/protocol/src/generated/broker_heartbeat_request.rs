@@ -50,16 +50,23 @@ impl<'a> BrokerHeartbeatRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "BrokerHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.broker_id = r.i32()?;
-        value.broker_epoch = r.i64()?;
-        value.current_metadata_offset = r.i64()?;
-        value.want_fence = r.bool()?;
-        value.want_shut_down = r.bool()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            broker_id: r.i32()?,
+            broker_epoch: r.i64()?,
+            current_metadata_offset: r.i64()?,
+            want_fence: r.bool()?,
+            want_shut_down: r.bool()?,
+            offline_log_dirs: Vec::new(),
+            cordoned_log_dirs: None,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -78,8 +85,11 @@ impl<'a> BrokerHeartbeatRequest<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("BrokerHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);

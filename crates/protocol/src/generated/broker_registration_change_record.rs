@@ -48,10 +48,16 @@ impl<'a> BrokerRegistrationChangeRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.broker_id = r.i32()?;
-        value.broker_epoch = r.i64()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            broker_id: r.i32()?,
+            broker_epoch: r.i64()?,
+            fenced: 0,
+            in_controlled_shutdown: 0,
+            log_dirs: Vec::new(),
+            cordoned_log_dirs: None,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

@@ -51,42 +51,34 @@ impl<'a> BrokerRegistrationRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=4) {
+            return Err(cannot_decode_version(r, "BrokerRegistrationRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.broker_id = r.i32()?;
-        value.cluster_id = r.string_as(form)?;
-        value.incarnation_id = r.uuid()?;
-        value.listeners = r.array(form, version, Listener::decode)?;
-        value.features = r.array(form, version, Feature::decode)?;
-        value.rack = r.nullable_string_as(form)?;
-        if version >= 1 {
-            value.is_migrating_zk_broker = r.bool()?;
-        }
-        if version >= 2 {
-            value.log_dirs = r.array_of(form, Reader::uuid)?;
-        }
-        if version >= 3 {
-            value.previous_broker_epoch = r.i64()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            broker_id: r.i32()?,
+            cluster_id: r.string_as(form)?,
+            incarnation_id: r.uuid()?,
+            listeners: r.array(form, version, Listener::decode)?,
+            features: r.array(form, version, Feature::decode)?,
+            rack: r.nullable_string_as(form)?,
+            is_migrating_zk_broker: if version >= 1 { r.bool()? } else { false },
+            log_dirs: if version >= 2 { r.array_of(form, Reader::uuid)? } else { Vec::new() },
+            previous_broker_epoch: if version >= 3 { r.i64()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=4) {
+            return Err(cannot_encode_version("BrokerRegistrationRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.broker_id);
         w.string_as(form, &self.cluster_id)?;
@@ -162,21 +154,13 @@ impl<'a> Listener<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        value.security_protocol = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            security_protocol: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -237,20 +221,12 @@ impl<'a> Feature<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.min_supported_version = r.i16()?;
-        value.max_supported_version = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            min_supported_version: r.i16()?,
+            max_supported_version: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -45,22 +45,14 @@ impl<'a> ConsumerGroupCurrentMemberAssignmentValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.member_epoch = r.i32()?;
-        value.previous_member_epoch = r.i32()?;
-        value.state = r.i8()?;
-        value.assigned_partitions = r.array(form, version, TopicPartitions::decode)?;
-        value.partitions_pending_revocation = r.array(form, version, TopicPartitions::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_epoch: r.i32()?,
+            previous_member_epoch: r.i32()?,
+            state: r.i8()?,
+            assigned_partitions: r.array(form, version, TopicPartitions::decode)?,
+            partitions_pending_revocation: r.array(form, version, TopicPartitions::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -123,10 +115,13 @@ impl<'a> TopicPartitions<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            topic_id: r.uuid()?,
+            partitions: r.array_of(form, Reader::i32)?,
+            assignment_epochs: Some(Vec::new()),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

@@ -36,29 +36,27 @@ impl<'a> ConsumerGroupDescribeResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.groups = r.array(form, version, DescribedGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "ConsumerGroupDescribeResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            groups: r.array(form, version, DescribedGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("ConsumerGroupDescribeResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.groups, version, DescribedGroup::encode)?;
@@ -141,26 +139,18 @@ impl<'a> DescribedGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.group_id = r.string_as(form)?;
-        value.group_state = r.string_as(form)?;
-        value.group_epoch = r.i32()?;
-        value.assignment_epoch = r.i32()?;
-        value.assignor_name = r.string_as(form)?;
-        value.members = r.array(form, version, Member::decode)?;
-        value.authorized_operations = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            group_id: r.string_as(form)?,
+            group_state: r.string_as(form)?,
+            group_epoch: r.i32()?,
+            assignment_epoch: r.i32()?,
+            assignor_name: r.string_as(form)?,
+            members: r.array(form, version, Member::decode)?,
+            authorized_operations: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -251,30 +241,20 @@ impl<'a> Member<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        value.instance_id = r.nullable_string_as(form)?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.member_epoch = r.i32()?;
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        value.subscribed_topic_names = r.strings(form)?;
-        value.subscribed_topic_regex = r.nullable_string_as(form)?;
-        value.assignment = Assignment::decode(r, version)?;
-        value.target_assignment = Assignment::decode(r, version)?;
-        if version >= 1 {
-            value.member_type = r.i8()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            instance_id: r.nullable_string_as(form)?,
+            rack_id: r.nullable_string_as(form)?,
+            member_epoch: r.i32()?,
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            subscribed_topic_names: r.strings(form)?,
+            subscribed_topic_regex: r.nullable_string_as(form)?,
+            assignment: Assignment::decode(r, version)?,
+            target_assignment: Assignment::decode(r, version)?,
+            member_type: if version >= 1 { r.i8()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -349,20 +329,12 @@ impl<'a> TopicPartitions<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            topic_name: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -417,18 +389,10 @@ impl<'a> Assignment<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_partitions = r.array(form, version, TopicPartitions::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_partitions: r.array(form, version, TopicPartitions::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

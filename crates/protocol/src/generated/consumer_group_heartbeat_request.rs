@@ -57,39 +57,35 @@ impl<'a> ConsumerGroupHeartbeatRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "ConsumerGroupHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.member_id = r.string_as(form)?;
-        value.member_epoch = r.i32()?;
-        value.instance_id = r.nullable_string_as(form)?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.rebalance_timeout_ms = r.i32()?;
-        value.subscribed_topic_names = r.nullable_strings(form)?;
-        if version >= 1 {
-            value.subscribed_topic_regex = r.nullable_string_as(form)?;
-        }
-        value.server_assignor = r.nullable_string_as(form)?;
-        value.topic_partitions = r.nullable_array(form, version, TopicPartitions::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            member_id: r.string_as(form)?,
+            member_epoch: r.i32()?,
+            instance_id: r.nullable_string_as(form)?,
+            rack_id: r.nullable_string_as(form)?,
+            rebalance_timeout_ms: r.i32()?,
+            subscribed_topic_names: r.nullable_strings(form)?,
+            subscribed_topic_regex: if version >= 1 { r.nullable_string_as(form)? } else { None },
+            server_assignor: r.nullable_string_as(form)?,
+            topic_partitions: r.nullable_array(form, version, TopicPartitions::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("ConsumerGroupHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.string_as(form, &self.group_id)?;
         w.string_as(form, &self.member_id)?;
@@ -163,19 +159,11 @@ impl<'a> TopicPartitions<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -57,16 +57,19 @@ impl<'a> ConsumerGroupMemberMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.instance_id = r.nullable_string_as(form)?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        value.subscribed_topic_names = r.strings(form)?;
-        value.subscribed_topic_regex = r.nullable_string_as(form)?;
-        value.rebalance_timeout_ms = r.i32()?;
-        value.server_assignor = r.nullable_string_as(form)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            instance_id: r.nullable_string_as(form)?,
+            rack_id: r.nullable_string_as(form)?,
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            subscribed_topic_names: r.strings(form)?,
+            subscribed_topic_regex: r.nullable_string_as(form)?,
+            rebalance_timeout_ms: r.i32()?,
+            server_assignor: r.nullable_string_as(form)?,
+            classic_member_metadata: Some(ClassicMemberMetadata::default()),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -153,19 +156,11 @@ impl<'a> ClassicMemberMetadata<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.session_timeout_ms = r.i32()?;
-        value.supported_protocols = r.array(form, version, ClassicProtocol::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            session_timeout_ms: r.i32()?,
+            supported_protocols: r.array(form, version, ClassicProtocol::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -220,19 +215,11 @@ impl<'a> ClassicProtocol<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.metadata = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            metadata: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

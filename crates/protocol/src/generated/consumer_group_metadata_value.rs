@@ -39,9 +39,12 @@ impl<'a> ConsumerGroupMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.epoch = r.i32()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            epoch: r.i32()?,
+            metadata_hash: 0,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

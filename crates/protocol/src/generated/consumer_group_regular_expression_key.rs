@@ -35,10 +35,10 @@ impl<'a> ConsumerGroupRegularExpressionKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.regular_expression = r.string_as(form)?;
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            regular_expression: r.string_as(form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

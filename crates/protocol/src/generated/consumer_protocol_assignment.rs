@@ -34,10 +34,10 @@ impl<'a> ConsumerProtocolAssignment<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.assigned_partitions = r.array(form, version, TopicPartition::decode)?;
-        value.user_data = r.nullable_bytes_as(form)?.map(Cow::Borrowed);
-        Ok(value)
+        Ok(Self {
+            assigned_partitions: r.array(form, version, TopicPartition::decode)?,
+            user_data: r.nullable_bytes_as(form)?.map(Cow::Borrowed),
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -85,10 +85,10 @@ impl<'a> TopicPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -41,19 +41,13 @@ impl<'a> ConsumerProtocolSubscription<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.topics = r.strings(form)?;
-        value.user_data = r.nullable_bytes_as(form)?.map(Cow::Borrowed);
-        if version >= 1 {
-            value.owned_partitions = r.array(form, version, TopicPartition::decode)?;
-        }
-        if version >= 2 {
-            value.generation_id = r.i32()?;
-        }
-        if version >= 3 {
-            value.rack_id = r.nullable_string_as(form)?;
-        }
-        Ok(value)
+        Ok(Self {
+            topics: r.strings(form)?,
+            user_data: r.nullable_bytes_as(form)?.map(Cow::Borrowed),
+            owned_partitions: if version >= 1 { r.array(form, version, TopicPartition::decode)? } else { Vec::new() },
+            generation_id: if version >= 2 { r.i32()? } else { -1 },
+            rack_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -107,14 +101,10 @@ impl<'a> TopicPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.topic = r.string_as(form)?;
-        }
-        if version >= 1 {
-            value.partitions = r.array_of(form, Reader::i32)?;
-        }
-        Ok(value)
+        Ok(Self {
+            topic: if version >= 1 { r.string_as(form)? } else { Cow::Borrowed("") },
+            partitions: if version >= 1 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

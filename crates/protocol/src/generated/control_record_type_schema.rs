@@ -31,9 +31,9 @@ impl ControlRecordTypeSchema {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.type_ = r.i16()?;
-        Ok(value)
+        Ok(Self {
+            type_: r.i16()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

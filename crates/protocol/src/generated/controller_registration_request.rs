@@ -43,32 +43,30 @@ impl<'a> ControllerRegistrationRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.controller_id = r.i32()?;
-        value.incarnation_id = r.uuid()?;
-        value.zk_migration_ready = r.bool()?;
-        value.listeners = r.array(form, version, Listener::decode)?;
-        value.features = r.array(form, version, Feature::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "ControllerRegistrationRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            controller_id: r.i32()?,
+            incarnation_id: r.uuid()?,
+            zk_migration_ready: r.bool()?,
+            listeners: r.array(form, version, Listener::decode)?,
+            features: r.array(form, version, Feature::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("ControllerRegistrationRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.controller_id);
         w.uuid(self.incarnation_id);
@@ -134,21 +132,13 @@ impl<'a> Listener<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        value.security_protocol = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            security_protocol: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -209,20 +199,12 @@ impl<'a> Feature<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.min_supported_version = r.i16()?;
-        value.max_supported_version = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            min_supported_version: r.i16()?,
+            max_supported_version: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

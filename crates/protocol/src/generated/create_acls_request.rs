@@ -33,28 +33,26 @@ impl<'a> CreateAclsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.creations = r.array(form, version, AclCreation::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "CreateAclsRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            creations: r.array(form, version, AclCreation::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("CreateAclsRequest", version));
+        }
         let form = Form::of(version >= 2);
         w.array(form, &self.creations, version, AclCreation::encode)?;
         if form == Form::Compact {
@@ -119,24 +117,16 @@ impl<'a> AclCreation<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.resource_type = r.i8()?;
-        value.resource_name = r.string_as(form)?;
-        value.resource_pattern_type = r.i8()?;
-        value.principal = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.operation = r.i8()?;
-        value.permission_type = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            resource_type: r.i8()?,
+            resource_name: r.string_as(form)?,
+            resource_pattern_type: r.i8()?,
+            principal: r.string_as(form)?,
+            host: r.string_as(form)?,
+            operation: r.i8()?,
+            permission_type: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,35 +39,29 @@ impl<'a> CreateDelegationTokenRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "CreateDelegationTokenRequest", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.owner_principal_type = r.nullable_string_as(form)?;
-        }
-        if version >= 3 {
-            value.owner_principal_name = r.nullable_string_as(form)?;
-        }
-        value.renewers = r.array(form, version, CreatableRenewers::decode)?;
-        value.max_lifetime_ms = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            owner_principal_type: if version >= 3 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            owner_principal_name: if version >= 3 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            renewers: r.array(form, version, CreatableRenewers::decode)?,
+            max_lifetime_ms: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("CreateDelegationTokenRequest", version));
+        }
         let form = Form::of(version >= 2);
         if version >= 3 { match &self.owner_principal_type { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } } else if self.owner_principal_type.as_ref().is_none_or(|value| !value.is_empty()) {
             return Err(not_in_version("ownerPrincipalType", version));
@@ -132,19 +126,11 @@ impl<'a> CreatableRenewers<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.principal_type = r.string_as(form)?;
-        value.principal_name = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            principal_type: r.string_as(form)?,
+            principal_name: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,30 +39,28 @@ impl<'a> CreateTopicsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.topics = r.array(form, version, CreatableTopic::decode)?;
-        value.timeout_ms = r.i32()?;
-        value.validate_only = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 2..=7) {
+            return Err(cannot_decode_version(r, "CreateTopicsRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 5);
+        Ok(Self {
+            topics: r.array(form, version, CreatableTopic::decode)?,
+            timeout_ms: r.i32()?,
+            validate_only: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=7) {
+            return Err(cannot_encode_version("CreateTopicsRequest", version));
+        }
         let form = Form::of(version >= 5);
         w.array(form, &self.topics, version, CreatableTopic::encode)?;
         w.i32(self.timeout_ms);
@@ -128,22 +126,14 @@ impl<'a> CreatableTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.num_partitions = r.i32()?;
-        value.replication_factor = r.i16()?;
-        value.assignments = r.array(form, version, CreatableReplicaAssignment::decode)?;
-        value.configs = r.array(form, version, CreatableTopicConfig::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            num_partitions: r.i32()?,
+            replication_factor: r.i16()?,
+            assignments: r.array(form, version, CreatableReplicaAssignment::decode)?,
+            configs: r.array(form, version, CreatableTopicConfig::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -204,19 +194,11 @@ impl<'a> CreatableReplicaAssignment<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.broker_ids = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            broker_ids: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -271,19 +253,11 @@ impl<'a> CreatableTopicConfig<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.value = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            value: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

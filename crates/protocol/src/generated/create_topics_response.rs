@@ -36,29 +36,27 @@ impl<'a> CreateTopicsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.topics = r.array(form, version, CreatableTopicResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 2..=7) {
+            return Err(cannot_decode_version(r, "CreateTopicsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 5);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            topics: r.array(form, version, CreatableTopicResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=7) {
+            return Err(cannot_encode_version("CreateTopicsResponse", version));
+        }
         let form = Form::of(version >= 5);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.topics, version, CreatableTopicResult::encode)?;
@@ -138,23 +136,18 @@ impl<'a> CreatableTopicResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        if version >= 7 {
-            value.topic_id = r.uuid()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        if version >= 5 {
-            value.num_partitions = r.i32()?;
-        }
-        if version >= 5 {
-            value.replication_factor = r.i16()?;
-        }
-        if version >= 5 {
-            value.configs = r.nullable_array(form, version, CreatableTopicConfigs::decode)?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            name: r.string_as(form)?,
+            topic_id: if version >= 7 { r.uuid()? } else { Uuid::ZERO },
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            topic_config_error_code: 0,
+            num_partitions: if version >= 5 { r.i32()? } else { -1 },
+            replication_factor: if version >= 5 { r.i16()? } else { -1 },
+            configs: if version >= 5 { r.nullable_array(form, version, CreatableTopicConfigs::decode)? } else { Some(Vec::new()) },
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -247,32 +240,14 @@ impl<'a> CreatableTopicConfigs<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        if version >= 5 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 5 {
-            value.value = r.nullable_string_as(form)?;
-        }
-        if version >= 5 {
-            value.read_only = r.bool()?;
-        }
-        if version >= 5 {
-            value.config_source = r.i8()?;
-        }
-        if version >= 5 {
-            value.is_sensitive = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 5 { r.string_as(form)? } else { Cow::Borrowed("") },
+            value: if version >= 5 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            read_only: if version >= 5 { r.bool()? } else { false },
+            config_source: if version >= 5 { r.i8()? } else { -1 },
+            is_sensitive: if version >= 5 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -38,20 +38,12 @@ impl<'a> DefaultPrincipalData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.type_ = r.string_as(form)?;
-        value.name = r.string_as(form)?;
-        value.token_authenticated = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            type_: r.string_as(form)?,
+            name: r.string_as(form)?,
+            token_authenticated: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

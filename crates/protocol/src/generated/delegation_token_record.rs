@@ -48,24 +48,16 @@ impl<'a> DelegationTokenRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.owner = r.string_as(form)?;
-        value.requester = r.string_as(form)?;
-        value.renewers = r.strings(form)?;
-        value.issue_timestamp = r.i64()?;
-        value.max_timestamp = r.i64()?;
-        value.expiration_timestamp = r.i64()?;
-        value.token_id = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            owner: r.string_as(form)?,
+            requester: r.string_as(form)?,
+            renewers: r.strings(form)?,
+            issue_timestamp: r.i64()?,
+            max_timestamp: r.i64()?,
+            expiration_timestamp: r.i64()?,
+            token_id: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

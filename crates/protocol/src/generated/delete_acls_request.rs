@@ -33,28 +33,26 @@ impl<'a> DeleteAclsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.filters = r.array(form, version, DeleteAclsFilter::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "DeleteAclsRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            filters: r.array(form, version, DeleteAclsFilter::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("DeleteAclsRequest", version));
+        }
         let form = Form::of(version >= 2);
         w.array(form, &self.filters, version, DeleteAclsFilter::encode)?;
         if form == Form::Compact {
@@ -119,24 +117,16 @@ impl<'a> DeleteAclsFilter<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.resource_type_filter = r.i8()?;
-        value.resource_name_filter = r.nullable_string_as(form)?;
-        value.pattern_type_filter = r.i8()?;
-        value.principal_filter = r.nullable_string_as(form)?;
-        value.host_filter = r.nullable_string_as(form)?;
-        value.operation = r.i8()?;
-        value.permission_type = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            resource_type_filter: r.i8()?,
+            resource_name_filter: r.nullable_string_as(form)?,
+            pattern_type_filter: r.i8()?,
+            principal_filter: r.nullable_string_as(form)?,
+            host_filter: r.nullable_string_as(form)?,
+            operation: r.i8()?,
+            permission_type: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -38,34 +38,28 @@ impl<'a> DeleteTopicsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=6) {
+            return Err(cannot_decode_version(r, "DeleteTopicsRequest", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 6 {
-            value.topics = r.array(form, version, DeleteTopicState::decode)?;
-        }
-        if version <= 5 {
-            value.topic_names = r.strings(form)?;
-        }
-        value.timeout_ms = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topics: if version >= 6 { r.array(form, version, DeleteTopicState::decode)? } else { Vec::new() },
+            topic_names: if version <= 5 { r.strings(form)? } else { Vec::new() },
+            timeout_ms: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=6) {
+            return Err(cannot_encode_version("DeleteTopicsRequest", version));
+        }
         let form = Form::of(version >= 4);
         if version >= 6 { w.array(form, &self.topics, version, DeleteTopicState::encode)?; } else if !self.topics.is_empty() {
             return Err(not_in_version("topics", version));
@@ -125,23 +119,11 @@ impl<'a> DeleteTopicState<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 6 {
-            value.name = r.nullable_string_as(form)?;
-        }
-        if version >= 6 {
-            value.topic_id = r.uuid()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 6 { r.nullable_string_as(form)? } else { None },
+            topic_id: if version >= 6 { r.uuid()? } else { Uuid::ZERO },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

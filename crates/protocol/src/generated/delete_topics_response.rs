@@ -36,29 +36,27 @@ impl<'a> DeleteTopicsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.responses = r.array(form, version, DeletableTopicResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=6) {
+            return Err(cannot_decode_version(r, "DeleteTopicsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 4);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            responses: r.array(form, version, DeletableTopicResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=6) {
+            return Err(cannot_encode_version("DeleteTopicsResponse", version));
+        }
         let form = Form::of(version >= 4);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.responses, version, DeletableTopicResult::encode)?;
@@ -130,25 +128,13 @@ impl<'a> DeletableTopicResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.name = if version >= 6 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) };
-        if version >= 6 {
-            value.topic_id = r.uuid()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 5 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 6 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) },
+            topic_id: if version >= 6 { r.uuid()? } else { Uuid::ZERO },
+            error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -46,34 +46,32 @@ impl<'a> DescribeAclsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.resource_type_filter = r.i8()?;
-        value.resource_name_filter = r.nullable_string_as(form)?;
-        value.pattern_type_filter = r.i8()?;
-        value.principal_filter = r.nullable_string_as(form)?;
-        value.host_filter = r.nullable_string_as(form)?;
-        value.operation = r.i8()?;
-        value.permission_type = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "DescribeAclsRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            resource_type_filter: r.i8()?,
+            resource_name_filter: r.nullable_string_as(form)?,
+            pattern_type_filter: r.i8()?,
+            principal_filter: r.nullable_string_as(form)?,
+            host_filter: r.nullable_string_as(form)?,
+            operation: r.i8()?,
+            permission_type: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("DescribeAclsRequest", version));
+        }
         let form = Form::of(version >= 2);
         w.i8(self.resource_type_filter);
         match &self.resource_name_filter { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }

@@ -42,31 +42,29 @@ impl<'a> DescribeClientQuotasResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.entries = r.nullable_array(form, version, EntryData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "DescribeClientQuotasResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 1);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            entries: r.nullable_array(form, version, EntryData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("DescribeClientQuotasResponse", version));
+        }
         let form = Form::of(version >= 1);
         w.i32(self.throttle_time_ms);
         w.i16(self.error_code.0);
@@ -134,19 +132,11 @@ impl<'a> EntryData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.entity = r.array(form, version, EntityData::decode)?;
-        value.values = r.array(form, version, ValueData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            entity: r.array(form, version, EntityData::decode)?,
+            values: r.array(form, version, ValueData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -202,19 +192,11 @@ impl<'a> EntityData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.entity_type = r.string_as(form)?;
-        value.entity_name = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            entity_type: r.string_as(form)?,
+            entity_name: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -269,19 +251,11 @@ impl<'a> ValueData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.key = r.string_as(form)?;
-        value.value = r.f64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: r.string_as(form)?,
+            value: r.f64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,34 +39,28 @@ impl<'a> DescribeClusterRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "DescribeClusterRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.include_cluster_authorized_operations = r.bool()?;
-        if version >= 1 {
-            value.endpoint_type = r.i8()?;
-        }
-        if version >= 2 {
-            value.include_fenced_brokers = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            include_cluster_authorized_operations: r.bool()?,
+            endpoint_type: if version >= 1 { r.i8()? } else { 1 },
+            include_fenced_brokers: if version >= 2 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("DescribeClusterRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.bool(self.include_cluster_authorized_operations);
         if version >= 1 { w.i8(self.endpoint_type); } else if self.endpoint_type != 1 {

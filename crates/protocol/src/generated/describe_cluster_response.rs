@@ -52,37 +52,33 @@ impl<'a> DescribeClusterResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "DescribeClusterResponse", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        if version >= 1 {
-            value.endpoint_type = r.i8()?;
-        }
-        value.cluster_id = r.string_as(form)?;
-        value.controller_id = r.i32()?;
-        value.brokers = r.array(form, version, DescribeClusterBroker::decode)?;
-        value.cluster_authorized_operations = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            endpoint_type: if version >= 1 { r.i8()? } else { 1 },
+            cluster_id: r.string_as(form)?,
+            controller_id: r.i32()?,
+            brokers: r.array(form, version, DescribeClusterBroker::decode)?,
+            cluster_authorized_operations: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("DescribeClusterResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.i16(self.error_code.0);
@@ -167,24 +163,14 @@ impl<'a> DescribeClusterBroker<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.broker_id = r.i32()?;
-        value.host = r.string_as(form)?;
-        value.port = r.i32()?;
-        value.rack = r.nullable_string_as(form)?;
-        if version >= 2 {
-            value.is_fenced = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            broker_id: r.i32()?,
+            host: r.string_as(form)?,
+            port: r.i32()?,
+            rack: r.nullable_string_as(form)?,
+            is_fenced: if version >= 2 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

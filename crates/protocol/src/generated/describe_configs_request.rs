@@ -37,32 +37,28 @@ impl<'a> DescribeConfigsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=4) {
+            return Err(cannot_decode_version(r, "DescribeConfigsRequest", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.resources = r.array(form, version, DescribeConfigsResource::decode)?;
-        value.include_synonyms = r.bool()?;
-        if version >= 3 {
-            value.include_documentation = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            resources: r.array(form, version, DescribeConfigsResource::decode)?,
+            include_synonyms: r.bool()?,
+            include_documentation: if version >= 3 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=4) {
+            return Err(cannot_encode_version("DescribeConfigsRequest", version));
+        }
         let form = Form::of(version >= 4);
         w.array(form, &self.resources, version, DescribeConfigsResource::encode)?;
         w.bool(self.include_synonyms);
@@ -124,20 +120,12 @@ impl<'a> DescribeConfigsResource<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.resource_type = r.i8()?;
-        value.resource_name = r.string_as(form)?;
-        value.configuration_keys = r.nullable_strings(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            resource_type: r.i8()?,
+            resource_name: r.string_as(form)?,
+            configuration_keys: r.nullable_strings(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

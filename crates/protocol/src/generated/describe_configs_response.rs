@@ -36,29 +36,27 @@ impl<'a> DescribeConfigsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.results = r.array(form, version, DescribeConfigsResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=4) {
+            return Err(cannot_decode_version(r, "DescribeConfigsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 4);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            results: r.array(form, version, DescribeConfigsResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=4) {
+            return Err(cannot_encode_version("DescribeConfigsResponse", version));
+        }
         let form = Form::of(version >= 4);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.results, version, DescribeConfigsResult::encode)?;
@@ -132,22 +130,14 @@ impl<'a> DescribeConfigsResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.resource_type = r.i8()?;
-        value.resource_name = r.string_as(form)?;
-        value.configs = r.array(form, version, DescribeConfigsResourceResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            resource_type: r.i8()?,
+            resource_name: r.string_as(form)?,
+            configs: r.array(form, version, DescribeConfigsResourceResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -223,29 +213,17 @@ impl<'a> DescribeConfigsResourceResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.value = r.nullable_string_as(form)?;
-        value.read_only = r.bool()?;
-        value.config_source = r.i8()?;
-        value.is_sensitive = r.bool()?;
-        value.synonyms = r.array(form, version, DescribeConfigsSynonym::decode)?;
-        if version >= 3 {
-            value.config_type = r.i8()?;
-        }
-        if version >= 3 {
-            value.documentation = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            value: r.nullable_string_as(form)?,
+            read_only: r.bool()?,
+            config_source: r.i8()?,
+            is_sensitive: r.bool()?,
+            synonyms: r.array(form, version, DescribeConfigsSynonym::decode)?,
+            config_type: if version >= 3 { r.i8()? } else { 0 },
+            documentation: if version >= 3 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -314,20 +292,12 @@ impl<'a> DescribeConfigsSynonym<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.value = r.nullable_string_as(form)?;
-        value.source = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            value: r.nullable_string_as(form)?,
+            source: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

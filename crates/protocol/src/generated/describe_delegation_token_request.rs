@@ -33,28 +33,26 @@ impl<'a> DescribeDelegationTokenRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.owners = r.nullable_array(form, version, DescribeDelegationTokenOwner::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "DescribeDelegationTokenRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            owners: r.nullable_array(form, version, DescribeDelegationTokenOwner::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("DescribeDelegationTokenRequest", version));
+        }
         let form = Form::of(version >= 2);
         match &self.owners { Some(value) => { w.array(form, value, version, DescribeDelegationTokenOwner::encode)?; } None => { w.null_array_as(form); } }
         if form == Form::Compact {
@@ -109,19 +107,11 @@ impl<'a> DescribeDelegationTokenOwner<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.principal_type = r.string_as(form)?;
-        value.principal_name = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            principal_type: r.string_as(form)?,
+            principal_name: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

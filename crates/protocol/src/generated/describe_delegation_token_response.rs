@@ -39,30 +39,28 @@ impl<'a> DescribeDelegationTokenResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.tokens = r.array(form, version, DescribedDelegationToken::decode)?;
-        value.throttle_time_ms = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=3) {
+            return Err(cannot_decode_version(r, "DescribeDelegationTokenResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            tokens: r.array(form, version, DescribedDelegationToken::decode)?,
+            throttle_time_ms: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=3) {
+            return Err(cannot_encode_version("DescribeDelegationTokenResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i16(self.error_code.0);
         w.array(form, &self.tokens, version, DescribedDelegationToken::encode)?;
@@ -146,31 +144,19 @@ impl<'a> DescribedDelegationToken<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.principal_type = r.string_as(form)?;
-        value.principal_name = r.string_as(form)?;
-        if version >= 3 {
-            value.token_requester_principal_type = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.token_requester_principal_name = r.string_as(form)?;
-        }
-        value.issue_timestamp = r.i64()?;
-        value.expiry_timestamp = r.i64()?;
-        value.max_timestamp = r.i64()?;
-        value.token_id = r.string_as(form)?;
-        value.hmac = Cow::Borrowed(r.bytes_as(form)?);
-        value.renewers = r.array(form, version, DescribedDelegationTokenRenewer::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            principal_type: r.string_as(form)?,
+            principal_name: r.string_as(form)?,
+            token_requester_principal_type: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            token_requester_principal_name: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            issue_timestamp: r.i64()?,
+            expiry_timestamp: r.i64()?,
+            max_timestamp: r.i64()?,
+            token_id: r.string_as(form)?,
+            hmac: Cow::Borrowed(r.bytes_as(form)?),
+            renewers: r.array(form, version, DescribedDelegationTokenRenewer::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -246,19 +232,11 @@ impl<'a> DescribedDelegationTokenRenewer<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.principal_type = r.string_as(form)?;
-        value.principal_name = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            principal_type: r.string_as(form)?,
+            principal_name: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -35,31 +35,27 @@ impl<'a> DescribeGroupsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "DescribeGroupsRequest", version));
+        }
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.groups = r.strings(form)?;
-        if version >= 3 {
-            value.include_authorized_operations = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            groups: r.strings(form)?,
+            include_authorized_operations: if version >= 3 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("DescribeGroupsRequest", version));
+        }
         let form = Form::of(version >= 5);
         w.strings(form, &self.groups)?;
         if version >= 3 { w.bool(self.include_authorized_operations); } else if self.include_authorized_operations {

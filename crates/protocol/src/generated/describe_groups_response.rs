@@ -36,31 +36,27 @@ impl<'a> DescribeGroupsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "DescribeGroupsResponse", version));
+        }
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.groups = r.array(form, version, DescribedGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            groups: r.array(form, version, DescribedGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("DescribeGroupsResponse", version));
+        }
         let form = Form::of(version >= 5);
         if version >= 1 { w.i32(self.throttle_time_ms); }
         w.array(form, &self.groups, version, DescribedGroup::encode)?;
@@ -142,29 +138,17 @@ impl<'a> DescribedGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 6 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        value.group_id = r.string_as(form)?;
-        value.group_state = r.string_as(form)?;
-        value.protocol_type = r.string_as(form)?;
-        value.protocol_data = r.string_as(form)?;
-        value.members = r.array(form, version, DescribedGroupMember::decode)?;
-        if version >= 3 {
-            value.authorized_operations = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 6 { r.nullable_string_as(form)? } else { None },
+            group_id: r.string_as(form)?,
+            group_state: r.string_as(form)?,
+            protocol_type: r.string_as(form)?,
+            protocol_data: r.string_as(form)?,
+            members: r.array(form, version, DescribedGroupMember::decode)?,
+            authorized_operations: if version >= 3 { r.i32()? } else { -2147483648 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -244,25 +228,15 @@ impl<'a> DescribedGroupMember<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 5);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        if version >= 4 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        value.member_metadata = Cow::Borrowed(r.bytes_as(form)?);
-        value.member_assignment = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 4 { r.nullable_string_as(form)? } else { None },
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            member_metadata: Cow::Borrowed(r.bytes_as(form)?),
+            member_assignment: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

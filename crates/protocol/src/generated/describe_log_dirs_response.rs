@@ -39,32 +39,28 @@ impl<'a> DescribeLogDirsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=5) {
+            return Err(cannot_decode_version(r, "DescribeLogDirsResponse", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        if version >= 3 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        value.results = r.array(form, version, DescribeLogDirsResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: if version >= 3 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            results: r.array(form, version, DescribeLogDirsResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=5) {
+            return Err(cannot_encode_version("DescribeLogDirsResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i32(self.throttle_time_ms);
         if version >= 3 { w.i16(self.error_code.0); }
@@ -146,29 +142,15 @@ impl<'a> DescribeLogDirsResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.log_dir = r.string_as(form)?;
-        value.topics = r.array(form, version, DescribeLogDirsTopic::decode)?;
-        if version >= 4 {
-            value.total_bytes = r.i64()?;
-        }
-        if version >= 4 {
-            value.usable_bytes = r.i64()?;
-        }
-        if version >= 5 {
-            value.is_cordoned = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            log_dir: r.string_as(form)?,
+            topics: r.array(form, version, DescribeLogDirsTopic::decode)?,
+            total_bytes: if version >= 4 { r.i64()? } else { -1 },
+            usable_bytes: if version >= 4 { r.i64()? } else { -1 },
+            is_cordoned: if version >= 5 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -231,19 +213,11 @@ impl<'a> DescribeLogDirsTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, DescribeLogDirsPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, DescribeLogDirsPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -304,21 +278,13 @@ impl<'a> DescribeLogDirsPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.partition_size = r.i64()?;
-        value.offset_lag = r.i64()?;
-        value.is_future_key = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            partition_size: r.i64()?,
+            offset_lag: r.i64()?,
+            is_future_key: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

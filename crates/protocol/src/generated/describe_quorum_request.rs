@@ -33,28 +33,26 @@ impl<'a> DescribeQuorumRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topics = r.array(form, version, TopicData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "DescribeQuorumRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            topics: r.array(form, version, TopicData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("DescribeQuorumRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.array(form, &self.topics, version, TopicData::encode)?;
         if form == Form::Compact {
@@ -108,19 +106,11 @@ impl<'a> TopicData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, PartitionData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, PartitionData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -173,18 +163,10 @@ impl<'a> PartitionData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -41,35 +41,29 @@ impl<'a> DescribeQuorumResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "DescribeQuorumResponse", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 2 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        value.topics = r.array(form, version, TopicData::decode)?;
-        if version >= 2 {
-            value.nodes = r.array(form, version, Node::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 2 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            topics: r.array(form, version, TopicData::decode)?,
+            nodes: if version >= 2 { r.array(form, version, Node::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("DescribeQuorumResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i16(self.error_code.0);
         if version >= 2 { match &self.error_message { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } }
@@ -140,19 +134,11 @@ impl<'a> TopicData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, PartitionData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, PartitionData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -222,27 +208,17 @@ impl<'a> PartitionData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 2 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        value.leader_id = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.high_watermark = r.i64()?;
-        value.current_voters = r.array(form, version, ReplicaState::decode)?;
-        value.observers = r.array(form, version, ReplicaState::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 2 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            leader_id: r.i32()?,
+            leader_epoch: r.i32()?,
+            high_watermark: r.i64()?,
+            current_voters: r.array(form, version, ReplicaState::decode)?,
+            observers: r.array(form, version, ReplicaState::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -309,23 +285,11 @@ impl<'a> Node<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        if version >= 2 {
-            value.node_id = r.i32()?;
-        }
-        if version >= 2 {
-            value.listeners = r.array(form, version, Listener::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            node_id: if version >= 2 { r.i32()? } else { 0 },
+            listeners: if version >= 2 { r.array(form, version, Listener::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -386,26 +350,12 @@ impl<'a> Listener<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        if version >= 2 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 2 {
-            value.host = r.string_as(form)?;
-        }
-        if version >= 2 {
-            value.port = r.u16()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 2 { r.string_as(form)? } else { Cow::Borrowed("") },
+            host: if version >= 2 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version >= 2 { r.u16()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -476,28 +426,14 @@ impl<'a> ReplicaState<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.replica_id = r.i32()?;
-        if version >= 2 {
-            value.replica_directory_id = r.uuid()?;
-        }
-        value.log_end_offset = r.i64()?;
-        if version >= 1 {
-            value.last_fetch_timestamp = r.i64()?;
-        }
-        if version >= 1 {
-            value.last_caught_up_timestamp = r.i64()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            replica_id: r.i32()?,
+            replica_directory_id: if version >= 2 { r.uuid()? } else { Uuid::ZERO },
+            log_end_offset: r.i64()?,
+            last_fetch_timestamp: if version >= 1 { r.i64()? } else { -1 },
+            last_caught_up_timestamp: if version >= 1 { r.i64()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -36,29 +36,27 @@ impl<'a> DescribeShareGroupOffsetsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.groups = r.array(form, version, DescribeShareGroupOffsetsResponseGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "DescribeShareGroupOffsetsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            groups: r.array(form, version, DescribeShareGroupOffsetsResponseGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("DescribeShareGroupOffsetsResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.groups, version, DescribeShareGroupOffsetsResponseGroup::encode)?;
@@ -135,21 +133,13 @@ impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.topics = r.array(form, version, DescribeShareGroupOffsetsResponseTopic::decode)?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            topics: r.array(form, version, DescribeShareGroupOffsetsResponseTopic::decode)?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -210,20 +200,12 @@ impl<'a> DescribeShareGroupOffsetsResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array(form, version, DescribeShareGroupOffsetsResponsePartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            topic_id: r.uuid()?,
+            partitions: r.array(form, version, DescribeShareGroupOffsetsResponsePartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -290,25 +272,15 @@ impl<'a> DescribeShareGroupOffsetsResponsePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.start_offset = r.i64()?;
-        value.leader_epoch = r.i32()?;
-        if version >= 1 {
-            value.lag = r.i64()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            start_offset: r.i64()?,
+            leader_epoch: r.i32()?,
+            lag: if version >= 1 { r.i64()? } else { -1 },
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

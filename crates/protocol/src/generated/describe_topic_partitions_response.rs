@@ -39,30 +39,28 @@ impl<'a> DescribeTopicPartitionsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.topics = r.array(form, version, DescribeTopicPartitionsResponseTopic::decode)?;
-        value.next_cursor = if r.i8()? < 0 { None } else { Some(Cursor::decode(r, version)?) };
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "DescribeTopicPartitionsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            topics: r.array(form, version, DescribeTopicPartitionsResponseTopic::decode)?,
+            next_cursor: if r.i8()? < 0 { None } else { Some(Cursor::decode(r, version)?) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("DescribeTopicPartitionsResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.topics, version, DescribeTopicPartitionsResponseTopic::encode)?;
@@ -143,23 +141,15 @@ impl<'a> DescribeTopicPartitionsResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.name = r.nullable_string_as(form)?;
-        value.topic_id = r.uuid()?;
-        value.is_internal = r.bool()?;
-        value.partitions = r.array(form, version, DescribeTopicPartitionsResponsePartition::decode)?;
-        value.topic_authorized_operations = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            name: r.nullable_string_as(form)?,
+            topic_id: r.uuid()?,
+            is_internal: r.bool()?,
+            partitions: r.array(form, version, DescribeTopicPartitionsResponsePartition::decode)?,
+            topic_authorized_operations: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -241,26 +231,18 @@ impl<'a> DescribeTopicPartitionsResponsePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.partition_index = r.i32()?;
-        value.leader_id = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.replica_nodes = r.array_of(form, Reader::i32)?;
-        value.isr_nodes = r.array_of(form, Reader::i32)?;
-        value.eligible_leader_replicas = r.nullable_array_of(form, Reader::i32)?;
-        value.last_known_elr = r.nullable_array_of(form, Reader::i32)?;
-        value.offline_replicas = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            partition_index: r.i32()?,
+            leader_id: r.i32()?,
+            leader_epoch: r.i32()?,
+            replica_nodes: r.array_of(form, Reader::i32)?,
+            isr_nodes: r.array_of(form, Reader::i32)?,
+            eligible_leader_replicas: r.nullable_array_of(form, Reader::i32)?,
+            last_known_elr: r.nullable_array_of(form, Reader::i32)?,
+            offline_replicas: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -329,19 +311,11 @@ impl<'a> Cursor<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partition_index = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partition_index: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -40,32 +40,28 @@ impl<'a> ElectLeadersRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "ElectLeadersRequest", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.election_type = r.i8()?;
-        }
-        value.topic_partitions = r.nullable_array(form, version, TopicPartitions::decode)?;
-        value.timeout_ms = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            election_type: if version >= 1 { r.i8()? } else { 0 },
+            topic_partitions: r.nullable_array(form, version, TopicPartitions::decode)?,
+            timeout_ms: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("ElectLeadersRequest", version));
+        }
         let form = Form::of(version >= 2);
         if version >= 1 { w.i8(self.election_type); } else if self.election_type != 0 {
             return Err(not_in_version("electionType", version));
@@ -125,19 +121,11 @@ impl<'a> TopicPartitions<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,32 +39,28 @@ impl<'a> ElectLeadersResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "ElectLeadersResponse", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        if version >= 1 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        value.replica_election_results = r.array(form, version, ReplicaElectionResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: if version >= 1 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            replica_election_results: r.array(form, version, ReplicaElectionResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("ElectLeadersResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i32(self.throttle_time_ms);
         if version >= 1 { w.i16(self.error_code.0); } else if self.error_code != ErrorCode::NONE {
@@ -139,19 +135,11 @@ impl<'a> ReplicaElectionResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partition_result = r.array(form, version, PartitionResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partition_result: r.array(form, version, PartitionResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -210,20 +198,12 @@ impl<'a> PartitionResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.partition_id = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_id: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

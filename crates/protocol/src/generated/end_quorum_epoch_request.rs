@@ -37,32 +37,28 @@ impl<'a> EndQuorumEpochRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "EndQuorumEpochRequest", version));
+        }
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.cluster_id = r.nullable_string_as(form)?;
-        value.topics = r.array(form, version, TopicData::decode)?;
-        if version >= 1 {
-            value.leader_endpoints = r.array(form, version, LeaderEndpoint::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            cluster_id: r.nullable_string_as(form)?,
+            topics: r.array(form, version, TopicData::decode)?,
+            leader_endpoints: if version >= 1 { r.array(form, version, LeaderEndpoint::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("EndQuorumEpochRequest", version));
+        }
         let form = Form::of(version >= 1);
         match &self.cluster_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         w.array(form, &self.topics, version, TopicData::encode)?;
@@ -120,19 +116,11 @@ impl<'a> TopicData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, PartitionData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, PartitionData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -195,26 +183,14 @@ impl<'a> PartitionData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.leader_id = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        if version <= 0 {
-            value.preferred_successors = r.array_of(form, Reader::i32)?;
-        }
-        if version >= 1 {
-            value.preferred_candidates = r.array(form, version, ReplicaInfo::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            leader_id: r.i32()?,
+            leader_epoch: r.i32()?,
+            preferred_successors: if version <= 0 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+            preferred_candidates: if version >= 1 { r.array(form, version, ReplicaInfo::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -276,23 +252,11 @@ impl<'a> ReplicaInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.candidate_id = r.i32()?;
-        }
-        if version >= 1 {
-            value.candidate_directory_id = r.uuid()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            candidate_id: if version >= 1 { r.i32()? } else { 0 },
+            candidate_directory_id: if version >= 1 { r.uuid()? } else { Uuid::ZERO },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -353,26 +317,12 @@ impl<'a> LeaderEndpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 1 {
-            value.host = r.string_as(form)?;
-        }
-        if version >= 1 {
-            value.port = r.u16()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version >= 1 { r.string_as(form)? } else { Cow::Borrowed("") },
+            host: if version >= 1 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version >= 1 { r.u16()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -32,9 +32,9 @@ impl EndTxnMarker {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.coordinator_epoch = r.i32()?;
-        Ok(value)
+        Ok(Self {
+            coordinator_epoch: r.i32()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

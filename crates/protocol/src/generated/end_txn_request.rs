@@ -39,31 +39,29 @@ impl<'a> EndTxnRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.transactional_id = r.string_as(form)?;
-        value.producer_id = r.i64()?;
-        value.producer_epoch = r.i16()?;
-        value.committed = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "EndTxnRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 3);
+        Ok(Self {
+            transactional_id: r.string_as(form)?,
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            committed: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("EndTxnRequest", version));
+        }
         let form = Form::of(version >= 3);
         w.string_as(form, &self.transactional_id)?;
         w.i64(self.producer_id);

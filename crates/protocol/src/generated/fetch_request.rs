@@ -63,31 +63,28 @@ impl<'a> FetchRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 4..=18) {
+            return Err(cannot_decode_version(r, "FetchRequest", version));
+        }
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version <= 14 {
-            value.replica_id = r.i32()?;
-        }
-        value.max_wait_ms = r.i32()?;
-        value.min_bytes = r.i32()?;
-        value.max_bytes = r.i32()?;
-        value.isolation_level = r.i8()?;
-        if version >= 7 {
-            value.session_id = r.i32()?;
-        }
-        if version >= 7 {
-            value.session_epoch = r.i32()?;
-        }
-        value.topics = r.array(form, version, FetchTopic::decode)?;
-        if version >= 7 {
-            value.forgotten_topics_data = r.array(form, version, ForgottenTopic::decode)?;
-        }
-        if version >= 11 {
-            value.rack_id = r.string_as(form)?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            cluster_id: None,
+            replica_id: if version <= 14 { r.i32()? } else { -1 },
+            replica_state: ReplicaState::default(),
+            max_wait_ms: r.i32()?,
+            min_bytes: r.i32()?,
+            max_bytes: r.i32()?,
+            isolation_level: r.i8()?,
+            session_id: if version >= 7 { r.i32()? } else { 0 },
+            session_epoch: if version >= 7 { r.i32()? } else { -1 },
+            topics: r.array(form, version, FetchTopic::decode)?,
+            forgotten_topics_data: if version >= 7 { r.array(form, version, ForgottenTopic::decode)? } else { Vec::new() },
+            rack_id: if version >= 11 { r.string_as(form)? } else { Cow::Borrowed("") },
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -105,8 +102,11 @@ impl<'a> FetchRequest<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 4..=18) {
+            return Err(cannot_encode_version("FetchRequest", version));
+        }
         let form = Form::of(version >= 12);
         if version <= 14 { w.i32(self.replica_id); } else if self.replica_id != -1 {
             return Err(not_in_version("replicaId", version));
@@ -203,23 +203,11 @@ impl<'a> ReplicaState<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version >= 15 {
-            value.replica_id = r.i32()?;
-        }
-        if version >= 15 {
-            value.replica_epoch = r.i64()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            replica_id: if version >= 15 { r.i32()? } else { -1 },
+            replica_epoch: if version >= 15 { r.i64()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -280,24 +268,12 @@ impl<'a> FetchTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version <= 12 {
-            value.topic = r.string_as(form)?;
-        }
-        if version >= 13 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partitions = r.array(form, version, FetchPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: if version <= 12 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 13 { r.uuid()? } else { Uuid::ZERO },
+            partitions: r.array(form, version, FetchPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -372,20 +348,18 @@ impl<'a> FetchPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        value.partition = r.i32()?;
-        if version >= 9 {
-            value.current_leader_epoch = r.i32()?;
-        }
-        value.fetch_offset = r.i64()?;
-        if version >= 12 {
-            value.last_fetched_epoch = r.i32()?;
-        }
-        if version >= 5 {
-            value.log_start_offset = r.i64()?;
-        }
-        value.partition_max_bytes = r.i32()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            partition: r.i32()?,
+            current_leader_epoch: if version >= 9 { r.i32()? } else { -1 },
+            fetch_offset: r.i64()?,
+            last_fetched_epoch: if version >= 12 { r.i32()? } else { -1 },
+            log_start_offset: if version >= 5 { r.i64()? } else { -1 },
+            partition_max_bytes: r.i32()?,
+            replica_directory_id: Uuid::ZERO,
+            high_watermark: 9223372036854775807,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -482,26 +456,12 @@ impl<'a> ForgottenTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if (7..=12).contains(&version) {
-            value.topic = r.string_as(form)?;
-        }
-        if version >= 13 {
-            value.topic_id = r.uuid()?;
-        }
-        if version >= 7 {
-            value.partitions = r.array_of(form, Reader::i32)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: if (7..=12).contains(&version) { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 13 { r.uuid()? } else { Uuid::ZERO },
+            partitions: if version >= 7 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

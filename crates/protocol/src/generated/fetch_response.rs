@@ -45,19 +45,21 @@ impl<'a> FetchResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 4..=18) {
+            return Err(cannot_decode_version(r, "FetchResponse", version));
+        }
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        if version >= 7 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if version >= 7 {
-            value.session_id = r.i32()?;
-        }
-        value.responses = r.array(form, version, FetchableTopicResponse::decode)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            throttle_time_ms: r.i32()?,
+            error_code: if version >= 7 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            session_id: if version >= 7 { r.i32()? } else { 0 },
+            responses: r.array(form, version, FetchableTopicResponse::decode)?,
+            node_endpoints: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -74,8 +76,11 @@ impl<'a> FetchResponse<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 4..=18) {
+            return Err(cannot_encode_version("FetchResponse", version));
+        }
         let form = Form::of(version >= 12);
         w.i32(self.throttle_time_ms);
         if version >= 7 { w.i16(self.error_code.0); }
@@ -166,24 +171,12 @@ impl<'a> FetchableTopicResponse<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version <= 12 {
-            value.topic = r.string_as(form)?;
-        }
-        if version >= 13 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partitions = r.array(form, version, PartitionData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: if version <= 12 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 13 { r.uuid()? } else { Uuid::ZERO },
+            partitions: r.array(form, version, PartitionData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -267,20 +260,21 @@ impl<'a> PartitionData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.high_watermark = r.i64()?;
-        value.last_stable_offset = r.i64()?;
-        if version >= 5 {
-            value.log_start_offset = r.i64()?;
-        }
-        value.aborted_transactions = r.nullable_array(form, version, AbortedTransaction::decode)?;
-        if version >= 11 {
-            value.preferred_read_replica = r.i32()?;
-        }
-        value.records = r.nullable_bytes_as(form)?.map(Records::View);
-        if form == Form::Compact {
+        let mut value = Self {
+            partition_index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            high_watermark: r.i64()?,
+            last_stable_offset: r.i64()?,
+            log_start_offset: if version >= 5 { r.i64()? } else { -1 },
+            diverging_epoch: EpochEndOffset::default(),
+            current_leader: LeaderIdAndEpoch::default(),
+            snapshot_id: SnapshotId::default(),
+            aborted_transactions: r.nullable_array(form, version, AbortedTransaction::decode)?,
+            preferred_read_replica: if version >= 11 { r.i32()? } else { -1 },
+            records: r.nullable_bytes_as(form)?.map(Records::View),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -395,23 +389,11 @@ impl<'a> EpochEndOffset<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version >= 12 {
-            value.epoch = r.i32()?;
-        }
-        if version >= 12 {
-            value.end_offset = r.i64()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            epoch: if version >= 12 { r.i32()? } else { -1 },
+            end_offset: if version >= 12 { r.i64()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -470,23 +452,11 @@ impl<'a> LeaderIdAndEpoch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version >= 12 {
-            value.leader_id = r.i32()?;
-        }
-        if version >= 12 {
-            value.leader_epoch = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            leader_id: if version >= 12 { r.i32()? } else { -1 },
+            leader_epoch: if version >= 12 { r.i32()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -545,19 +515,11 @@ impl<'a> SnapshotId<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        value.end_offset = r.i64()?;
-        value.epoch = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            end_offset: r.i64()?,
+            epoch: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -612,19 +574,11 @@ impl<'a> AbortedTransaction<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        value.producer_id = r.i64()?;
-        value.first_offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            producer_id: r.i64()?,
+            first_offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -683,29 +637,13 @@ impl<'a> NodeEndpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 12);
-        let mut value = Self::default();
-        if version >= 16 {
-            value.node_id = r.i32()?;
-        }
-        if version >= 16 {
-            value.host = r.string_as(form)?;
-        }
-        if version >= 16 {
-            value.port = r.i32()?;
-        }
-        if version >= 16 {
-            value.rack = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            node_id: if version >= 16 { r.i32()? } else { 0 },
+            host: if version >= 16 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version >= 16 { r.i32()? } else { 0 },
+            rack: if version >= 16 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

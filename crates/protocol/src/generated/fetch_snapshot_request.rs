@@ -41,14 +41,20 @@ impl<'a> FetchSnapshotRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "FetchSnapshotRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.replica_id = r.i32()?;
-        value.max_bytes = r.i32()?;
-        value.topics = r.array(form, version, TopicSnapshot::decode)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            cluster_id: None,
+            replica_id: r.i32()?,
+            max_bytes: r.i32()?,
+            topics: r.array(form, version, TopicSnapshot::decode)?,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -64,8 +70,11 @@ impl<'a> FetchSnapshotRequest<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("FetchSnapshotRequest", version));
+        }
         let form = Form::of(version >= 0);
         
         w.i32(self.replica_id);
@@ -133,19 +142,11 @@ impl<'a> TopicSnapshot<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, PartitionSnapshot::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, PartitionSnapshot::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -210,12 +211,15 @@ impl<'a> PartitionSnapshot<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition = r.i32()?;
-        value.current_leader_epoch = r.i32()?;
-        value.snapshot_id = SnapshotId::decode(r, version)?;
-        value.position = r.i64()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            partition: r.i32()?,
+            current_leader_epoch: r.i32()?,
+            snapshot_id: SnapshotId::decode(r, version)?,
+            position: r.i64()?,
+            replica_directory_id: Uuid::ZERO,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -294,19 +298,11 @@ impl<'a> SnapshotId<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.end_offset = r.i64()?;
-        value.epoch = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            end_offset: r.i64()?,
+            epoch: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

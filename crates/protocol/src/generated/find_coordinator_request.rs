@@ -39,36 +39,28 @@ impl<'a> FindCoordinatorRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "FindCoordinatorRequest", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version <= 3 {
-            value.key = r.string_as(form)?;
-        }
-        if version >= 1 {
-            value.key_type = r.i8()?;
-        }
-        if version >= 4 {
-            value.coordinator_keys = r.strings(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: if version <= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            key_type: if version >= 1 { r.i8()? } else { 0 },
+            coordinator_keys: if version >= 4 { r.strings(form)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("FindCoordinatorRequest", version));
+        }
         let form = Form::of(version >= 3);
         if version <= 3 { w.string_as(form, &self.key)?; } else if !self.key.is_empty() {
             return Err(not_in_version("key", version));

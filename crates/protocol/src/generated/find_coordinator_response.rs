@@ -48,48 +48,32 @@ impl<'a> FindCoordinatorResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "FindCoordinatorResponse", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        if version <= 3 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if (1..=3).contains(&version) {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        if version <= 3 {
-            value.node_id = r.i32()?;
-        }
-        if version <= 3 {
-            value.host = r.string_as(form)?;
-        }
-        if version <= 3 {
-            value.port = r.i32()?;
-        }
-        if version >= 4 {
-            value.coordinators = r.array(form, version, Coordinator::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            error_code: if version <= 3 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            error_message: if (1..=3).contains(&version) { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            node_id: if version <= 3 { r.i32()? } else { 0 },
+            host: if version <= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version <= 3 { r.i32()? } else { 0 },
+            coordinators: if version >= 4 { r.array(form, version, Coordinator::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("FindCoordinatorResponse", version));
+        }
         let form = Form::of(version >= 3);
         if version >= 1 { w.i32(self.throttle_time_ms); }
         if version <= 3 { w.i16(self.error_code.0); } else if self.error_code != ErrorCode::NONE {
@@ -190,35 +174,15 @@ impl<'a> Coordinator<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 4 {
-            value.key = r.string_as(form)?;
-        }
-        if version >= 4 {
-            value.node_id = r.i32()?;
-        }
-        if version >= 4 {
-            value.host = r.string_as(form)?;
-        }
-        if version >= 4 {
-            value.port = r.i32()?;
-        }
-        if version >= 4 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if version >= 4 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: if version >= 4 { r.string_as(form)? } else { Cow::Borrowed("") },
+            node_id: if version >= 4 { r.i32()? } else { 0 },
+            host: if version >= 4 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version >= 4 { r.i32()? } else { 0 },
+            error_code: if version >= 4 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            error_message: if version >= 4 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -53,36 +53,34 @@ impl<'a> GetTelemetrySubscriptionsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.client_instance_id = r.uuid()?;
-        value.subscription_id = r.i32()?;
-        value.accepted_compression_types = r.array_of(form, Reader::i8)?;
-        value.push_interval_ms = r.i32()?;
-        value.telemetry_max_bytes = r.i32()?;
-        value.delta_temporality = r.bool()?;
-        value.requested_metrics = r.strings(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "GetTelemetrySubscriptionsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            client_instance_id: r.uuid()?,
+            subscription_id: r.i32()?,
+            accepted_compression_types: r.array_of(form, Reader::i8)?,
+            push_interval_ms: r.i32()?,
+            telemetry_max_bytes: r.i32()?,
+            delta_temporality: r.bool()?,
+            requested_metrics: r.strings(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("GetTelemetrySubscriptionsResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.i16(self.error_code.0);

@@ -33,9 +33,9 @@ impl<'a> GroupMetadataKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.group = r.string_as(form)?;
-        Ok(value)
+        Ok(Self {
+            group: r.string_as(form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -47,25 +47,15 @@ impl<'a> GroupMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.protocol_type = r.string_as(form)?;
-        value.generation = r.i32()?;
-        value.protocol = r.nullable_string_as(form)?;
-        value.leader = r.nullable_string_as(form)?;
-        if version >= 2 {
-            value.current_state_timestamp = r.i64()?;
-        }
-        value.members = r.array(form, version, MemberMetadata::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            protocol_type: r.string_as(form)?,
+            generation: r.i32()?,
+            protocol: r.nullable_string_as(form)?,
+            leader: r.nullable_string_as(form)?,
+            current_state_timestamp: if version >= 2 { r.i64()? } else { -1 },
+            members: r.array(form, version, MemberMetadata::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -141,29 +131,17 @@ impl<'a> MemberMetadata<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        if version >= 3 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        if version >= 1 {
-            value.rebalance_timeout = r.i32()?;
-        }
-        value.session_timeout = r.i32()?;
-        value.subscription = Cow::Borrowed(r.bytes_as(form)?);
-        value.assignment = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            rebalance_timeout: if version >= 1 { r.i32()? } else { -1 },
+            session_timeout: r.i32()?,
+            subscription: Cow::Borrowed(r.bytes_as(form)?),
+            assignment: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

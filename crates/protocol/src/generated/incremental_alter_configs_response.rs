@@ -36,29 +36,27 @@ impl<'a> IncrementalAlterConfigsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.responses = r.array(form, version, AlterConfigsResourceResponse::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "IncrementalAlterConfigsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 1);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            responses: r.array(form, version, AlterConfigsResourceResponse::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("IncrementalAlterConfigsResponse", version));
+        }
         let form = Form::of(version >= 1);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.responses, version, AlterConfigsResourceResponse::encode)?;
@@ -130,21 +128,13 @@ impl<'a> AlterConfigsResourceResponse<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.resource_type = r.i8()?;
-        value.resource_name = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            resource_type: r.i8()?,
+            resource_name: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

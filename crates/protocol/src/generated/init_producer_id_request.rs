@@ -47,41 +47,31 @@ impl<'a> InitProducerIdRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "InitProducerIdRequest", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.transactional_id = r.nullable_string_as(form)?;
-        value.transaction_timeout_ms = r.i32()?;
-        if version >= 3 {
-            value.producer_id = r.i64()?;
-        }
-        if version >= 3 {
-            value.producer_epoch = r.i16()?;
-        }
-        if version >= 6 {
-            value.enable2_pc = r.bool()?;
-        }
-        if version >= 6 {
-            value.keep_prepared_txn = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactional_id: r.nullable_string_as(form)?,
+            transaction_timeout_ms: r.i32()?,
+            producer_id: if version >= 3 { r.i64()? } else { -1 },
+            producer_epoch: if version >= 3 { r.i16()? } else { -1 },
+            enable2_pc: if version >= 6 { r.bool()? } else { false },
+            keep_prepared_txn: if version >= 6 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("InitProducerIdRequest", version));
+        }
         let form = Form::of(version >= 2);
         match &self.transactional_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         w.i32(self.transaction_timeout_ms);

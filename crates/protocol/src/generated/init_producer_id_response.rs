@@ -47,37 +47,31 @@ impl<'a> InitProducerIdResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_decode_version(r, "InitProducerIdResponse", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.producer_id = r.i64()?;
-        value.producer_epoch = r.i16()?;
-        if version >= 6 {
-            value.ongoing_txn_producer_id = r.i64()?;
-        }
-        if version >= 6 {
-            value.ongoing_txn_producer_epoch = r.i16()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            ongoing_txn_producer_id: if version >= 6 { r.i64()? } else { -1 },
+            ongoing_txn_producer_epoch: if version >= 6 { r.i16()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=6) {
+            return Err(cannot_encode_version("InitProducerIdResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i32(self.throttle_time_ms);
         w.i16(self.error_code.0);

@@ -51,41 +51,33 @@ impl<'a> JoinGroupRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=9) {
+            return Err(cannot_decode_version(r, "JoinGroupRequest", version));
+        }
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.session_timeout_ms = r.i32()?;
-        if version >= 1 {
-            value.rebalance_timeout_ms = r.i32()?;
-        }
-        value.member_id = r.string_as(form)?;
-        if version >= 5 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        value.protocol_type = r.string_as(form)?;
-        value.protocols = r.array(form, version, JoinGroupRequestProtocol::decode)?;
-        if version >= 8 {
-            value.reason = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            session_timeout_ms: r.i32()?,
+            rebalance_timeout_ms: if version >= 1 { r.i32()? } else { -1 },
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            protocol_type: r.string_as(form)?,
+            protocols: r.array(form, version, JoinGroupRequestProtocol::decode)?,
+            reason: if version >= 8 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=9) {
+            return Err(cannot_encode_version("JoinGroupRequest", version));
+        }
         let form = Form::of(version >= 6);
         w.string_as(form, &self.group_id)?;
         w.i32(self.session_timeout_ms);
@@ -155,19 +147,11 @@ impl<'a> JoinGroupRequestProtocol<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.metadata = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            metadata: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -53,42 +53,34 @@ impl<'a> JoinGroupResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=9) {
+            return Err(cannot_decode_version(r, "JoinGroupResponse", version));
+        }
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version >= 2 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        value.generation_id = r.i32()?;
-        if version >= 7 {
-            value.protocol_type = r.nullable_string_as(form)?;
-        }
-        value.protocol_name = if version >= 7 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) };
-        value.leader = r.string_as(form)?;
-        if version >= 9 {
-            value.skip_assignment = r.bool()?;
-        }
-        value.member_id = r.string_as(form)?;
-        value.members = r.array(form, version, JoinGroupResponseMember::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 2 { r.i32()? } else { 0 },
+            error_code: ErrorCode(r.i16()?),
+            generation_id: r.i32()?,
+            protocol_type: if version >= 7 { r.nullable_string_as(form)? } else { None },
+            protocol_name: if version >= 7 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) },
+            leader: r.string_as(form)?,
+            skip_assignment: if version >= 9 { r.bool()? } else { false },
+            member_id: r.string_as(form)?,
+            members: r.array(form, version, JoinGroupResponseMember::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=9) {
+            return Err(cannot_encode_version("JoinGroupResponse", version));
+        }
         let form = Form::of(version >= 6);
         if version >= 2 { w.i32(self.throttle_time_ms); }
         w.i16(self.error_code.0);
@@ -171,22 +163,12 @@ impl<'a> JoinGroupResponseMember<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        if version >= 5 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        value.metadata = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            metadata: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

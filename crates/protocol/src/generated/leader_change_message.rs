@@ -41,21 +41,13 @@ impl<'a> LeaderChangeMessage<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.version = r.i16()?;
-        value.leader_id = r.i32()?;
-        value.voters = r.array(form, version, Voter::decode)?;
-        value.granting_voters = r.array(form, version, Voter::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            version: r.i16()?,
+            leader_id: r.i32()?,
+            voters: r.array(form, version, Voter::decode)?,
+            granting_voters: r.array(form, version, Voter::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -115,21 +107,11 @@ impl<'a> Voter<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.voter_id = r.i32()?;
-        if version >= 1 {
-            value.voter_directory_id = r.uuid()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            voter_id: r.i32()?,
+            voter_directory_id: if version >= 1 { r.uuid()? } else { Uuid::ZERO },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -37,34 +37,28 @@ impl<'a> LeaveGroupRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "LeaveGroupRequest", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        if version <= 2 {
-            value.member_id = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.members = r.array(form, version, MemberIdentity::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            member_id: if version <= 2 { r.string_as(form)? } else { Cow::Borrowed("") },
+            members: if version >= 3 { r.array(form, version, MemberIdentity::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("LeaveGroupRequest", version));
+        }
         let form = Form::of(version >= 4);
         w.string_as(form, &self.group_id)?;
         if version <= 2 { w.string_as(form, &self.member_id)?; } else if !self.member_id.is_empty() {
@@ -129,26 +123,12 @@ impl<'a> MemberIdentity<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.member_id = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        if version >= 5 {
-            value.reason = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
+            reason: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,34 +39,28 @@ impl<'a> LeaveGroupResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "LeaveGroupResponse", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 3 {
-            value.members = r.array(form, version, MemberResponse::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            error_code: ErrorCode(r.i16()?),
+            members: if version >= 3 { r.array(form, version, MemberResponse::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("LeaveGroupResponse", version));
+        }
         let form = Form::of(version >= 4);
         if version >= 1 { w.i32(self.throttle_time_ms); }
         w.i16(self.error_code.0);
@@ -143,26 +137,12 @@ impl<'a> MemberResponse<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.member_id = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        if version >= 3 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            error_code: if version >= 3 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -37,11 +37,11 @@ impl<'a> LegacyOffsetCommitValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.offset = r.i64()?;
-        value.metadata = r.string_as(form)?;
-        value.commit_timestamp = r.i64()?;
-        Ok(value)
+        Ok(Self {
+            offset: r.i64()?,
+            metadata: r.string_as(form)?,
+            commit_timestamp: r.i64()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

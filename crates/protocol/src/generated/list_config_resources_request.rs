@@ -33,30 +33,26 @@ impl<'a> ListConfigResourcesRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "ListConfigResourcesRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.resource_types = r.array_of(form, Reader::i8)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            resource_types: if version >= 1 { r.array_of(form, Reader::i8)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("ListConfigResourcesRequest", version));
+        }
         let form = Form::of(version >= 0);
         if version >= 1 { w.array_of(form, &self.resource_types, Writer::i8)?; } else if !self.resource_types.is_empty() {
             return Err(not_in_version("resourceTypes", version));

@@ -35,33 +35,27 @@ impl<'a> ListGroupsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "ListGroupsRequest", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 4 {
-            value.states_filter = r.strings(form)?;
-        }
-        if version >= 5 {
-            value.types_filter = r.strings(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            states_filter: if version >= 4 { r.strings(form)? } else { Vec::new() },
+            types_filter: if version >= 5 { r.strings(form)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("ListGroupsRequest", version));
+        }
         let form = Form::of(version >= 3);
         if version >= 4 { w.strings(form, &self.states_filter)?; } else if !self.states_filter.is_empty() {
             return Err(not_in_version("statesFilter", version));

@@ -39,32 +39,28 @@ impl<'a> ListGroupsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "ListGroupsResponse", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        value.groups = r.array(form, version, ListedGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            error_code: ErrorCode(r.i16()?),
+            groups: r.array(form, version, ListedGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("ListGroupsResponse", version));
+        }
         let form = Form::of(version >= 3);
         if version >= 1 { w.i32(self.throttle_time_ms); }
         w.i16(self.error_code.0);
@@ -135,25 +131,13 @@ impl<'a> ListedGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.protocol_type = r.string_as(form)?;
-        if version >= 4 {
-            value.group_state = r.string_as(form)?;
-        }
-        if version >= 5 {
-            value.group_type = r.string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            protocol_type: r.string_as(form)?,
+            group_state: if version >= 4 { r.string_as(form)? } else { Cow::Borrowed("") },
+            group_type: if version >= 5 { r.string_as(form)? } else { Cow::Borrowed("") },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -42,35 +42,29 @@ impl<'a> ListOffsetsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=11) {
+            return Err(cannot_decode_version(r, "ListOffsetsRequest", version));
+        }
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.replica_id = r.i32()?;
-        if version >= 2 {
-            value.isolation_level = r.i8()?;
-        }
-        value.topics = r.array(form, version, ListOffsetsTopic::decode)?;
-        if version >= 10 {
-            value.timeout_ms = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            replica_id: r.i32()?,
+            isolation_level: if version >= 2 { r.i8()? } else { 0 },
+            topics: r.array(form, version, ListOffsetsTopic::decode)?,
+            timeout_ms: if version >= 10 { r.i32()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=11) {
+            return Err(cannot_encode_version("ListOffsetsRequest", version));
+        }
         let form = Form::of(version >= 6);
         w.i32(self.replica_id);
         if version >= 2 { w.i8(self.isolation_level); } else if self.isolation_level != 0 {
@@ -132,19 +126,11 @@ impl<'a> ListOffsetsTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, ListOffsetsPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, ListOffsetsPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -203,22 +189,12 @@ impl<'a> ListOffsetsPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        if version >= 4 {
-            value.current_leader_epoch = r.i32()?;
-        }
-        value.timestamp = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            current_leader_epoch: if version >= 4 { r.i32()? } else { -1 },
+            timestamp: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,35 +39,29 @@ impl<'a> ListTransactionsRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "ListTransactionsRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.state_filters = r.strings(form)?;
-        value.producer_id_filters = r.array_of(form, Reader::i64)?;
-        if version >= 1 {
-            value.duration_filter = r.i64()?;
-        }
-        if version >= 2 {
-            value.transactional_id_pattern = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            state_filters: r.strings(form)?,
+            producer_id_filters: r.array_of(form, Reader::i64)?,
+            duration_filter: if version >= 1 { r.i64()? } else { -1 },
+            transactional_id_pattern: if version >= 2 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("ListTransactionsRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.strings(form, &self.state_filters)?;
         w.array_of(form, &self.producer_id_filters, Writer::i64)?;

@@ -41,31 +41,29 @@ impl<'a> ListTransactionsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.unknown_state_filters = r.strings(form)?;
-        value.transaction_states = r.array(form, version, TransactionState::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "ListTransactionsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            unknown_state_filters: r.strings(form)?,
+            transaction_states: r.array(form, version, TransactionState::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("ListTransactionsResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.i16(self.error_code.0);
@@ -135,20 +133,12 @@ impl<'a> TransactionState<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.transactional_id = r.string_as(form)?;
-        value.producer_id = r.i64()?;
-        value.transaction_state = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactional_id: r.string_as(form)?,
+            producer_id: r.i64()?,
+            transaction_state: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

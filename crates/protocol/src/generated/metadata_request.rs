@@ -41,37 +41,29 @@ impl<'a> MetadataRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=13) {
+            return Err(cannot_decode_version(r, "MetadataRequest", version));
+        }
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.topics = if version >= 1 { r.nullable_array(form, version, MetadataRequestTopic::decode)? } else { Some(r.array(form, version, MetadataRequestTopic::decode)?) };
-        if version >= 4 {
-            value.allow_auto_topic_creation = r.bool()?;
-        }
-        if (8..=10).contains(&version) {
-            value.include_cluster_authorized_operations = r.bool()?;
-        }
-        if version >= 8 {
-            value.include_topic_authorized_operations = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topics: if version >= 1 { r.nullable_array(form, version, MetadataRequestTopic::decode)? } else { Some(r.array(form, version, MetadataRequestTopic::decode)?) },
+            allow_auto_topic_creation: if version >= 4 { r.bool()? } else { true },
+            include_cluster_authorized_operations: if (8..=10).contains(&version) { r.bool()? } else { false },
+            include_topic_authorized_operations: if version >= 8 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=13) {
+            return Err(cannot_encode_version("MetadataRequest", version));
+        }
         let form = Form::of(version >= 9);
         match &self.topics { Some(value) => { w.array(form, value, version, MetadataRequestTopic::encode)?; } None => { if version >= 1 { w.null_array_as(form); } else { return Err(null_in_version("topics", version)); } } }
         if version >= 4 { w.bool(self.allow_auto_topic_creation); } else if !self.allow_auto_topic_creation {
@@ -137,21 +129,11 @@ impl<'a> MetadataRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        value.name = if version >= 10 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) };
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            name: if version >= 10 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

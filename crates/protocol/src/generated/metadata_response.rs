@@ -48,44 +48,32 @@ impl<'a> MetadataResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=13) {
+            return Err(cannot_decode_version(r, "MetadataResponse", version));
+        }
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.brokers = r.array(form, version, MetadataResponseBroker::decode)?;
-        if version >= 2 {
-            value.cluster_id = r.nullable_string_as(form)?;
-        }
-        if version >= 1 {
-            value.controller_id = r.i32()?;
-        }
-        value.topics = r.array(form, version, MetadataResponseTopic::decode)?;
-        if (8..=10).contains(&version) {
-            value.cluster_authorized_operations = r.i32()?;
-        }
-        if version >= 13 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 3 { r.i32()? } else { 0 },
+            brokers: r.array(form, version, MetadataResponseBroker::decode)?,
+            cluster_id: if version >= 2 { r.nullable_string_as(form)? } else { None },
+            controller_id: if version >= 1 { r.i32()? } else { -1 },
+            topics: r.array(form, version, MetadataResponseTopic::decode)?,
+            cluster_authorized_operations: if (8..=10).contains(&version) { r.i32()? } else { -2147483648 },
+            error_code: if version >= 13 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=13) {
+            return Err(cannot_encode_version("MetadataResponse", version));
+        }
         let form = Form::of(version >= 9);
         if version >= 3 { w.i32(self.throttle_time_ms); }
         w.array(form, &self.brokers, version, MetadataResponseBroker::encode)?;
@@ -173,23 +161,13 @@ impl<'a> MetadataResponseBroker<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.node_id = r.i32()?;
-        value.host = r.string_as(form)?;
-        value.port = r.i32()?;
-        if version >= 1 {
-            value.rack = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            node_id: r.i32()?,
+            host: r.string_as(form)?,
+            port: r.i32()?,
+            rack: if version >= 1 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -258,29 +236,15 @@ impl<'a> MetadataResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.name = if version >= 12 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) };
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        if version >= 1 {
-            value.is_internal = r.bool()?;
-        }
-        value.partitions = r.array(form, version, MetadataResponsePartition::decode)?;
-        if version >= 8 {
-            value.topic_authorized_operations = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            name: if version >= 12 { r.nullable_string_as(form)? } else { Some(r.string_as(form)?) },
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            is_internal: if version >= 1 { r.bool()? } else { false },
+            partitions: r.array(form, version, MetadataResponsePartition::decode)?,
+            topic_authorized_operations: if version >= 8 { r.i32()? } else { -2147483648 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -359,28 +323,16 @@ impl<'a> MetadataResponsePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.partition_index = r.i32()?;
-        value.leader_id = r.i32()?;
-        if version >= 7 {
-            value.leader_epoch = r.i32()?;
-        }
-        value.replica_nodes = r.array_of(form, Reader::i32)?;
-        value.isr_nodes = r.array_of(form, Reader::i32)?;
-        if version >= 5 {
-            value.offline_replicas = r.array_of(form, Reader::i32)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            partition_index: r.i32()?,
+            leader_id: r.i32()?,
+            leader_epoch: if version >= 7 { r.i32()? } else { -1 },
+            replica_nodes: r.array_of(form, Reader::i32)?,
+            isr_nodes: r.array_of(form, Reader::i32)?,
+            offline_replicas: if version >= 5 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -37,11 +37,11 @@ impl<'a> OffsetCommitKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.group = r.string_as(form)?;
-        value.topic = r.string_as(form)?;
-        value.partition = r.i32()?;
-        Ok(value)
+        Ok(Self {
+            group: r.string_as(form)?,
+            topic: r.string_as(form)?,
+            partition: r.i32()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -46,37 +46,31 @@ impl<'a> OffsetCommitRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 2..=10) {
+            return Err(cannot_decode_version(r, "OffsetCommitRequest", version));
+        }
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.generation_id_or_member_epoch = r.i32()?;
-        value.member_id = r.string_as(form)?;
-        if version >= 7 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        if version <= 4 {
-            value.retention_time_ms = r.i64()?;
-        }
-        value.topics = r.array(form, version, OffsetCommitRequestTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            generation_id_or_member_epoch: r.i32()?,
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 7 { r.nullable_string_as(form)? } else { None },
+            retention_time_ms: if version <= 4 { r.i64()? } else { -1 },
+            topics: r.array(form, version, OffsetCommitRequestTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=10) {
+            return Err(cannot_encode_version("OffsetCommitRequest", version));
+        }
         let form = Form::of(version >= 8);
         w.string_as(form, &self.group_id)?;
         w.i32(self.generation_id_or_member_epoch);
@@ -144,24 +138,12 @@ impl<'a> OffsetCommitRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        if version <= 9 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partitions = r.array(form, version, OffsetCommitRequestPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 9 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            partitions: r.array(form, version, OffsetCommitRequestPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -222,23 +204,13 @@ impl<'a> OffsetCommitRequestPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.committed_offset = r.i64()?;
-        if version >= 6 {
-            value.committed_leader_epoch = r.i32()?;
-        }
-        value.committed_metadata = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            committed_offset: r.i64()?,
+            committed_leader_epoch: if version >= 6 { r.i32()? } else { -1 },
+            committed_metadata: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -36,31 +36,27 @@ impl<'a> OffsetCommitResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 2..=10) {
+            return Err(cannot_decode_version(r, "OffsetCommitResponse", version));
+        }
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.topics = r.array(form, version, OffsetCommitResponseTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 3 { r.i32()? } else { 0 },
+            topics: r.array(form, version, OffsetCommitResponseTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=10) {
+            return Err(cannot_encode_version("OffsetCommitResponse", version));
+        }
         let form = Form::of(version >= 8);
         if version >= 3 { w.i32(self.throttle_time_ms); }
         w.array(form, &self.topics, version, OffsetCommitResponseTopic::encode)?;
@@ -130,24 +126,12 @@ impl<'a> OffsetCommitResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        if version <= 9 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partitions = r.array(form, version, OffsetCommitResponsePartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 9 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            partitions: r.array(form, version, OffsetCommitResponsePartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -205,19 +189,11 @@ impl<'a> OffsetCommitResponsePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 8);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -46,17 +46,16 @@ impl<'a> OffsetCommitValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.offset = r.i64()?;
-        if version >= 3 {
-            value.leader_epoch = r.i32()?;
-        }
-        value.metadata = r.string_as(form)?;
-        value.commit_timestamp = r.i64()?;
-        if version == 1 {
-            value.expire_timestamp = r.i64()?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            offset: r.i64()?,
+            leader_epoch: if version >= 3 { r.i32()? } else { -1 },
+            metadata: r.string_as(form)?,
+            commit_timestamp: r.i64()?,
+            expire_timestamp: if version == 1 { r.i64()? } else { -1 },
+            topic_id: Uuid::ZERO,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

@@ -32,20 +32,26 @@ impl<'a> OffsetDeleteRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "OffsetDeleteRequest", version));
+        }
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.topics = r.array(form, version, OffsetDeleteRequestTopic::decode)?;
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            topics: r.array(form, version, OffsetDeleteRequestTopic::decode)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("OffsetDeleteRequest", version));
+        }
         let form = Form::of(version >= 32767);
         w.string_as(form, &self.group_id)?;
         w.array(form, &self.topics, version, OffsetDeleteRequestTopic::encode)?;
@@ -94,10 +100,10 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, OffsetDeleteRequestPartition::decode)?;
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, OffsetDeleteRequestPartition::decode)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -143,9 +149,9 @@ impl OffsetDeleteRequestPartition {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -36,21 +36,27 @@ impl<'a> OffsetDeleteResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "OffsetDeleteResponse", version));
+        }
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.throttle_time_ms = r.i32()?;
-        value.topics = r.array(form, version, OffsetDeleteResponseTopic::decode)?;
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            throttle_time_ms: r.i32()?,
+            topics: r.array(form, version, OffsetDeleteResponseTopic::decode)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("OffsetDeleteResponse", version));
+        }
         let form = Form::of(version >= 32767);
         w.i16(self.error_code.0);
         w.i32(self.throttle_time_ms);
@@ -114,10 +120,10 @@ impl<'a> OffsetDeleteResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, OffsetDeleteResponsePartition::decode)?;
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, OffsetDeleteResponsePartition::decode)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -166,10 +172,10 @@ impl OffsetDeleteResponsePartition {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

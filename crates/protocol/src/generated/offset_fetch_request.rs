@@ -40,39 +40,29 @@ impl<'a> OffsetFetchRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=10) {
+            return Err(cannot_decode_version(r, "OffsetFetchRequest", version));
+        }
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version <= 7 {
-            value.group_id = r.string_as(form)?;
-        }
-        if version <= 7 {
-            value.topics = if version >= 2 { r.nullable_array(form, version, OffsetFetchRequestTopic::decode)? } else { Some(r.array(form, version, OffsetFetchRequestTopic::decode)?) };
-        }
-        if version >= 8 {
-            value.groups = r.array(form, version, OffsetFetchRequestGroup::decode)?;
-        }
-        if version >= 7 {
-            value.require_stable = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: if version <= 7 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topics: if version <= 7 { if version >= 2 { r.nullable_array(form, version, OffsetFetchRequestTopic::decode)? } else { Some(r.array(form, version, OffsetFetchRequestTopic::decode)?) } } else { Some(Vec::new()) },
+            groups: if version >= 8 { r.array(form, version, OffsetFetchRequestGroup::decode)? } else { Vec::new() },
+            require_stable: if version >= 7 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=10) {
+            return Err(cannot_encode_version("OffsetFetchRequest", version));
+        }
         let form = Form::of(version >= 6);
         if version <= 7 { w.string_as(form, &self.group_id)?; } else if !self.group_id.is_empty() {
             return Err(not_in_version("groupId", version));
@@ -140,23 +130,11 @@ impl<'a> OffsetFetchRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version <= 7 {
-            value.name = r.string_as(form)?;
-        }
-        if version <= 7 {
-            value.partition_indexes = r.array_of(form, Reader::i32)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 7 { r.string_as(form)? } else { Cow::Borrowed("") },
+            partition_indexes: if version <= 7 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -220,29 +198,13 @@ impl<'a> OffsetFetchRequestGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version >= 8 {
-            value.group_id = r.string_as(form)?;
-        }
-        if version >= 9 {
-            value.member_id = r.nullable_string_as(form)?;
-        }
-        if version >= 9 {
-            value.member_epoch = r.i32()?;
-        }
-        if version >= 8 {
-            value.topics = r.nullable_array(form, version, OffsetFetchRequestTopics::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: if version >= 8 { r.string_as(form)? } else { Cow::Borrowed("") },
+            member_id: if version >= 9 { r.nullable_string_as(form)? } else { None },
+            member_epoch: if version >= 9 { r.i32()? } else { -1 },
+            topics: if version >= 8 { r.nullable_array(form, version, OffsetFetchRequestTopics::decode)? } else { Some(Vec::new()) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -307,26 +269,12 @@ impl<'a> OffsetFetchRequestTopics<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if (8..=9).contains(&version) {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        if version >= 8 {
-            value.partition_indexes = r.array_of(form, Reader::i32)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if (8..=9).contains(&version) { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            partition_indexes: if version >= 8 { r.array_of(form, Reader::i32)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

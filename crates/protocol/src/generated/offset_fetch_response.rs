@@ -41,39 +41,29 @@ impl<'a> OffsetFetchResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=10) {
+            return Err(cannot_decode_version(r, "OffsetFetchResponse", version));
+        }
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        if version <= 7 {
-            value.topics = r.array(form, version, OffsetFetchResponseTopic::decode)?;
-        }
-        if (2..=7).contains(&version) {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if version >= 8 {
-            value.groups = r.array(form, version, OffsetFetchResponseGroup::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 3 { r.i32()? } else { 0 },
+            topics: if version <= 7 { r.array(form, version, OffsetFetchResponseTopic::decode)? } else { Vec::new() },
+            error_code: if (2..=7).contains(&version) { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            groups: if version >= 8 { r.array(form, version, OffsetFetchResponseGroup::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=10) {
+            return Err(cannot_encode_version("OffsetFetchResponse", version));
+        }
         let form = Form::of(version >= 6);
         if version >= 3 { w.i32(self.throttle_time_ms); }
         if version <= 7 { w.array(form, &self.topics, version, OffsetFetchResponseTopic::encode)?; } else if !self.topics.is_empty() {
@@ -164,23 +154,11 @@ impl<'a> OffsetFetchResponseTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version <= 7 {
-            value.name = r.string_as(form)?;
-        }
-        if version <= 7 {
-            value.partitions = r.array(form, version, OffsetFetchResponsePartition::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 7 { r.string_as(form)? } else { Cow::Borrowed("") },
+            partitions: if version <= 7 { r.array(form, version, OffsetFetchResponsePartition::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -247,32 +225,14 @@ impl<'a> OffsetFetchResponsePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version <= 7 {
-            value.partition_index = r.i32()?;
-        }
-        if version <= 7 {
-            value.committed_offset = r.i64()?;
-        }
-        if (5..=7).contains(&version) {
-            value.committed_leader_epoch = r.i32()?;
-        }
-        if version <= 7 {
-            value.metadata = r.nullable_string_as(form)?;
-        }
-        if version <= 7 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: if version <= 7 { r.i32()? } else { 0 },
+            committed_offset: if version <= 7 { r.i64()? } else { 0 },
+            committed_leader_epoch: if (5..=7).contains(&version) { r.i32()? } else { -1 },
+            metadata: if version <= 7 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            error_code: if version <= 7 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -344,26 +304,12 @@ impl<'a> OffsetFetchResponseGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version >= 8 {
-            value.group_id = r.string_as(form)?;
-        }
-        if version >= 8 {
-            value.topics = r.array(form, version, OffsetFetchResponseTopics::decode)?;
-        }
-        if version >= 8 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: if version >= 8 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topics: if version >= 8 { r.array(form, version, OffsetFetchResponseTopics::decode)? } else { Vec::new() },
+            error_code: if version >= 8 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -428,26 +374,12 @@ impl<'a> OffsetFetchResponseTopics<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if (8..=9).contains(&version) {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 10 {
-            value.topic_id = r.uuid()?;
-        }
-        if version >= 8 {
-            value.partitions = r.array(form, version, OffsetFetchResponsePartitions::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if (8..=9).contains(&version) { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 10 { r.uuid()? } else { Uuid::ZERO },
+            partitions: if version >= 8 { r.array(form, version, OffsetFetchResponsePartitions::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -514,32 +446,14 @@ impl<'a> OffsetFetchResponsePartitions<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 6);
-        let mut value = Self::default();
-        if version >= 8 {
-            value.partition_index = r.i32()?;
-        }
-        if version >= 8 {
-            value.committed_offset = r.i64()?;
-        }
-        if version >= 8 {
-            value.committed_leader_epoch = r.i32()?;
-        }
-        if version >= 8 {
-            value.metadata = r.nullable_string_as(form)?;
-        }
-        if version >= 8 {
-            value.error_code = ErrorCode(r.i16()?);
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: if version >= 8 { r.i32()? } else { 0 },
+            committed_offset: if version >= 8 { r.i64()? } else { 0 },
+            committed_leader_epoch: if version >= 8 { r.i32()? } else { -1 },
+            metadata: if version >= 8 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            error_code: if version >= 8 { ErrorCode(r.i16()?) } else { ErrorCode::NONE },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

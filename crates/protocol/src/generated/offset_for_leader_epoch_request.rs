@@ -36,31 +36,27 @@ impl<'a> OffsetForLeaderEpochRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 2..=4) {
+            return Err(cannot_decode_version(r, "OffsetForLeaderEpochRequest", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 3 {
-            value.replica_id = r.i32()?;
-        }
-        value.topics = r.array(form, version, OffsetForLeaderTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            replica_id: if version >= 3 { r.i32()? } else { -2 },
+            topics: r.array(form, version, OffsetForLeaderTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=4) {
+            return Err(cannot_encode_version("OffsetForLeaderEpochRequest", version));
+        }
         let form = Form::of(version >= 4);
         if version >= 3 { w.i32(self.replica_id); }
         w.array(form, &self.topics, version, OffsetForLeaderTopic::encode)?;
@@ -116,19 +112,11 @@ impl<'a> OffsetForLeaderTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partitions = r.array(form, version, OffsetForLeaderPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partitions: r.array(form, version, OffsetForLeaderPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -186,20 +174,12 @@ impl<'a> OffsetForLeaderPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.partition = r.i32()?;
-        value.current_leader_epoch = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition: r.i32()?,
+            current_leader_epoch: r.i32()?,
+            leader_epoch: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -36,29 +36,27 @@ impl<'a> OffsetForLeaderEpochResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.topics = r.array(form, version, OffsetForLeaderTopicResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 2..=4) {
+            return Err(cannot_decode_version(r, "OffsetForLeaderEpochResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 4);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            topics: r.array(form, version, OffsetForLeaderTopicResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 2..=4) {
+            return Err(cannot_encode_version("OffsetForLeaderEpochResponse", version));
+        }
         let form = Form::of(version >= 4);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.topics, version, OffsetForLeaderTopicResult::encode)?;
@@ -126,19 +124,11 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partitions = r.array(form, version, EpochEndOffset::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partitions: r.array(form, version, EpochEndOffset::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -199,21 +189,13 @@ impl<'a> EpochEndOffset<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.partition = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.end_offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            partition: r.i32()?,
+            leader_epoch: r.i32()?,
+            end_offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -64,10 +64,21 @@ impl<'a> PartitionChangeRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_id = r.i32()?;
-        value.topic_id = r.uuid()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            partition_id: r.i32()?,
+            topic_id: r.uuid()?,
+            isr: None,
+            leader: -2,
+            replicas: None,
+            removing_replicas: None,
+            adding_replicas: None,
+            leader_recovery_state: -1,
+            directories: None,
+            eligible_leader_replicas: None,
+            last_known_elr: None,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

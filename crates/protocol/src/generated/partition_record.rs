@@ -69,20 +69,23 @@ impl<'a> PartitionRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_id = r.i32()?;
-        value.topic_id = r.uuid()?;
-        value.replicas = r.array_of(form, Reader::i32)?;
-        value.isr = r.array_of(form, Reader::i32)?;
-        value.removing_replicas = r.array_of(form, Reader::i32)?;
-        value.adding_replicas = r.array_of(form, Reader::i32)?;
-        value.leader = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.partition_epoch = r.i32()?;
-        if version >= 1 {
-            value.directories = r.array_of(form, Reader::uuid)?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            partition_id: r.i32()?,
+            topic_id: r.uuid()?,
+            replicas: r.array_of(form, Reader::i32)?,
+            isr: r.array_of(form, Reader::i32)?,
+            removing_replicas: r.array_of(form, Reader::i32)?,
+            adding_replicas: r.array_of(form, Reader::i32)?,
+            leader: r.i32()?,
+            leader_recovery_state: 0,
+            leader_epoch: r.i32()?,
+            partition_epoch: r.i32()?,
+            directories: if version >= 1 { r.array_of(form, Reader::uuid)? } else { Vec::new() },
+            eligible_leader_replicas: None,
+            last_known_elr: None,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

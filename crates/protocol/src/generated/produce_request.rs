@@ -42,31 +42,29 @@ impl<'a> ProduceRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.transactional_id = r.nullable_string_as(form)?;
-        value.acks = r.i16()?;
-        value.timeout_ms = r.i32()?;
-        value.topic_data = r.array(form, version, TopicProduceData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 3..=13) {
+            return Err(cannot_decode_version(r, "ProduceRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 9);
+        Ok(Self {
+            transactional_id: r.nullable_string_as(form)?,
+            acks: r.i16()?,
+            timeout_ms: r.i32()?,
+            topic_data: r.array(form, version, TopicProduceData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 3..=13) {
+            return Err(cannot_encode_version("ProduceRequest", version));
+        }
         let form = Form::of(version >= 9);
         match &self.transactional_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         w.i16(self.acks);
@@ -128,24 +126,12 @@ impl<'a> TopicProduceData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version <= 12 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 13 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partition_data = r.array(form, version, PartitionProduceData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 12 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 13 { r.uuid()? } else { Uuid::ZERO },
+            partition_data: r.array(form, version, PartitionProduceData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -202,19 +188,11 @@ impl<'a> PartitionProduceData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.index = r.i32()?;
-        value.records = r.nullable_bytes_as(form)?.map(Records::View);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            index: r.i32()?,
+            records: r.nullable_bytes_as(form)?.map(Records::View),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,13 +39,19 @@ impl<'a> ProduceResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 3..=13) {
+            return Err(cannot_decode_version(r, "ProduceResponse", version));
+        }
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.responses = r.array(form, version, TopicProduceResponse::decode)?;
-        value.throttle_time_ms = r.i32()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            responses: r.array(form, version, TopicProduceResponse::decode)?,
+            throttle_time_ms: r.i32()?,
+            node_endpoints: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -62,8 +68,11 @@ impl<'a> ProduceResponse<'a> {
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 3..=13) {
+            return Err(cannot_encode_version("ProduceResponse", version));
+        }
         let form = Form::of(version >= 9);
         w.array(form, &self.responses, version, TopicProduceResponse::encode)?;
         w.i32(self.throttle_time_ms);
@@ -145,24 +154,12 @@ impl<'a> TopicProduceResponse<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version <= 12 {
-            value.name = r.string_as(form)?;
-        }
-        if version >= 13 {
-            value.topic_id = r.uuid()?;
-        }
-        value.partition_responses = r.array(form, version, PartitionProduceResponse::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: if version <= 12 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 13 { r.uuid()? } else { Uuid::ZERO },
+            partition_responses: r.array(form, version, PartitionProduceResponse::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -237,21 +234,18 @@ impl<'a> PartitionProduceResponse<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        value.index = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.base_offset = r.i64()?;
-        value.log_append_time_ms = r.i64()?;
-        if version >= 5 {
-            value.log_start_offset = r.i64()?;
-        }
-        if version >= 8 {
-            value.record_errors = r.array(form, version, BatchIndexAndErrorMessage::decode)?;
-        }
-        if version >= 8 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            index: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            base_offset: r.i64()?,
+            log_append_time_ms: r.i64()?,
+            log_start_offset: if version >= 5 { r.i64()? } else { -1 },
+            record_errors: if version >= 8 { r.array(form, version, BatchIndexAndErrorMessage::decode)? } else { Vec::new() },
+            error_message: if version >= 8 { r.nullable_string_as(form)? } else { None },
+            current_leader: LeaderIdAndEpoch::default(),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -340,23 +334,11 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version >= 8 {
-            value.batch_index = r.i32()?;
-        }
-        if version >= 8 {
-            value.batch_index_error_message = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            batch_index: if version >= 8 { r.i32()? } else { 0 },
+            batch_index_error_message: if version >= 8 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -415,23 +397,11 @@ impl<'a> LeaderIdAndEpoch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version >= 10 {
-            value.leader_id = r.i32()?;
-        }
-        if version >= 10 {
-            value.leader_epoch = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            leader_id: if version >= 10 { r.i32()? } else { -1 },
+            leader_epoch: if version >= 10 { r.i32()? } else { -1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -494,29 +464,13 @@ impl<'a> NodeEndpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 9);
-        let mut value = Self::default();
-        if version >= 10 {
-            value.node_id = r.i32()?;
-        }
-        if version >= 10 {
-            value.host = r.string_as(form)?;
-        }
-        if version >= 10 {
-            value.port = r.i32()?;
-        }
-        if version >= 10 {
-            value.rack = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            node_id: if version >= 10 { r.i32()? } else { 0 },
+            host: if version >= 10 { r.string_as(form)? } else { Cow::Borrowed("") },
+            port: if version >= 10 { r.i32()? } else { 0 },
+            rack: if version >= 10 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

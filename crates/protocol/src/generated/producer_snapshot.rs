@@ -34,10 +34,10 @@ impl ProducerSnapshot {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.crc = r.u32()?;
-        value.producer_entries = r.array(form, version, ProducerEntry::decode)?;
-        Ok(value)
+        Ok(Self {
+            crc: r.u32()?,
+            producer_entries: r.array(form, version, ProducerEntry::decode)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -99,16 +99,16 @@ impl ProducerEntry {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.producer_id = r.i64()?;
-        value.epoch = r.i16()?;
-        value.last_sequence = r.i32()?;
-        value.last_offset = r.i64()?;
-        value.offset_delta = r.i32()?;
-        value.timestamp = r.i64()?;
-        value.coordinator_epoch = r.i32()?;
-        value.current_txn_first_offset = r.i64()?;
-        Ok(value)
+        Ok(Self {
+            producer_id: r.i64()?,
+            epoch: r.i16()?,
+            last_sequence: r.i32()?,
+            last_offset: r.i64()?,
+            offset_delta: r.i32()?,
+            timestamp: r.i64()?,
+            coordinator_epoch: r.i32()?,
+            current_txn_first_offset: r.i64()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -47,32 +47,16 @@ impl<'a> QuorumStateData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        if version <= 0 {
-            value.cluster_id = r.string_as(form)?;
-        }
-        value.leader_id = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.voted_id = r.i32()?;
-        if version >= 1 {
-            value.voted_directory_id = r.uuid()?;
-        }
-        if version <= 0 {
-            value.applied_offset = r.i64()?;
-        }
-        if version <= 0 {
-            value.current_voters = r.nullable_array(form, version, Voter::decode)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            cluster_id: if version <= 0 { r.string_as(form)? } else { Cow::Borrowed("") },
+            leader_id: r.i32()?,
+            leader_epoch: r.i32()?,
+            voted_id: r.i32()?,
+            voted_directory_id: if version >= 1 { r.uuid()? } else { Uuid::ZERO },
+            applied_offset: if version <= 0 { r.i64()? } else { 0 },
+            current_voters: if version <= 0 { r.nullable_array(form, version, Voter::decode)? } else { Some(Vec::new()) },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -143,20 +127,10 @@ impl<'a> Voter<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        if version <= 0 {
-            value.voter_id = r.i32()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            voter_id: if version <= 0 { r.i32()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -33,28 +33,26 @@ impl<'a> ReadShareGroupStateResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.results = r.array(form, version, ReadStateResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "ReadShareGroupStateResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            results: r.array(form, version, ReadStateResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("ReadShareGroupStateResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.array(form, &self.results, version, ReadStateResult::encode)?;
         if form == Form::Compact {
@@ -116,19 +114,11 @@ impl<'a> ReadStateResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array(form, version, PartitionResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(form, version, PartitionResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -194,23 +184,15 @@ impl<'a> PartitionResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition = r.i32()?;
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.state_epoch = r.i32()?;
-        value.start_offset = r.i64()?;
-        value.state_batches = r.array(form, version, StateBatch::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition: r.i32()?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            state_epoch: r.i32()?,
+            start_offset: r.i64()?,
+            state_batches: r.array(form, version, StateBatch::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -279,21 +261,13 @@ impl<'a> StateBatch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.first_offset = r.i64()?;
-        value.last_offset = r.i64()?;
-        value.delivery_state = r.i8()?;
-        value.delivery_count = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            delivery_state: r.i8()?,
+            delivery_count: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -60,21 +60,21 @@ impl<'a> RegisterBrokerRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.broker_id = r.i32()?;
-        if version >= 2 {
-            value.is_migrating_zk_broker = r.bool()?;
-        }
-        value.incarnation_id = r.uuid()?;
-        value.broker_epoch = r.i64()?;
-        value.end_points = r.array(form, version, BrokerEndpoint::decode)?;
-        value.features = r.array(form, version, BrokerFeature::decode)?;
-        value.rack = r.nullable_string_as(form)?;
-        value.fenced = r.bool()?;
-        if version >= 1 {
-            value.in_controlled_shutdown = r.bool()?;
-        }
-        if form == Form::Compact {
+        let mut value = Self {
+            broker_id: r.i32()?,
+            is_migrating_zk_broker: if version >= 2 { r.bool()? } else { false },
+            incarnation_id: r.uuid()?,
+            broker_epoch: r.i64()?,
+            end_points: r.array(form, version, BrokerEndpoint::decode)?,
+            features: r.array(form, version, BrokerFeature::decode)?,
+            rack: r.nullable_string_as(form)?,
+            fenced: r.bool()?,
+            in_controlled_shutdown: if version >= 1 { r.bool()? } else { false },
+            log_dirs: Vec::new(),
+            cordoned_log_dirs: None,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -187,21 +187,13 @@ impl<'a> BrokerEndpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        value.security_protocol = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            security_protocol: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -262,20 +254,12 @@ impl<'a> BrokerFeature<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.min_supported_version = r.i16()?;
-        value.max_supported_version = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            min_supported_version: r.i16()?,
+            max_supported_version: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -46,22 +46,14 @@ impl<'a> RegisterControllerRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.controller_id = r.i32()?;
-        value.incarnation_id = r.uuid()?;
-        value.zk_migration_ready = r.bool()?;
-        value.end_points = r.array(form, version, ControllerEndpoint::decode)?;
-        value.features = r.array(form, version, ControllerFeature::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            controller_id: r.i32()?,
+            incarnation_id: r.uuid()?,
+            zk_migration_ready: r.bool()?,
+            end_points: r.array(form, version, ControllerEndpoint::decode)?,
+            features: r.array(form, version, ControllerFeature::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -126,21 +118,13 @@ impl<'a> ControllerEndpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        value.security_protocol = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            security_protocol: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -201,20 +185,12 @@ impl<'a> ControllerFeature<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.min_supported_version = r.i16()?;
-        value.max_supported_version = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            min_supported_version: r.i16()?,
+            max_supported_version: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -56,18 +56,21 @@ impl<'a> RemoteLogSegmentMetadataRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.remote_log_segment_id = RemoteLogSegmentIdEntry::decode(r, version)?;
-        value.start_offset = r.i64()?;
-        value.end_offset = r.i64()?;
-        value.broker_id = r.i32()?;
-        value.max_timestamp_ms = r.i64()?;
-        value.event_timestamp_ms = r.i64()?;
-        value.segment_leader_epochs = r.array(form, version, SegmentLeaderEpochEntry::decode)?;
-        value.segment_size_in_bytes = r.i32()?;
-        value.custom_metadata = r.nullable_bytes_as(form)?.map(Cow::Borrowed);
-        value.remote_log_segment_state = r.i8()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            remote_log_segment_id: RemoteLogSegmentIdEntry::decode(r, version)?,
+            start_offset: r.i64()?,
+            end_offset: r.i64()?,
+            broker_id: r.i32()?,
+            max_timestamp_ms: r.i64()?,
+            event_timestamp_ms: r.i64()?,
+            segment_leader_epochs: r.array(form, version, SegmentLeaderEpochEntry::decode)?,
+            segment_size_in_bytes: r.i32()?,
+            custom_metadata: r.nullable_bytes_as(form)?.map(Cow::Borrowed),
+            remote_log_segment_state: r.i8()?,
+            txn_index_empty: false,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -158,19 +161,11 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id_partition = TopicIdPartitionEntry::decode(r, version)?;
-        value.id = r.uuid()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id_partition: TopicIdPartitionEntry::decode(r, version)?,
+            id: r.uuid()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -227,20 +222,12 @@ impl<'a> TopicIdPartitionEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.id = r.uuid()?;
-        value.partition = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            id: r.uuid()?,
+            partition: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -297,19 +284,11 @@ impl<'a> SegmentLeaderEpochEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.leader_epoch = r.i32()?;
-        value.offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            leader_epoch: r.i32()?,
+            offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -56,18 +56,21 @@ impl<'a> RemoteLogSegmentMetadataSnapshotRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.segment_id = r.uuid()?;
-        value.start_offset = r.i64()?;
-        value.end_offset = r.i64()?;
-        value.broker_id = r.i32()?;
-        value.max_timestamp_ms = r.i64()?;
-        value.event_timestamp_ms = r.i64()?;
-        value.segment_leader_epochs = r.array(form, version, SegmentLeaderEpochEntry::decode)?;
-        value.segment_size_in_bytes = r.i32()?;
-        value.custom_metadata = r.nullable_bytes_as(form)?.map(Cow::Borrowed);
-        value.remote_log_segment_state = r.i8()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            segment_id: r.uuid()?,
+            start_offset: r.i64()?,
+            end_offset: r.i64()?,
+            broker_id: r.i32()?,
+            max_timestamp_ms: r.i64()?,
+            event_timestamp_ms: r.i64()?,
+            segment_leader_epochs: r.array(form, version, SegmentLeaderEpochEntry::decode)?,
+            segment_size_in_bytes: r.i32()?,
+            custom_metadata: r.nullable_bytes_as(form)?.map(Cow::Borrowed),
+            remote_log_segment_state: r.i8()?,
+            txn_index_empty: false,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -158,19 +161,11 @@ impl<'a> SegmentLeaderEpochEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.leader_epoch = r.i32()?;
-        value.offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            leader_epoch: r.i32()?,
+            offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -44,22 +44,14 @@ impl<'a> RemoteLogSegmentMetadataUpdateRecord<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.remote_log_segment_id = RemoteLogSegmentIdEntry::decode(r, version)?;
-        value.broker_id = r.i32()?;
-        value.event_timestamp_ms = r.i64()?;
-        value.custom_metadata = r.nullable_bytes_as(form)?.map(Cow::Borrowed);
-        value.remote_log_segment_state = r.i8()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            remote_log_segment_id: RemoteLogSegmentIdEntry::decode(r, version)?,
+            broker_id: r.i32()?,
+            event_timestamp_ms: r.i64()?,
+            custom_metadata: r.nullable_bytes_as(form)?.map(Cow::Borrowed),
+            remote_log_segment_state: r.i8()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -120,19 +112,11 @@ impl<'a> RemoteLogSegmentIdEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id_partition = TopicIdPartitionEntry::decode(r, version)?;
-        value.id = r.uuid()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id_partition: TopicIdPartitionEntry::decode(r, version)?,
+            id: r.uuid()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -189,20 +173,12 @@ impl<'a> TopicIdPartitionEntry<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.id = r.uuid()?;
-        value.partition = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            id: r.uuid()?,
+            partition: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,30 +39,28 @@ impl<'a> RenewDelegationTokenResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.expiry_timestamp_ms = r.i64()?;
-        value.throttle_time_ms = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=2) {
+            return Err(cannot_decode_version(r, "RenewDelegationTokenResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            expiry_timestamp_ms: r.i64()?,
+            throttle_time_ms: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_encode_version("RenewDelegationTokenResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i16(self.error_code.0);
         w.i64(self.expiry_timestamp_ms);

@@ -42,21 +42,13 @@ impl<'a> RequestHeader<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.request_api_key = r.i16()?;
-        value.request_api_version = r.i16()?;
-        value.correlation_id = r.i32()?;
-        value.client_id = r.nullable_string_as(Form::Classic)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            request_api_key: r.i16()?,
+            request_api_version: r.i16()?,
+            correlation_id: r.i32()?,
+            client_id: r.nullable_string_as(Form::Classic)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -42,33 +42,29 @@ impl<'a> SaslAuthenticateResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "SaslAuthenticateResponse", version));
+        }
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.auth_bytes = Cow::Borrowed(r.bytes_as(form)?);
-        if version >= 1 {
-            value.session_lifetime_ms = r.i64()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            auth_bytes: Cow::Borrowed(r.bytes_as(form)?),
+            session_lifetime_ms: if version >= 1 { r.i64()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("SaslAuthenticateResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i16(self.error_code.0);
         match &self.error_message { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }

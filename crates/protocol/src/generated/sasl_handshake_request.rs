@@ -30,19 +30,25 @@ impl<'a> SaslHandshakeRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "SaslHandshakeRequest", version));
+        }
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.mechanism = r.string_as(form)?;
-        Ok(value)
+        Ok(Self {
+            mechanism: r.string_as(form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("SaslHandshakeRequest", version));
+        }
         let form = Form::of(version >= 32767);
         w.string_as(form, &self.mechanism)?;
         Ok(())

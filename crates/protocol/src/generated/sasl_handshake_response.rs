@@ -33,20 +33,26 @@ impl<'a> SaslHandshakeResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "SaslHandshakeResponse", version));
+        }
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.mechanisms = r.strings(form)?;
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            mechanisms: r.strings(form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("SaslHandshakeResponse", version));
+        }
         let form = Form::of(version >= 32767);
         w.i16(self.error_code.0);
         w.strings(form, &self.mechanisms)?;

@@ -42,34 +42,30 @@ impl<'a> ShareAcknowledgeRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_decode_version(r, "ShareAcknowledgeRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.nullable_string_as(form)?;
-        value.member_id = r.nullable_string_as(form)?;
-        value.share_session_epoch = r.i32()?;
-        if version >= 2 {
-            value.is_renew_ack = r.bool()?;
-        }
-        value.topics = r.array(form, version, AcknowledgeTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.nullable_string_as(form)?,
+            member_id: r.nullable_string_as(form)?,
+            share_session_epoch: r.i32()?,
+            is_renew_ack: if version >= 2 { r.bool()? } else { false },
+            topics: r.array(form, version, AcknowledgeTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_encode_version("ShareAcknowledgeRequest", version));
+        }
         let form = Form::of(version >= 0);
         match &self.group_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         match &self.member_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
@@ -133,19 +129,11 @@ impl<'a> AcknowledgeTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array(form, version, AcknowledgePartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(form, version, AcknowledgePartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -200,19 +188,11 @@ impl<'a> AcknowledgePartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.acknowledgement_batches = r.array(form, version, AcknowledgementBatch::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            acknowledgement_batches: r.array(form, version, AcknowledgementBatch::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -270,20 +250,12 @@ impl<'a> AcknowledgementBatch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.first_offset = r.i64()?;
-        value.last_offset = r.i64()?;
-        value.acknowledge_types = r.array_of(form, Reader::i8)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            acknowledge_types: r.array_of(form, Reader::i8)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -59,43 +59,37 @@ impl<'a> ShareFetchRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_decode_version(r, "ShareFetchRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.nullable_string_as(form)?;
-        value.member_id = r.nullable_string_as(form)?;
-        value.share_session_epoch = r.i32()?;
-        value.max_wait_ms = r.i32()?;
-        value.min_bytes = r.i32()?;
-        value.max_bytes = r.i32()?;
-        value.max_records = r.i32()?;
-        value.batch_size = r.i32()?;
-        if version >= 2 {
-            value.share_acquire_mode = r.i8()?;
-        }
-        if version >= 2 {
-            value.is_renew_ack = r.bool()?;
-        }
-        value.topics = r.array(form, version, FetchTopic::decode)?;
-        value.forgotten_topics_data = r.array(form, version, ForgottenTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.nullable_string_as(form)?,
+            member_id: r.nullable_string_as(form)?,
+            share_session_epoch: r.i32()?,
+            max_wait_ms: r.i32()?,
+            min_bytes: r.i32()?,
+            max_bytes: r.i32()?,
+            max_records: r.i32()?,
+            batch_size: r.i32()?,
+            share_acquire_mode: if version >= 2 { r.i8()? } else { 0 },
+            is_renew_ack: if version >= 2 { r.bool()? } else { false },
+            topics: r.array(form, version, FetchTopic::decode)?,
+            forgotten_topics_data: r.array(form, version, ForgottenTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_encode_version("ShareFetchRequest", version));
+        }
         let form = Form::of(version >= 0);
         match &self.group_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         match &self.member_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
@@ -173,19 +167,11 @@ impl<'a> FetchTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array(form, version, FetchPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(form, version, FetchPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -243,19 +229,12 @@ impl<'a> FetchPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.acknowledgement_batches = r.array(form, version, AcknowledgementBatch::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            partition_max_bytes: 0,
+            acknowledgement_batches: r.array(form, version, AcknowledgementBatch::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -314,20 +293,12 @@ impl<'a> AcknowledgementBatch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.first_offset = r.i64()?;
-        value.last_offset = r.i64()?;
-        value.acknowledge_types = r.array_of(form, Reader::i8)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            acknowledge_types: r.array_of(form, Reader::i8)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -384,19 +355,11 @@ impl<'a> ForgottenTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -43,32 +43,30 @@ impl<'a> ShareGroupHeartbeatRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.member_id = r.string_as(form)?;
-        value.member_epoch = r.i32()?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.subscribed_topic_names = r.nullable_strings(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=1) {
+            return Err(cannot_decode_version(r, "ShareGroupHeartbeatRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            member_id: r.string_as(form)?,
+            member_epoch: r.i32()?,
+            rack_id: r.nullable_string_as(form)?,
+            subscribed_topic_names: r.nullable_strings(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=1) {
+            return Err(cannot_encode_version("ShareGroupHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.string_as(form, &self.group_id)?;
         w.string_as(form, &self.member_id)?;

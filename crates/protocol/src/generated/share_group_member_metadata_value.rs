@@ -43,21 +43,13 @@ impl<'a> ShareGroupMemberMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.rack_id = r.nullable_string_as(form)?;
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        value.subscribed_topic_names = r.strings(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            rack_id: r.nullable_string_as(form)?,
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            subscribed_topic_names: r.strings(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -40,20 +40,12 @@ impl<'a> ShareGroupStatePartitionMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.initializing_topics = r.array(form, version, TopicPartitionsInfo::decode)?;
-        value.initialized_topics = r.array(form, version, TopicPartitionsInfo::decode)?;
-        value.deleting_topics = r.array(form, version, TopicInfo::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            initializing_topics: r.array(form, version, TopicPartitionsInfo::decode)?,
+            initialized_topics: r.array(form, version, TopicPartitionsInfo::decode)?,
+            deleting_topics: r.array(form, version, TopicInfo::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -112,20 +104,12 @@ impl<'a> TopicPartitionsInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            topic_name: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -182,19 +166,11 @@ impl<'a> TopicInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_id = r.uuid()?;
-        value.topic_name = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_id: r.uuid()?,
+            topic_name: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -52,15 +52,18 @@ impl<'a> ShareSnapshotValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.snapshot_epoch = r.i32()?;
-        value.state_epoch = r.i32()?;
-        value.leader_epoch = r.i32()?;
-        value.start_offset = r.i64()?;
-        value.create_timestamp = r.i64()?;
-        value.write_timestamp = r.i64()?;
-        value.state_batches = r.array(form, version, StateBatch::decode)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            snapshot_epoch: r.i32()?,
+            state_epoch: r.i32()?,
+            leader_epoch: r.i32()?,
+            start_offset: r.i64()?,
+            delivery_complete_count: -1,
+            create_timestamp: r.i64()?,
+            write_timestamp: r.i64()?,
+            state_batches: r.array(form, version, StateBatch::decode)?,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -151,21 +154,13 @@ impl<'a> StateBatch<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.first_offset = r.i64()?;
-        value.last_offset = r.i64()?;
-        value.delivery_state = r.i8()?;
-        value.delivery_count = r.i16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            delivery_state: r.i8()?,
+            delivery_count: r.i16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -37,11 +37,11 @@ impl<'a> ShareUpdateKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.topic_id = r.uuid()?;
-        value.partition = r.i32()?;
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

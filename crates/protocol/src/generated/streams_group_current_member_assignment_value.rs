@@ -55,26 +55,18 @@ impl<'a> StreamsGroupCurrentMemberAssignmentValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.member_epoch = r.i32()?;
-        value.previous_member_epoch = r.i32()?;
-        value.state = r.i8()?;
-        value.active_tasks = r.array(form, version, TaskIds::decode)?;
-        value.standby_tasks = r.array(form, version, TaskIds::decode)?;
-        value.warmup_tasks = r.array(form, version, TaskIds::decode)?;
-        value.active_tasks_pending_revocation = r.array(form, version, TaskIds::decode)?;
-        value.standby_tasks_pending_revocation = r.array(form, version, TaskIds::decode)?;
-        value.warmup_tasks_pending_revocation = r.array(form, version, TaskIds::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_epoch: r.i32()?,
+            previous_member_epoch: r.i32()?,
+            state: r.i8()?,
+            active_tasks: r.array(form, version, TaskIds::decode)?,
+            standby_tasks: r.array(form, version, TaskIds::decode)?,
+            warmup_tasks: r.array(form, version, TaskIds::decode)?,
+            active_tasks_pending_revocation: r.array(form, version, TaskIds::decode)?,
+            standby_tasks_pending_revocation: r.array(form, version, TaskIds::decode)?,
+            warmup_tasks_pending_revocation: r.array(form, version, TaskIds::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -145,10 +137,13 @@ impl<'a> TaskIds<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
+        let mut value = Self {
+            subtopology_id: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            assignment_epochs: Some(Vec::new()),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

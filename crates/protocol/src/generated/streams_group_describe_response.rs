@@ -36,29 +36,27 @@ impl<'a> StreamsGroupDescribeResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.groups = r.array(form, version, DescribedGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "StreamsGroupDescribeResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            groups: r.array(form, version, DescribedGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("StreamsGroupDescribeResponse", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.groups, version, DescribedGroup::encode)?;
@@ -141,26 +139,18 @@ impl<'a> DescribedGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.error_code = ErrorCode(r.i16()?);
-        value.error_message = r.nullable_string_as(form)?;
-        value.group_id = r.string_as(form)?;
-        value.group_state = r.string_as(form)?;
-        value.group_epoch = r.i32()?;
-        value.assignment_epoch = r.i32()?;
-        value.topology = if r.i8()? < 0 { None } else { Some(Topology::decode(r, version)?) };
-        value.members = r.array(form, version, Member::decode)?;
-        value.authorized_operations = r.i32()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            error_code: ErrorCode(r.i16()?),
+            error_message: r.nullable_string_as(form)?,
+            group_id: r.string_as(form)?,
+            group_state: r.string_as(form)?,
+            group_epoch: r.i32()?,
+            assignment_epoch: r.i32()?,
+            topology: if r.i8()? < 0 { None } else { Some(Topology::decode(r, version)?) },
+            members: r.array(form, version, Member::decode)?,
+            authorized_operations: r.i32()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -229,19 +219,11 @@ impl<'a> Topology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.epoch = r.i32()?;
-        value.subtopologies = r.nullable_array(form, version, Subtopology::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            epoch: r.i32()?,
+            subtopologies: r.nullable_array(form, version, Subtopology::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -302,22 +284,14 @@ impl<'a> Subtopology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.source_topics = r.strings(form)?;
-        value.repartition_sink_topics = r.strings(form)?;
-        value.state_changelog_topics = r.array(form, version, TopicInfo::decode)?;
-        value.repartition_source_topics = r.array(form, version, TopicInfo::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            source_topics: r.strings(form)?,
+            repartition_sink_topics: r.strings(form)?,
+            state_changelog_topics: r.array(form, version, TopicInfo::decode)?,
+            repartition_source_topics: r.array(form, version, TopicInfo::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -412,32 +386,24 @@ impl<'a> Member<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        value.member_epoch = r.i32()?;
-        value.instance_id = r.nullable_string_as(form)?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.client_id = r.string_as(form)?;
-        value.client_host = r.string_as(form)?;
-        value.topology_epoch = r.i32()?;
-        value.process_id = r.string_as(form)?;
-        value.user_endpoint = if r.i8()? < 0 { None } else { Some(Endpoint::decode(r, version)?) };
-        value.client_tags = r.array(form, version, KeyValue::decode)?;
-        value.task_offsets = r.array(form, version, TaskOffset::decode)?;
-        value.task_end_offsets = r.array(form, version, TaskOffset::decode)?;
-        value.assignment = Assignment::decode(r, version)?;
-        value.target_assignment = Assignment::decode(r, version)?;
-        value.is_classic = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            member_epoch: r.i32()?,
+            instance_id: r.nullable_string_as(form)?,
+            rack_id: r.nullable_string_as(form)?,
+            client_id: r.string_as(form)?,
+            client_host: r.string_as(form)?,
+            topology_epoch: r.i32()?,
+            process_id: r.string_as(form)?,
+            user_endpoint: if r.i8()? < 0 { None } else { Some(Endpoint::decode(r, version)?) },
+            client_tags: r.array(form, version, KeyValue::decode)?,
+            task_offsets: r.array(form, version, TaskOffset::decode)?,
+            task_end_offsets: r.array(form, version, TaskOffset::decode)?,
+            assignment: Assignment::decode(r, version)?,
+            target_assignment: Assignment::decode(r, version)?,
+            is_classic: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -518,19 +484,11 @@ impl<'a> Endpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -587,20 +545,12 @@ impl<'a> TaskOffset<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.partition = r.i32()?;
-        value.offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            partition: r.i32()?,
+            offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -661,20 +611,12 @@ impl<'a> Assignment<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.active_tasks = r.array(form, version, TaskIds::decode)?;
-        value.standby_tasks = r.array(form, version, TaskIds::decode)?;
-        value.warmup_tasks = r.array(form, version, TaskIds::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            active_tasks: r.array(form, version, TaskIds::decode)?,
+            standby_tasks: r.array(form, version, TaskIds::decode)?,
+            warmup_tasks: r.array(form, version, TaskIds::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -731,19 +673,11 @@ impl<'a> TaskIds<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -798,19 +732,11 @@ impl<'a> KeyValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.key = r.string_as(form)?;
-        value.value = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: r.string_as(form)?,
+            value: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -869,21 +795,13 @@ impl<'a> TopicInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.i32()?;
-        value.replication_factor = r.i16()?;
-        value.topic_configs = r.array(form, version, KeyValue::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.i32()?,
+            replication_factor: r.i16()?,
+            topic_configs: r.array(form, version, KeyValue::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -76,44 +76,42 @@ impl<'a> StreamsGroupHeartbeatRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.member_id = r.string_as(form)?;
-        value.member_epoch = r.i32()?;
-        value.endpoint_information_epoch = r.i32()?;
-        value.instance_id = r.nullable_string_as(form)?;
-        value.rack_id = r.nullable_string_as(form)?;
-        value.rebalance_timeout_ms = r.i32()?;
-        value.topology = if r.i8()? < 0 { None } else { Some(Topology::decode(r, version)?) };
-        value.active_tasks = r.nullable_array(form, version, TaskIds::decode)?;
-        value.standby_tasks = r.nullable_array(form, version, TaskIds::decode)?;
-        value.warmup_tasks = r.nullable_array(form, version, TaskIds::decode)?;
-        value.process_id = r.nullable_string_as(form)?;
-        value.user_endpoint = if r.i8()? < 0 { None } else { Some(Endpoint::decode(r, version)?) };
-        value.client_tags = r.nullable_array(form, version, KeyValue::decode)?;
-        value.task_offsets = r.nullable_array(form, version, TaskOffset::decode)?;
-        value.task_end_offsets = r.nullable_array(form, version, TaskOffset::decode)?;
-        value.shutdown_application = r.bool()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=1) {
+            return Err(cannot_decode_version(r, "StreamsGroupHeartbeatRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            member_id: r.string_as(form)?,
+            member_epoch: r.i32()?,
+            endpoint_information_epoch: r.i32()?,
+            instance_id: r.nullable_string_as(form)?,
+            rack_id: r.nullable_string_as(form)?,
+            rebalance_timeout_ms: r.i32()?,
+            topology: if r.i8()? < 0 { None } else { Some(Topology::decode(r, version)?) },
+            active_tasks: r.nullable_array(form, version, TaskIds::decode)?,
+            standby_tasks: r.nullable_array(form, version, TaskIds::decode)?,
+            warmup_tasks: r.nullable_array(form, version, TaskIds::decode)?,
+            process_id: r.nullable_string_as(form)?,
+            user_endpoint: if r.i8()? < 0 { None } else { Some(Endpoint::decode(r, version)?) },
+            client_tags: r.nullable_array(form, version, KeyValue::decode)?,
+            task_offsets: r.nullable_array(form, version, TaskOffset::decode)?,
+            task_end_offsets: r.nullable_array(form, version, TaskOffset::decode)?,
+            shutdown_application: r.bool()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=1) {
+            return Err(cannot_encode_version("StreamsGroupHeartbeatRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.string_as(form, &self.group_id)?;
         w.string_as(form, &self.member_id)?;
@@ -199,19 +197,11 @@ impl<'a> Topology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.epoch = r.i32()?;
-        value.subtopologies = r.array(form, version, Subtopology::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            epoch: r.i32()?,
+            subtopologies: r.array(form, version, Subtopology::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -277,24 +267,16 @@ impl<'a> Subtopology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.source_topics = r.strings(form)?;
-        value.source_topic_regex = r.strings(form)?;
-        value.state_changelog_topics = r.array(form, version, TopicInfo::decode)?;
-        value.repartition_sink_topics = r.strings(form)?;
-        value.repartition_source_topics = r.array(form, version, TopicInfo::decode)?;
-        value.copartition_groups = r.array(form, version, CopartitionGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            source_topics: r.strings(form)?,
+            source_topic_regex: r.strings(form)?,
+            state_changelog_topics: r.array(form, version, TopicInfo::decode)?,
+            repartition_sink_topics: r.strings(form)?,
+            repartition_source_topics: r.array(form, version, TopicInfo::decode)?,
+            copartition_groups: r.array(form, version, CopartitionGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -361,20 +343,12 @@ impl<'a> CopartitionGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.source_topics = r.array_of(form, Reader::i16)?;
-        value.source_topic_regex = r.array_of(form, Reader::i16)?;
-        value.repartition_source_topics = r.array_of(form, Reader::i16)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            source_topics: r.array_of(form, Reader::i16)?,
+            source_topic_regex: r.array_of(form, Reader::i16)?,
+            repartition_source_topics: r.array_of(form, Reader::i16)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -431,19 +405,11 @@ impl<'a> KeyValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.key = r.string_as(form)?;
-        value.value = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: r.string_as(form)?,
+            value: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -502,21 +468,13 @@ impl<'a> TopicInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.i32()?;
-        value.replication_factor = r.i16()?;
-        value.topic_configs = r.array(form, version, KeyValue::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.i32()?,
+            replication_factor: r.i16()?,
+            topic_configs: r.array(form, version, KeyValue::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -575,19 +533,11 @@ impl<'a> Endpoint<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.host = r.string_as(form)?;
-        value.port = r.u16()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            host: r.string_as(form)?,
+            port: r.u16()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -644,20 +594,12 @@ impl<'a> TaskOffset<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.partition = r.i32()?;
-        value.offset = r.i64()?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            partition: r.i32()?,
+            offset: r.i64()?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -714,19 +656,11 @@ impl<'a> TaskIds<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.partitions = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            partitions: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

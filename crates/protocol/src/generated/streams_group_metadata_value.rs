@@ -43,10 +43,14 @@ impl<'a> StreamsGroupMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.epoch = r.i32()?;
-        value.metadata_hash = r.i64()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            epoch: r.i32()?,
+            metadata_hash: r.i64()?,
+            validated_topology_epoch: -1,
+            last_assignment_configs: Some(Vec::new()),
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -131,19 +135,11 @@ impl<'a> LastAssignmentConfig<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.key = r.string_as(form)?;
-        value.value = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: r.string_as(form)?,
+            value: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -38,9 +38,12 @@ impl<'a> StreamsGroupTargetAssignmentMetadataValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.assignment_epoch = r.i32()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            assignment_epoch: r.i32()?,
+            assignment_timestamp: 0,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {

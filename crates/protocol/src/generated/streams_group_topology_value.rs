@@ -38,19 +38,11 @@ impl<'a> StreamsGroupTopologyValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.epoch = r.i32()?;
-        value.subtopologies = r.array(form, version, Subtopology::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            epoch: r.i32()?,
+            subtopologies: r.array(form, version, Subtopology::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -116,24 +108,16 @@ impl<'a> Subtopology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.source_topics = r.strings(form)?;
-        value.source_topic_regex = r.strings(form)?;
-        value.state_changelog_topics = r.array(form, version, TopicInfo::decode)?;
-        value.repartition_sink_topics = r.strings(form)?;
-        value.repartition_source_topics = r.array(form, version, TopicInfo::decode)?;
-        value.copartition_groups = r.array(form, version, CopartitionGroup::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            source_topics: r.strings(form)?,
+            source_topic_regex: r.strings(form)?,
+            state_changelog_topics: r.array(form, version, TopicInfo::decode)?,
+            repartition_sink_topics: r.strings(form)?,
+            repartition_source_topics: r.array(form, version, TopicInfo::decode)?,
+            copartition_groups: r.array(form, version, CopartitionGroup::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -200,20 +184,12 @@ impl<'a> CopartitionGroup<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.source_topics = r.array_of(form, Reader::i16)?;
-        value.source_topic_regex = r.array_of(form, Reader::i16)?;
-        value.repartition_source_topics = r.array_of(form, Reader::i16)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            source_topics: r.array_of(form, Reader::i16)?,
+            source_topic_regex: r.array_of(form, Reader::i16)?,
+            repartition_source_topics: r.array_of(form, Reader::i16)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -270,19 +246,11 @@ impl<'a> TopicConfig<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.key = r.string_as(form)?;
-        value.value = r.string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            key: r.string_as(form)?,
+            value: r.string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -341,21 +309,13 @@ impl<'a> TopicInfo<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.i32()?;
-        value.replication_factor = r.i16()?;
-        value.topic_configs = r.array(form, version, TopicConfig::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.i32()?,
+            replication_factor: r.i16()?,
+            topic_configs: r.array(form, version, TopicConfig::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

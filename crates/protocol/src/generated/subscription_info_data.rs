@@ -52,34 +52,18 @@ impl<'a> SubscriptionInfoData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        value.version = r.i32()?;
-        if version >= 3 {
-            value.latest_supported_version = r.i32()?;
-        }
-        value.process_id = r.uuid()?;
-        if version <= 6 {
-            value.prev_tasks = r.array(form, version, TaskId::decode)?;
-        }
-        if version <= 6 {
-            value.standby_tasks = r.array(form, version, TaskId::decode)?;
-        }
-        if version >= 2 {
-            value.user_end_point = Cow::Borrowed(r.bytes_as(form)?);
-        }
-        if version >= 7 {
-            value.task_offset_sums = r.array(form, version, TaskOffsetSum::decode)?;
-        }
-        if version >= 8 {
-            value.unique_field = r.i8()?;
-        }
-        if version >= 9 {
-            value.error_code = r.i32()?;
-        }
-        if version >= 11 {
-            value.client_tags = r.array(form, version, ClientTag::decode)?;
-        }
-        Ok(value)
+        Ok(Self {
+            version: r.i32()?,
+            latest_supported_version: if version >= 3 { r.i32()? } else { -1 },
+            process_id: r.uuid()?,
+            prev_tasks: if version <= 6 { r.array(form, version, TaskId::decode)? } else { Vec::new() },
+            standby_tasks: if version <= 6 { r.array(form, version, TaskId::decode)? } else { Vec::new() },
+            user_end_point: if version >= 2 { Cow::Borrowed(r.bytes_as(form)?) } else { Cow::Borrowed(&[]) },
+            task_offset_sums: if version >= 7 { r.array(form, version, TaskOffsetSum::decode)? } else { Vec::new() },
+            unique_field: if version >= 8 { r.i8()? } else { 0 },
+            error_code: if version >= 9 { r.i32()? } else { 0 },
+            client_tags: if version >= 11 { r.array(form, version, ClientTag::decode)? } else { Vec::new() },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -159,14 +143,10 @@ impl TaskId {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        if version <= 6 {
-            value.topic_group_id = r.i32()?;
-        }
-        if version <= 6 {
-            value.partition = r.i32()?;
-        }
-        Ok(value)
+        Ok(Self {
+            topic_group_id: if version <= 6 { r.i32()? } else { 0 },
+            partition: if version <= 6 { r.i32()? } else { 0 },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -224,23 +204,13 @@ impl<'a> TaskOffsetSum<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        if version >= 7 {
-            value.topic_group_id = r.i32()?;
-        }
-        if version >= 10 {
-            value.partition = r.i32()?;
-        }
-        if version >= 10 {
-            value.offset_sum = r.i64()?;
-        }
-        if version >= 10 {
-            value.named_topology = r.nullable_string_as(form)?;
-        }
-        if (7..=9).contains(&version) {
-            value.partition_to_offset_sum = r.array(form, version, PartitionToOffsetSum::decode)?;
-        }
-        Ok(value)
+        Ok(Self {
+            topic_group_id: if version >= 7 { r.i32()? } else { 0 },
+            partition: if version >= 10 { r.i32()? } else { 0 },
+            offset_sum: if version >= 10 { r.i64()? } else { 0 },
+            named_topology: if version >= 10 { r.nullable_string_as(form)? } else { Some(Cow::Borrowed("")) },
+            partition_to_offset_sum: if (7..=9).contains(&version) { r.array(form, version, PartitionToOffsetSum::decode)? } else { Vec::new() },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -304,14 +274,10 @@ impl PartitionToOffsetSum {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        if (7..=9).contains(&version) {
-            value.partition = r.i32()?;
-        }
-        if (7..=9).contains(&version) {
-            value.offset_sum = r.i64()?;
-        }
-        Ok(value)
+        Ok(Self {
+            partition: if (7..=9).contains(&version) { r.i32()? } else { 0 },
+            offset_sum: if (7..=9).contains(&version) { r.i64()? } else { 0 },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -363,14 +329,10 @@ impl<'a> ClientTag<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 32767);
-        let mut value = Self::default();
-        if version >= 11 {
-            value.key = Cow::Borrowed(r.bytes_as(form)?);
-        }
-        if version >= 11 {
-            value.value = Cow::Borrowed(r.bytes_as(form)?);
-        }
-        Ok(value)
+        Ok(Self {
+            key: if version >= 11 { Cow::Borrowed(r.bytes_as(form)?) } else { Cow::Borrowed(&[]) },
+            value: if version >= 11 { Cow::Borrowed(r.bytes_as(form)?) } else { Cow::Borrowed(&[]) },
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -47,40 +47,32 @@ impl<'a> SyncGroupRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "SyncGroupRequest", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.generation_id = r.i32()?;
-        value.member_id = r.string_as(form)?;
-        if version >= 3 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        if version >= 5 {
-            value.protocol_type = r.nullable_string_as(form)?;
-        }
-        if version >= 5 {
-            value.protocol_name = r.nullable_string_as(form)?;
-        }
-        value.assignments = r.array(form, version, SyncGroupRequestAssignment::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            generation_id: r.i32()?,
+            member_id: r.string_as(form)?,
+            group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
+            protocol_type: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            protocol_name: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            assignments: r.array(form, version, SyncGroupRequestAssignment::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("SyncGroupRequest", version));
+        }
         let form = Form::of(version >= 4);
         w.string_as(form, &self.group_id)?;
         w.i32(self.generation_id);
@@ -148,19 +140,11 @@ impl<'a> SyncGroupRequestAssignment<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        value.member_id = r.string_as(form)?;
-        value.assignment = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            member_id: r.string_as(form)?,
+            assignment: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -44,38 +44,30 @@ impl<'a> SyncGroupResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "SyncGroupResponse", version));
+        }
         let form = Form::of(version >= 4);
-        let mut value = Self::default();
-        if version >= 1 {
-            value.throttle_time_ms = r.i32()?;
-        }
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 5 {
-            value.protocol_type = r.nullable_string_as(form)?;
-        }
-        if version >= 5 {
-            value.protocol_name = r.nullable_string_as(form)?;
-        }
-        value.assignment = Cow::Borrowed(r.bytes_as(form)?);
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
+            error_code: ErrorCode(r.i16()?),
+            protocol_type: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            protocol_name: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            assignment: Cow::Borrowed(r.bytes_as(form)?),
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("SyncGroupResponse", version));
+        }
         let form = Form::of(version >= 4);
         if version >= 1 { w.i32(self.throttle_time_ms); }
         w.i16(self.error_code.0);

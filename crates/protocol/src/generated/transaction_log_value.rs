@@ -57,15 +57,21 @@ impl<'a> TransactionLogValue<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.producer_id = r.i64()?;
-        value.producer_epoch = r.i16()?;
-        value.transaction_timeout_ms = r.i32()?;
-        value.transaction_status = r.i8()?;
-        value.transaction_partitions = r.nullable_array(form, version, PartitionsSchema::decode)?;
-        value.transaction_last_update_timestamp_ms = r.i64()?;
-        value.transaction_start_timestamp_ms = r.i64()?;
-        if form == Form::Compact {
+        let mut value = Self {
+            producer_id: r.i64()?,
+            previous_producer_id: -1,
+            next_producer_id: -1,
+            producer_epoch: r.i16()?,
+            next_producer_epoch: -1,
+            transaction_timeout_ms: r.i32()?,
+            transaction_status: r.i8()?,
+            transaction_partitions: r.nullable_array(form, version, PartitionsSchema::decode)?,
+            transaction_last_update_timestamp_ms: r.i64()?,
+            transaction_start_timestamp_ms: r.i64()?,
+            client_transaction_version: 0,
+            unknown_tags: UnknownTags::default(),
+        };
+        if has_tags(r, form) {
             let mut section = TagSection::begin(r)?;
             while let Some(tag) = section.next(r)? {
                 match tag {
@@ -188,19 +194,11 @@ impl<'a> PartitionsSchema<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.topic = r.string_as(form)?;
-        value.partition_ids = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic: r.string_as(form)?,
+            partition_ids: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -48,41 +48,33 @@ impl<'a> TxnOffsetCommitRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_decode_version(r, "TxnOffsetCommitRequest", version));
+        }
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.transactional_id = r.string_as(form)?;
-        value.group_id = r.string_as(form)?;
-        value.producer_id = r.i64()?;
-        value.producer_epoch = r.i16()?;
-        if version >= 3 {
-            value.generation_id = r.i32()?;
-        }
-        if version >= 3 {
-            value.member_id = r.string_as(form)?;
-        }
-        if version >= 3 {
-            value.group_instance_id = r.nullable_string_as(form)?;
-        }
-        value.topics = r.array(form, version, TxnOffsetCommitRequestTopic::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            transactional_id: r.string_as(form)?,
+            group_id: r.string_as(form)?,
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            generation_id: if version >= 3 { r.i32()? } else { -1 },
+            member_id: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
+            topics: r.array(form, version, TxnOffsetCommitRequestTopic::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=5) {
+            return Err(cannot_encode_version("TxnOffsetCommitRequest", version));
+        }
         let form = Form::of(version >= 3);
         w.string_as(form, &self.transactional_id)?;
         w.string_as(form, &self.group_id)?;
@@ -156,19 +148,11 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partitions = r.array(form, version, TxnOffsetCommitRequestPartition::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partitions: r.array(form, version, TxnOffsetCommitRequestPartition::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -227,23 +211,13 @@ impl<'a> TxnOffsetCommitRequestPartition<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.committed_offset = r.i64()?;
-        if version >= 2 {
-            value.committed_leader_epoch = r.i32()?;
-        }
-        value.committed_metadata = r.nullable_string_as(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            committed_offset: r.i64()?,
+            committed_leader_epoch: if version >= 2 { r.i32()? } else { -1 },
+            committed_metadata: r.nullable_string_as(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

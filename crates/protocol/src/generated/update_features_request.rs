@@ -39,32 +39,28 @@ impl<'a> UpdateFeaturesRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "UpdateFeaturesRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.timeout_ms = r.i32()?;
-        value.feature_updates = r.array(form, version, FeatureUpdateKey::decode)?;
-        if version >= 1 {
-            value.validate_only = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            timeout_ms: r.i32()?,
+            feature_updates: r.array(form, version, FeatureUpdateKey::decode)?,
+            validate_only: if version >= 1 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("UpdateFeaturesRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.i32(self.timeout_ms);
         w.array(form, &self.feature_updates, version, FeatureUpdateKey::encode)?;
@@ -130,25 +126,13 @@ impl<'a> FeatureUpdateKey<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.feature = r.string_as(form)?;
-        value.max_version_level = r.i16()?;
-        if version <= 0 {
-            value.allow_downgrade = r.bool()?;
-        }
-        if version >= 1 {
-            value.upgrade_type = r.i8()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            feature: r.string_as(form)?,
+            max_version_level: r.i16()?,
+            allow_downgrade: if version <= 0 { r.bool()? } else { false },
+            upgrade_type: if version >= 1 { r.i8()? } else { 1 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -37,32 +37,28 @@ impl<'a> VoteRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_decode_version(r, "VoteRequest", version));
+        }
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.cluster_id = r.nullable_string_as(form)?;
-        if version >= 1 {
-            value.voter_id = r.i32()?;
-        }
-        value.topics = r.array(form, version, TopicData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            cluster_id: r.nullable_string_as(form)?,
+            voter_id: if version >= 1 { r.i32()? } else { -1 },
+            topics: r.array(form, version, TopicData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=2) {
+            return Err(cannot_encode_version("VoteRequest", version));
+        }
         let form = Form::of(version >= 0);
         match &self.cluster_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } }
         if version >= 1 { w.i32(self.voter_id); }
@@ -120,19 +116,11 @@ impl<'a> TopicData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.topic_name = r.string_as(form)?;
-        value.partitions = r.array(form, version, PartitionData::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            topic_name: r.string_as(form)?,
+            partitions: r.array(form, version, PartitionData::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -202,31 +190,17 @@ impl<'a> PartitionData<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.partition_index = r.i32()?;
-        value.replica_epoch = r.i32()?;
-        value.replica_id = r.i32()?;
-        if version >= 1 {
-            value.replica_directory_id = r.uuid()?;
-        }
-        if version >= 1 {
-            value.voter_directory_id = r.uuid()?;
-        }
-        value.last_offset_epoch = r.i32()?;
-        value.last_offset = r.i64()?;
-        if version >= 2 {
-            value.pre_vote = r.bool()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            partition_index: r.i32()?,
+            replica_epoch: r.i32()?,
+            replica_id: r.i32()?,
+            replica_directory_id: if version >= 1 { r.uuid()? } else { Uuid::ZERO },
+            voter_directory_id: if version >= 1 { r.uuid()? } else { Uuid::ZERO },
+            last_offset_epoch: r.i32()?,
+            last_offset: r.i64()?,
+            pre_vote: if version >= 2 { r.bool()? } else { false },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

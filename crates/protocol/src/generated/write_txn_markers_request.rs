@@ -33,28 +33,26 @@ impl<'a> WriteTxnMarkersRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.markers = r.array(form, version, WritableTxnMarker::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 1..=2) {
+            return Err(cannot_decode_version(r, "WriteTxnMarkersRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 1);
+        Ok(Self {
+            markers: r.array(form, version, WritableTxnMarker::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 1..=2) {
+            return Err(cannot_encode_version("WriteTxnMarkersRequest", version));
+        }
         let form = Form::of(version >= 1);
         w.array(form, &self.markers, version, WritableTxnMarker::encode)?;
         if form == Form::Compact {
@@ -118,25 +116,15 @@ impl<'a> WritableTxnMarker<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.producer_id = r.i64()?;
-        value.producer_epoch = r.i16()?;
-        value.transaction_result = r.bool()?;
-        value.topics = r.array(form, version, WritableTxnMarkerTopic::decode)?;
-        value.coordinator_epoch = r.i32()?;
-        if version >= 2 {
-            value.transaction_version = r.i8()?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            producer_id: r.i64()?,
+            producer_epoch: r.i16()?,
+            transaction_result: r.bool()?,
+            topics: r.array(form, version, WritableTxnMarkerTopic::decode)?,
+            coordinator_epoch: r.i32()?,
+            transaction_version: if version >= 2 { r.i8()? } else { 0 },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -199,19 +187,11 @@ impl<'a> WritableTxnMarkerTopic<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 1);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.partition_indexes = r.array_of(form, Reader::i32)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            partition_indexes: r.array_of(form, Reader::i32)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -1,7 +1,7 @@
 //! The functions that the fuzz targets of this crate run, one for each target.
 
 use ottla_protocol::{
-    ApiKey, FrameSplitter,
+    AnyRequest, AnyResponse, ApiKey, Bytes, Frame, FrameSplitter,
     deleted_topics::{Change, Message, Outcome, Question, Report},
     group::GroupKey,
     metadata::MetadataRecord,
@@ -56,6 +56,54 @@ pub(crate) fn request(data: &[u8]) {
     };
     let again = recode(&message, version, &encoded);
     assert_eq!(again.as_ref(), Ok(&encoded), "{message} v{version}");
+}
+
+/// Decodes a request. Then, as another reading of the same bytes, decodes an API key, a version and a response.
+/// Borrowed and shared values must give the same bytes, and a second round must not change them.
+pub(crate) fn any_message(data: &[u8]) {
+    let data = Bytes::copy_from_slice(data);
+    compare_rounds(&data, |frame, shares| {
+        let decoded = if shares {
+            AnyRequest::decode_shared(frame)
+        } else {
+            AnyRequest::decode(frame)
+        };
+        let (header, request) = decoded.ok()?;
+        request.encode(&header).ok()
+    });
+    let &[a, b, c, d, ..] = &*data else {
+        return;
+    };
+    let (api, version) = (
+        ApiKey(i16::from_be_bytes([a, b])),
+        i16::from_be_bytes([c, d]),
+    );
+    compare_rounds(&data.slice(4..), |frame, shares| {
+        let decoded = if shares {
+            AnyResponse::decode_shared(api, version, frame)
+        } else {
+            AnyResponse::decode(api, version, frame)
+        };
+        let (header, response) = decoded.ok()?;
+        response.encode(version, &header).ok()
+    });
+}
+
+fn compare_rounds(frame: &Bytes, recode: impl Fn(&Bytes, bool) -> Option<Frame>) {
+    let round = |frame: &Bytes, shares| {
+        let mut bytes = Vec::new();
+        recode(frame, shares)?
+            .write_to(&mut bytes)
+            .expect("a vector accepts all bytes");
+        Some(Bytes::from(bytes).slice(4..))
+    };
+    let first = round(frame, true);
+    assert_eq!(first, round(frame, false));
+    // The memory budget depends on the frame's length, which ignored bytes have increased.
+    if let Some(encoded) = &first {
+        let padded = [&**encoded, &vec![0; frame.len()]].concat();
+        assert_eq!(round(&padded.into(), true), first);
+    }
 }
 
 /// Decodes a metadata record; then, as another reading of the same bytes, a coordinator's record:

@@ -12,6 +12,12 @@ mod replay;
 use replay::replay;
 
 #[test]
+fn any_message() {
+    replay("any_message", fuzzed::any_message);
+    replay("request", fuzzed::any_message);
+}
+
+#[test]
 fn frame_splitter() {
     replay("frame_splitter", fuzzed::frame_splitter);
 }

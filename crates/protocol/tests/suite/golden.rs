@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::vectors;
 
-const API: &[u8] = include_bytes!("../golden/api.jsonl.gz");
+pub(crate) const API: &[u8] = include_bytes!("../golden/api.jsonl.gz");
 const PERSISTED: &[u8] = include_bytes!("../golden/persisted.jsonl.gz");
 
 fn text(archive: &[u8]) -> String {
@@ -81,13 +81,13 @@ fn a_line_that_differs_is_reported_with_the_difference() {
     }
 }
 
-struct Line {
-    message: String,
-    version: i16,
-    bytes: Vec<u8>,
+pub(crate) struct Line {
+    pub(crate) message: String,
+    pub(crate) version: i16,
+    pub(crate) bytes: Vec<u8>,
 }
 
-fn lines(archive: &[u8]) -> Vec<Line> {
+pub(crate) fn lines(archive: &[u8]) -> Vec<Line> {
     text(archive)
         .lines()
         .map(|line| {

@@ -1,6 +1,7 @@
 //! The codec: recorded messages, JSON, released names and the fuzz corpus.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod any;
 mod compat;
 mod corpus;
 mod golden;

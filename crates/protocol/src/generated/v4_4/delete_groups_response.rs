@@ -36,29 +36,27 @@ impl<'a> DeleteGroupsResponse<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.throttle_time_ms = r.i32()?;
-        value.results = r.array(form, version, DeletableGroupResult::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=3) {
+            return Err(cannot_decode_version(r, "DeleteGroupsResponse", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 2);
+        Ok(Self {
+            throttle_time_ms: r.i32()?,
+            results: r.array(form, version, DeletableGroupResult::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=3) {
+            return Err(cannot_encode_version("DeleteGroupsResponse", version));
+        }
         let form = Form::of(version >= 2);
         w.i32(self.throttle_time_ms);
         w.array(form, &self.results, version, DeletableGroupResult::encode)?;
@@ -128,22 +126,12 @@ impl<'a> DeletableGroupResult<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 2);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.error_code = ErrorCode(r.i16()?);
-        if version >= 3 {
-            value.error_message = r.nullable_string_as(form)?;
-        }
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 3 { r.nullable_string_as(form)? } else { None },
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.

@@ -39,31 +39,29 @@ impl<'a> StreamsGroupTopologyDescriptionUpdateRequest<'a> {
     /// Decodes a value that was encoded at `version` from the front of `r`.
     ///
     /// # Errors
-    /// If the bytes are incomplete or malformed.
+    /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.group_id = r.string_as(form)?;
-        value.member_id = r.string_as(form)?;
-        value.topology_epoch = r.i32()?;
-        value.topology_description = TopologyDescription::decode(r, version)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
+        if !matches!(version, 0..=0) {
+            return Err(cannot_decode_version(r, "StreamsGroupTopologyDescriptionUpdateRequest", version));
         }
-        Ok(value)
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            group_id: r.string_as(form)?,
+            member_id: r.string_as(form)?,
+            topology_epoch: r.i32()?,
+            topology_description: TopologyDescription::decode(r, version)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
     ///
     /// # Errors
-    /// If a field is set that `version` cannot express.
+    /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        if !matches!(version, 0..=0) {
+            return Err(cannot_encode_version("StreamsGroupTopologyDescriptionUpdateRequest", version));
+        }
         let form = Form::of(version >= 0);
         w.string_as(form, &self.group_id)?;
         w.string_as(form, &self.member_id)?;
@@ -123,19 +121,11 @@ impl<'a> TopologyDescription<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopologies = r.array(form, version, TopologyDescriptionSubtopology::decode)?;
-        value.global_stores = r.array(form, version, TopologyDescriptionGlobalStore::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopologies: r.array(form, version, TopologyDescriptionSubtopology::decode)?,
+            global_stores: r.array(form, version, TopologyDescriptionGlobalStore::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -190,19 +180,11 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.subtopology_id = r.string_as(form)?;
-        value.nodes = r.array(form, version, TopologyDescriptionNode::decode)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            subtopology_id: r.string_as(form)?,
+            nodes: r.array(form, version, TopologyDescriptionNode::decode)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -266,23 +248,15 @@ impl<'a> TopologyDescriptionNode<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.name = r.string_as(form)?;
-        value.node_type = r.i8()?;
-        value.source_topics = r.strings(form)?;
-        value.sink_topic = r.nullable_string_as(form)?;
-        value.stores = r.strings(form)?;
-        value.successors = r.strings(form)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            name: r.string_as(form)?,
+            node_type: r.i8()?,
+            source_topics: r.strings(form)?,
+            sink_topic: r.nullable_string_as(form)?,
+            stores: r.strings(form)?,
+            successors: r.strings(form)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
@@ -345,19 +319,11 @@ impl<'a> TopologyDescriptionGlobalStore<'a> {
     /// If the bytes are incomplete or malformed.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 0);
-        let mut value = Self::default();
-        value.source = TopologyDescriptionNode::decode(r, version)?;
-        value.processor = TopologyDescriptionNode::decode(r, version)?;
-        if form == Form::Compact {
-            let mut section = TagSection::begin(r)?;
-            while let Some(tag) = section.next(r)? {
-                match tag {
-                    tag => section.unknown(r, tag)?,
-                }
-            }
-            value.unknown_tags = section.finish();
-        }
-        Ok(value)
+        Ok(Self {
+            source: TopologyDescriptionNode::decode(r, version)?,
+            processor: TopologyDescriptionNode::decode(r, version)?,
+            unknown_tags: unknown_tags(r, form)?,
+        })
     }
 
     /// Appends the encoding at `version` to `w`.
