@@ -387,6 +387,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline]
     fn not_null<T>(&self, what: &'static str, value: Option<T>) -> Result<T, DecodeError> {
         value.ok_or_else(|| self.error(what, DecodeErrorKind::UnexpectedNull))
     }
@@ -518,6 +519,7 @@ impl<'a> Reader<'a> {
 #[allow(clippy::missing_errors_doc, reason = "said once for the block")]
 impl<'a> Reader<'a> {
     /// Reads an array of primitive values, or null.
+    #[inline]
     pub fn nullable_array_of<T>(
         &mut self,
         form: Form,
@@ -534,6 +536,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an array of primitive values.
+    #[inline]
     pub fn array_of<T>(
         &mut self,
         form: Form,

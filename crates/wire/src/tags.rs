@@ -20,10 +20,18 @@ pub const MAX_UNKNOWN_TAGS: usize = 64;
 ///
 /// Structs hold such a value in `unknown_tags`. A program that builds a message leaves it empty,
 /// the default.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, Eq)]
 pub struct UnknownTags<'a> {
     /// The encoded fields, one after the other: tag, size and bytes of each. Always valid.
     entries: Cow<'a, [u8]>,
+}
+
+impl PartialEq for UnknownTags<'_> {
+    // Encoders compare tagged structs with their defaults, and `memcmp` can be slow for the dangling pointers of empty slices.
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        (self.is_empty() && other.is_empty()) || self.entries == other.entries
+    }
 }
 
 impl<'a> UnknownTags<'a> {

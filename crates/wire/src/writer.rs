@@ -369,6 +369,7 @@ impl Writer {
     }
 
     /// Writes an array of primitive values. `write` writes one of them.
+    #[inline]
     pub fn array_of<T: Copy>(
         &mut self,
         form: Form,
