@@ -186,7 +186,7 @@ step properties 30 test_properties
 step link-model 30 env OTTLA_HISTORIES="$SEED..$((SEED + 60))" cargo test --workspace --test linking generated -- --nocapture
 step browser 30 cargo xtask console
 needs=build-fuzzers
-for file in fuzz/fuzz_targets/*.rs; do
+for file in fuzz/layers/*/*.rs; do
   target=$(basename "$file" .rs)
   step "fuzz-$target" 5 cargo xtask fuzz "$target" -max_total_time=60 -seed="$SEED"
 done

@@ -26,7 +26,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     }
 }
 
-/// Type-checks all targets. A file that the manifest does not list is an error.
+/// Type-checks all targets. A file that its manifest does not list is an error.
 fn check(root: &Path) -> Result<(), StepError> {
     let host = steps::host(root)?;
     let packages = steps::packages(root, &[MANIFEST, "--filter-platform", &host])?;
@@ -37,21 +37,34 @@ fn check(root: &Path) -> Result<(), StepError> {
     // With this variable, libFuzzer is not compiled. Nothing is linked, so the file need not exist.
     cargo.env("CUSTOM_LIBFUZZER_PATH", "/nonexistent/libfuzzer.a");
     cargo.arg("--target-dir").arg(steps::target_dir(root));
-    let directory = root.join("fuzz/fuzz_targets");
-    for entry in fs::read_dir(&directory).map_err(io_error(&directory))? {
-        let path = entry.map_err(io_error(&directory))?.path();
-        if path.extension().is_some_and(|it| it == "rs") {
-            cargo.arg("--bin").args(path.file_stem());
-        }
+    for target in targets(root)? {
+        cargo.args(["--bin", &target]);
     }
     steps::run(&mut cargo)
 }
 
+/// The names of the source files in the packages of all layers.
+fn targets(root: &Path) -> Result<Vec<String>, StepError> {
+    let (layers, mut targets) = (root.join("fuzz/layers"), Vec::new());
+    for layer in fs::read_dir(&layers).map_err(io_error(&layers))? {
+        let layer = layer.map_err(io_error(&layers))?.path();
+        if !layer.is_dir() {
+            continue;
+        }
+        for file in fs::read_dir(&layer).map_err(io_error(&layer))? {
+            let name = file.map_err(io_error(&layer))?.file_name();
+            targets.extend(
+                name.to_string_lossy()
+                    .strip_suffix(".rs")
+                    .map(str::to_owned),
+            );
+        }
+    }
+    Ok(targets)
+}
+
 fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> {
-    if !root
-        .join(format!("fuzz/fuzz_targets/{target}.rs"))
-        .is_file()
-    {
+    if !targets(root)?.iter().any(|it| it == target) {
         return Err(StepError::Check(format!(
             "there is no fuzz target {target}; fuzz/README.md lists them"
         )));

@@ -1,0 +1,12 @@
+#![no_main]
+
+#[path = "../../../crates/cli/src/shared/schema_type.rs"]
+mod schema_type;
+#[path = "../../../crates/cli/src/tools/console_producer/utf16.rs"]
+mod utf16;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    if let Ok(text) = std::io::read_to_string(utf16::Transcoder::new(data)) {
+        std::hint::black_box(schema_type::recognize("", &text));
+    }
+});

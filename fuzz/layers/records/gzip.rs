@@ -1,0 +1,7 @@
+#![no_main]
+#![allow(dead_code, reason = "one file of functions for all targets of a crate")]
+
+#[path = "../../../crates/records/tests/fuzzed/mod.rs"]
+mod fuzzed;
+
+libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::gzip(data));
