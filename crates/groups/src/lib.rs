@@ -1,5 +1,11 @@
 //! Group coordinator: members, rebalances and committed offsets, decided without I/O.
 //!
+//! 1. Create a [`Coordinator`], pass it the stored records with [`Coordinator::load`], and call [`Coordinator::loaded`].
+//! 2. Pass each [`GroupRequest`] to [`Coordinator::handle`], and call [`Coordinator::tick`] at [`Coordinator::next_deadline`].
+//! 3. Carry out each [`Output`] of [`Coordinator::poll_output`], and confirm appends with [`Coordinator::committed`].
+//!
+//! The example `rebalance` runs this loop for a group.
+//!
 //! Responsible for the classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup), for the consumer
 //! protocol (ConsumerGroupHeartbeat) with its assignors, for share groups (ShareGroupHeartbeat) and
 //! streams groups (StreamsGroupHeartbeat), for committed offsets, and for the records of all in

@@ -196,7 +196,11 @@ impl Draft {
     }
 }
 
-/// The controller of a cluster. The documentation of this module says how to use it.
+/// The controller of a cluster.
+///
+/// Pass each command to [`decide`](Self::decide), beginning with [`Activate`]. Append the records of the decision,
+/// [`apply`](Self::apply) them, and send the reply once they are committed. Decide [`Tick`] at
+/// [`next_deadline`](Self::next_deadline).
 #[derive(Clone, Debug)]
 pub struct Controller {
     config: Arc<ControllerConfig>,

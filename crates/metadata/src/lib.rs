@@ -1,6 +1,15 @@
 //! Apache Kafka's cluster metadata: the state that the metadata log describes, and the controller that writes
 //! it.
 //!
+//! | To | Use |
+//! |---|---|
+//! | read a metadata log or a snapshot | [`VersionedRecord::decode`], then [`Image::apply`] |
+//! | look up topics, brokers and settings | [`Image`], whose parts are in [`state`] |
+//! | decide on changes, as the active controller does | [`Controller`], with the [`commands`] |
+//! | start a new cluster | [`Bootstrap`], [`MetadataVersion`] |
+//!
+//! The crate's README has a program in which a controller registers a broker and creates a topic.
+//!
 //! Responsible for the [`Image`] (the metadata at one offset of the log, and its snapshots), for the
 //! [`Controller`] (topics, placement, registration, fencing, elections, configurations, features, ACLs,
 //! credentials, quotas) and for the
@@ -42,32 +51,53 @@ mod version;
 
 pub use bootstrap::{Bootstrap, BootstrapFault};
 pub use consent::Consent;
-pub use controller::{
-    Activate, AllocateProducerIds, AlterConfigs, AlterPartitions, AlteredPartition,
-    AssignReplicasToDirs, BrokerHeartbeat, ChangeTokenExpiry, Command, ConfigChange, ConfigEntries,
-    ConfigOperation, Controller, ControllerConfig, CreateAcls, CreateDelegationToken,
-    CreatePartitions, CreateTopics, CreatedTopic, Decision, DeleteAcls, DeleteTopics, DeletedTopic,
-    Dependents, DirectoryAssignment, Draft, ElectLeaders, ElectedLeaders, ElectionKind,
-    FeatureUpdate, FeatureUpdateKind, HeartbeatReply, IncrementalAlterConfigs, IsrMember,
-    IsrOutcome, IsrProposal, ListReassignments, LostContact, MAX_RECORDS_PER_DECISION,
-    ManualAssignment, Moment, MorePartitions, NewTopic, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock,
-    ReassignPartitions, Reassignment, RegisterBroker, RegisterController, SilentBroker, Tick,
-    TopicOutcome, TopicSelector, UNREACHABLE_DIRECTORY, UnregisterBroker, UnregisterController,
-    UpdateFeatures, WITHDRAWN_DIRECTORY, check_topic_name, quota_entity, withdrawal_floor,
-};
+pub use controller::{Command, Controller, ControllerConfig, Decision, Moment};
+#[cfg_attr(not(api_check), doc(hidden))]
+pub use controller::{Draft, UNREACHABLE_DIRECTORY, WITHDRAWN_DIRECTORY, withdrawal_floor};
 pub use fault::ReplayFault;
-pub use features::{
-    ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, LevelRange, default_features, supported_features,
-};
-pub use image::{
-    AccessControlEntry, Acls, Broker, ClientQuotas, Cluster, ConfigKind, ConfigMap, ConfigResource,
-    Configs, DelegationToken, DelegationTokens, Endpoint, FinalizedFeatures, Image,
-    LeaderRecoveryState, Partition, PartitionEpoch, ProducerIds, QuotaEntity, RegisteredController,
-    ScramCredential, ScramCredentials, Topic, TopicChanges, TopicPartitions, Topics,
-    config_changes, topic_changes,
-};
+pub use image::Image;
 #[doc(hidden)]
 pub use log_report::{LogCondition, LogReport, ReportLogs};
 pub use record::{Position, VersionedRecord};
 pub use refusal::Refusal;
 pub use version::{MetadataVersion, UnknownMetadataVersion};
+
+/// The commands for [`Controller::decide`], with their parts and replies.
+pub mod commands {
+    pub use crate::controller::{
+        Activate, AllocateProducerIds, AlterConfigs, AlterPartitions, AlteredPartition,
+        AssignReplicasToDirs, BrokerHeartbeat, ChangeTokenExpiry, ConfigChange, ConfigEntries,
+        ConfigOperation, CreateAcls, CreateDelegationToken, CreatePartitions, CreateTopics,
+        CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, Dependents, DirectoryAssignment,
+        ElectLeaders, ElectedLeaders, ElectionKind, FeatureUpdate, FeatureUpdateKind,
+        HeartbeatReply, IncrementalAlterConfigs, IsrMember, IsrOutcome, IsrProposal,
+        ListReassignments, LostContact, MAX_RECORDS_PER_DECISION, ManualAssignment, MorePartitions,
+        NewTopic, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock, ReassignPartitions, Reassignment,
+        RegisterBroker, RegisterController, SilentBroker, Tick, TopicOutcome, TopicSelector,
+        UnregisterBroker, UnregisterController, UpdateFeatures, check_topic_name, quota_entity,
+    };
+}
+
+/// The parts of an [`Image`], the differences between two images, and the features that a cluster can have.
+pub mod state {
+    pub use crate::features::{
+        ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, LevelRange, default_features,
+        supported_features,
+    };
+    pub use crate::image::{
+        AccessControlEntry, Acls, Broker, ClientQuotas, Cluster, ConfigKind, ConfigMap,
+        ConfigResource, Configs, DelegationToken, DelegationTokens, Endpoint, FinalizedFeatures,
+        LeaderRecoveryState, Partition, PartitionEpoch, ProducerIds, QuotaEntity,
+        RegisteredController, ScramCredential, ScramCredentials, Topic, TopicChanges,
+        TopicPartitions, Topics, config_changes, topic_changes,
+    };
+}
+
+// The released paths of the items in both modules.
+#[cfg_attr(not(api_check), doc(hidden))]
+pub use self::{commands::*, state::*};
+
+/// Runs the program in the README as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;

@@ -1,23 +1,28 @@
 //! The KRaft quorum as one node sees it: elections with pre-vote, replication by fetching,
 //! snapshots, the high watermark.
 //!
+//! 1. Create a [`Raft`] from a [`RaftStart`], which has the voters and the state on the disk.
+//! 2. Report each event to [`Raft::handle`], as an [`Input`].
+//! 3. Carry out each [`Output`] of [`Raft::poll_output`], and wake up at [`Raft::next_deadline`].
+//!
+//! The crate's README has this loop for one voter, and the example `three_nodes` for three.
+//!
+//! # Scope and guarantees
+//!
 //! Responsible for electing the leader, for deciding which records are committed, and for the order
 //! of disk writes and messages. Not responsible for records, files or sockets: the state machine
 //! deals in offsets and epochs, and its caller (in Ottla, `crates/quorum`) appends, reads,
 //! syncs and sends. The only record contents that it knows are the voter sets.
 //!
-//! Q1  a node votes at most once in an epoch, and only for a candidate whose log is as up to date as its own
-//! Q2  no vote, answer or append is output before the election state that it depends on is on the
-//!     disk
-//! Q3  records count as replicated on a node, the leader included, only once its log is synced past them
-//! Q4  only records of the leader's own epoch move the high watermark
-//! Q5  a leader never leads the same epoch again after a restart
-//! Q6  committed records are never truncated: the state machine halts instead
-//! Q7  a voter that has lost its election state votes only in epochs above those of the other voters
-//! Q8  a node that has lost records does not stand for election, and votes for no log that may lack committed ones
-//!
-//! The caller reports each event to [`Raft::handle`], and carries out what [`Raft::poll_output`] returns.
-//! The crate's README has this loop for one voter, and the example `three_nodes` for three.
+//! - Q1: a node votes at most once in an epoch, and only for a candidate whose log is as up to date as its own
+//! - Q2: no vote, answer or append is output before the election state that it depends on is on the
+//!   disk
+//! - Q3: records count as replicated on a node, the leader included, only once its log is synced past them
+//! - Q4: only records of the leader's own epoch move the high watermark
+//! - Q5: a leader never leads the same epoch again after a restart
+//! - Q6: committed records are never truncated: the state machine halts instead
+//! - Q7: a voter that has lost its election state votes only in epochs above those of the other voters
+//! - Q8: a node that has lost records does not stand for election, and votes for no log that may lack committed ones
 //!
 //! Spec: KIP-595 (Raft), KIP-630 (snapshots), KIP-853 (voter sets in the log), KIP-996 (pre-vote).
 #![warn(clippy::wildcard_enum_match_arm)]

@@ -1,5 +1,9 @@
 //! Replication of one partition: the state machine of its leader, and that of a follower.
 //!
+//! Create a [`Leader`] from a [`LeaderStart`], or a [`Follower`] from a [`FollowerStart`], and report appends, syncs and
+//! fetches to it. [`Leader::completed`] returns the requests to answer, and [`Follower::next_fetch`] the position to
+//! fetch from. The example `failover` connects both.
+//!
 //! Responsible for the in-sync set, the high watermark, `acks=all` requests that wait for
 //! replication, the truncation of followers, and replication throttles. Not responsible for
 //! records, sockets, files or the choice of leaders: this crate deals in offsets and epochs, and

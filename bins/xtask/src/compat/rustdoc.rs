@@ -14,8 +14,9 @@ use serde_json::Value;
 use super::{UNOPTIMIZED, invalid_json, paths::text, recreate_dir};
 use crate::steps::{self, StepError, callers_cargo, cargo, io_error, output};
 
-/// The flags for the JSON that cargo-semver-checks needs.
-const JSON_FLAGS: &str = "-Z unstable-options --output-format=json --document-hidden-items";
+/// The flags for the JSON that cargo-semver-checks needs. `api_check` reveals the released items that the HTML pages omit.
+const JSON_FLAGS: &str =
+    "-Z unstable-options --output-format=json --document-hidden-items --cfg=api_check";
 
 /// Allows the unstable JSON output. If Cargo had this variable, it would compile the dependencies again.
 const RUSTDOC: &str = "#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc \"$@\"\n";

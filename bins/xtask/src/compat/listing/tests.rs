@@ -29,6 +29,16 @@ fn problems(released: &str, current: &[(&str, &str)]) -> Vec<String> {
 }
 
 #[test]
+fn items_that_only_leave_the_html_pages_stay_in_the_record() {
+    let released = "
+        #![allow(unexpected_cfgs)]
+        #[cfg_attr(not(api_check), doc(hidden))] pub fn stable() {}
+        #[doc(hidden)] pub fn unstable() {}";
+    let found = problems(released, &[("top", "")]);
+    assert_eq!(found, ["fn stable was removed"]);
+}
+
+#[test]
 fn removed_paths_and_implementations_are_found() {
     let kept = "
         pub struct A(u8);
