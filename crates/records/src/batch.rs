@@ -53,6 +53,7 @@ impl<'a> BatchView<'a> {
 
     /// The bytes after the header: the records, in compressed form if the batch is compressed.
     #[must_use]
+    #[inline]
     pub fn payload(&self) -> &'a [u8] {
         self.bytes.get(HEADER_LEN..).unwrap_or_default()
     }
@@ -83,6 +84,7 @@ impl<'a> BatchView<'a> {
     ///   the decompressor's limit.
     ///
     /// A malformed record is an error of the iteration.
+    #[inline]
     pub fn records<'d>(&self, decompressor: &'d mut Decompressor) -> Result<Records<'d>, BatchError>
     where
         'a: 'd,

@@ -11,7 +11,7 @@ use crate::{
         SIZE_FIELD_END, TRANSACTIONAL_BIT,
     },
     record::Headers,
-    stamp::recompute_crc,
+    stamp::write_header,
 };
 
 /// A record to add to a batch.
@@ -93,6 +93,15 @@ impl BatchBuilder {
     /// leader epoch.
     #[must_use]
     pub fn new() -> Self {
+        Self::with_capacity(0)
+    }
+
+    /// Like [`new`](Self::new), with room for `record_bytes` of encoded records.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_capacity(record_bytes: usize) -> Self {
+        let mut bytes = Vec::with_capacity(HEADER_LEN.saturating_add(record_bytes));
+        bytes.extend_from_slice(&[0; HEADER_LEN]);
         Self {
             header: BatchHeader {
                 base_offset: 0,
@@ -112,7 +121,7 @@ impl BatchBuilder {
             level: None,
             append_time: None,
             base_timestamp: None,
-            bytes: vec![0; HEADER_LEN],
+            bytes,
             fault: None,
         }
     }
@@ -289,11 +298,7 @@ impl BatchBuilder {
         if let Some(now) = self.append_time {
             self.header.max_timestamp = now;
         }
-        let mut header = self.header.encode();
-        recompute_crc(&mut header, bytes.get(HEADER_LEN..).unwrap_or_default());
-        if let Some(place) = bytes.first_chunk_mut() {
-            *place = header;
-        }
+        write_header(&mut bytes, &self.header.encode());
         Ok(bytes)
     }
 

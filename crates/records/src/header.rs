@@ -132,6 +132,7 @@ impl BatchHeader {
 
     /// Offset of the last record that the producer sent. Compaction may have removed the record.
     #[must_use]
+    #[inline]
     pub fn last_offset(&self) -> Offset {
         Offset(
             self.base_offset
@@ -141,6 +142,7 @@ impl BatchHeader {
 
     /// The offset after the last one of the batch.
     #[must_use]
+    #[inline]
     pub fn next_offset(&self) -> Offset {
         self.last_offset().next()
     }
@@ -153,6 +155,7 @@ impl BatchHeader {
 
     /// Size of the whole batch in bytes, with its header.
     #[must_use]
+    #[inline]
     pub fn size_in_bytes(&self) -> usize {
         whole_size(self.size)
     }
@@ -282,6 +285,7 @@ impl BatchHeader {
     }
 
     /// The timestamp of all records, if the leader set it.
+    #[inline]
     pub(crate) fn append_time(&self) -> Option<i64> {
         (self.timestamp_type() == TimestampType::LogAppendTime).then_some(self.max_timestamp)
     }
@@ -293,6 +297,7 @@ pub(crate) const NO_SEQUENCE: i32 = -1;
 const MIN_SIZE: i32 = 49;
 
 /// Size in bytes of a batch whose size field holds `size`; 0 if `size` is negative.
+#[inline]
 pub(crate) fn whole_size(size: i32) -> usize {
     usize::try_from(size)
         .ok()

@@ -84,6 +84,7 @@ pub struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
+    #[inline]
     pub(crate) fn new(header: &BatchHeader, cursor: Cursor<'a>) -> Result<Self, BatchError> {
         let count = u32::try_from(header.records_count)
             .map_err(|_| BatchError::RecordCount(header.records_count))?;
@@ -97,6 +98,22 @@ impl<'a> Records<'a> {
         })
     }
 
+    /// Skips all but the last `count` records, reading only their lengths. It stops at a malformed length, which `next` then reports.
+    #[doc(hidden)]
+    pub fn keep_last(&mut self, count: u32) {
+        while self.index < self.count.saturating_sub(count) {
+            let mut cursor = self.cursor;
+            let length = read_length(&mut cursor)
+                .ok()
+                .and_then(|it| usize::try_from(it).ok());
+            if length.and_then(|it| cursor.take(it)).is_none() {
+                return;
+            }
+            (self.cursor, self.index) = (cursor, self.index.wrapping_add(1));
+        }
+    }
+
+    #[inline]
     fn read(&mut self) -> Result<RecordView<'a>, RecordFault> {
         let raw = read_record(&mut self.cursor)?;
         if self.index.wrapping_add(1) == self.count && !self.cursor.rest().is_empty() {
@@ -109,6 +126,7 @@ impl<'a> Records<'a> {
 impl<'a> Iterator for Records<'a> {
     type Item = Result<RecordView<'a>, BatchError>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         if self.index >= self.count {
             return None;
@@ -241,6 +259,7 @@ fn read_header<'a>(cursor: &mut Cursor<'a>) -> Result<Header<'a>, RecordFault> {
     })
 }
 
+#[inline]
 fn read_length(input: &mut impl Input) -> Result<i32, RecordFault> {
     input.varint().map_err(|fault| match fault {
         RecordFault::Varint => RecordFault::LengthVarint,
@@ -250,6 +269,7 @@ fn read_length(input: &mut impl Input) -> Result<i32, RecordFault> {
 
 /// The number of headers, if the record can have so many. Each header takes at least two bytes, but
 /// like Apache Kafka this only refuses more headers than there are bytes.
+#[inline]
 fn check_header_count(declared: i32, bytes_left: u64) -> Result<u32, RecordFault> {
     match u32::try_from(declared) {
         Ok(count) if u64::from(count) <= bytes_left => Ok(count),

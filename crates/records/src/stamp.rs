@@ -2,7 +2,7 @@
 
 use crate::{
     TimestampType,
-    crc32c::crc32c_of_two,
+    crc32c::{crc32c, crc32c_of_two},
     header::{CRC_COVERS_FROM, HEADER_LEN, LOG_APPEND_TIME_BIT},
 };
 use ottla_types::{LeaderEpoch, Offset};
@@ -39,6 +39,17 @@ pub fn set_max_timestamp(
 pub fn recompute_crc(header: &mut [u8; HEADER_LEN], payload: &[u8]) {
     let crc = crc32c_of_two(header.get(CRC_COVERS_FROM..).unwrap_or_default(), payload);
     write(header, 17, crc.to_be_bytes());
+}
+
+/// Writes `header` to the front of `batch`, with its checksum. One contiguous range is faster to checksum than two.
+pub(crate) fn write_header(batch: &mut [u8], header: &[u8; HEADER_LEN]) {
+    if let Some(place) = batch.first_chunk_mut() {
+        *place = *header;
+    }
+    let crc = crc32c(batch.get(CRC_COVERS_FROM..).unwrap_or_default());
+    if let Some(place) = batch.first_chunk_mut() {
+        write(place, 17, crc.to_be_bytes());
+    }
 }
 
 /// Position of the attributes in the header.
