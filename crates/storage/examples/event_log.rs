@@ -1,4 +1,4 @@
-//! An event log on disk: append, read, compact and reopen.
+//! The low-level `Log`: append, read, compact and reopen. Most programs need only `EventLog`, as in the example `key_value`.
 //!
 //! Each event sets the stock of an item, and an event without a value (a tombstone) removes the item. Replaying the
 //! log rebuilds the inventory. Compaction keeps only the latest event of each item, so the replay stays short.
@@ -30,12 +30,7 @@ fn main() -> Result<()> {
         now().wall.0
     ));
     fs::create_dir(&directory)?;
-    let config = LogConfig {
-        compact: true,
-        // Otherwise retention could delete the latest event of an item once it is old.
-        delete: false,
-        ..LogConfig::default()
-    };
+    let config = LogConfig::compacted();
     let (log, _) = Log::open_dir(&directory, config.clone())?;
 
     append(&log, "tea", Some("10"))?;
@@ -92,8 +87,7 @@ fn compact(log: &Log) -> Result<()> {
     let now = now();
     // The segment that takes appends is never compacted, so start a new one.
     log.roll(now)?;
-    // Pass the `end` of the previous compaction instead of `None` to scan only the keys that were written since.
-    let dirty = log.dirtiness(now.wall, log.log_end_offset(), None)?;
+    let end = log.log_end_offset();
     let seed = RandomState::new().hash_one(0);
     let mut tools = CleanTools {
         // Up to 1 MiB for the latest offset of each key. With more keys, compaction takes several rounds.
@@ -102,11 +96,20 @@ fn compact(log: &Log) -> Result<()> {
         // Could sleep to limit the disk load, or return `false` to stop.
         throttle: &mut |_bytes| true,
     };
-    let cleaned = log.clean(now, &dirty, &mut tools)?;
-    println!(
-        "Compaction kept {} of {} events.",
-        cleaned.records_kept, cleaned.records_read
-    );
+    loop {
+        // The log stores where each round has ended, and continues there.
+        let dirty = log.dirtiness(now.wall, end, None)?;
+        let cleaned = log.clean(now, &dirty, &mut tools)?;
+        println!(
+            "Compaction kept {} of {} events.",
+            cleaned.records_kept, cleaned.records_read
+        );
+        if !cleaned.map_full {
+            break;
+        }
+    }
+    // Unlinks the files that were replaced at least `file_delete_delay_ms` ago.
+    log.delete_pending(now)?;
     Ok(())
 }
 

@@ -58,6 +58,7 @@ pub mod partition_metadata;
 mod partition_name;
 #[doc(hidden)]
 pub mod scrub_state;
+mod standalone;
 mod start_copy;
 
 use std::{

@@ -58,6 +58,7 @@ mod segment;
 mod segment_list;
 mod status;
 mod summary;
+mod synced_end;
 mod tiered;
 mod truncate;
 
@@ -103,9 +104,9 @@ pub use tiered::{
 
 /// The log of one partition. All methods may be called from any thread.
 ///
-/// A standalone program needs [`open_dir`](Self::open_dir), [`append`](Self::append),
-/// [`flush`](Self::flush), [`replay`](Self::replay) and [`close_clean`](Self::close_clean). The
-/// other methods are for brokers, which check batches and replicate them.
+/// Most methods are for brokers, which check batches and replicate them. A standalone program is better served by
+/// [`EventLog`](crate::EventLog), unless it needs its own timestamps, compression or truncation. It then starts with
+/// [`open_dir`](Self::open_dir).
 #[derive(Debug)]
 pub struct Log {
     fs: Arc<dyn FileSystem>,

@@ -186,6 +186,7 @@ extensions! {
         MISSING: &str = ".log.missing", "Partition: the suffix of the marker beside an empty segment that stands for a missing one. It outlasts the segment list.";
         QUARANTINED: &str = ".quarantined", "Partition: the suffix of records that were set aside after damage.";
         INCOMPLETE: &str = "ottla.incomplete", "Partition: the log may lack records at its end.";
+        SYNCED_END: &str = "ottla.synced-end", "Standalone log: the offset up to which its records were synced. A broker ignores it.";
         UNSYNCED: &str = "ottla.unsynced", "Partition: a sync of the log has failed.";
         LOST_EPOCHS: &str = "ottla.lost-epochs", "Partition: the leader epochs of a tiered log do not reach back to its start.";
         RESTARTING: &str = "ottla.restarting", "Partition: the log is being emptied to start at another offset. Its other files may be old or new.";

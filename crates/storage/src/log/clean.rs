@@ -134,6 +134,9 @@ pub enum CleanError {
     /// A segment is damaged, or the disk failed. A retry helps only after a lack of space.
     #[error(transparent)]
     Storage(#[from] StorageError),
+    /// The settings of a standalone log do not allow compaction.
+    #[error("the log is not a compacted one. Open it with LogConfig::compacted()")]
+    NotCompacted,
 }
 
 impl CleanError {
@@ -143,14 +146,17 @@ impl CleanError {
         match self {
             Self::Interrupted | Self::Storage(StorageError::Closed) => true,
             Self::Storage(StorageError::Io(fault)) => fault.is_shortage(),
-            Self::Storage(StorageError::Latched(_) | StorageError::Corrupt { .. }) => false,
+            Self::NotCompacted
+            | Self::Storage(StorageError::Latched(_) | StorageError::Corrupt { .. }) => false,
         }
     }
 }
 
 impl Log {
     /// Compacts the part of the log that [`Log::dirtiness`] found. Calls must not overlap. Closed
-    /// segments are made durable first.
+    /// segments are made durable first. If the result has `map_full`, repeat both calls.
+    ///
+    /// A log from [`Log::open_dir`] stores its cleaner checkpoint, and keeps records without a key.
     ///
     /// # Errors
     /// [`CleanError`]; some groups of segments may be compacted then, which does no harm.
@@ -175,6 +181,9 @@ impl Log {
         keep_from: Offset,
         tools: &mut CleanTools<'_>,
     ) -> Result<Cleaned, CleanError> {
+        if self.is_standalone() && !self.config().compact {
+            return Err(CleanError::NotCompacted);
+        }
         if !self.damaged_segments().is_empty() || self.has_short_segment() {
             // A hole at the end of a segment would become a gap.
             return Err(CleanError::Interrupted);
@@ -195,7 +204,7 @@ impl Log {
         });
         tools.map.release();
         outcome?;
-        self.note_cleaned(cuts);
+        self.note_cleaned(cuts, cleaned.end)?;
         self.store_marks()?;
         Ok(cleaned)
     }
@@ -210,13 +219,15 @@ impl Log {
     }
 
     /// Forgets how far the log was truncated since the last compaction: that part is clean again.
-    fn note_cleaned(&self, cuts: u64) {
+    fn note_cleaned(&self, cuts: u64, end: Offset) -> Result<(), StorageError> {
         let _flushing = self.flushing.lock();
         if self.published.truncation_count() == cuts {
             self.published
                 .lowest_truncation
                 .store(i64::MAX, Ordering::Release);
+            self.write_own_cleaner_checkpoint(end)?;
         }
+        Ok(())
     }
 
     /// The aborted transactions whose marker lies at `start` or later.

@@ -27,7 +27,8 @@ pub struct LogConfig {
     pub retention_bytes: i64,
     /// Whether `cleanup.policy` contains `delete`: retention by time and size.
     pub delete: bool,
-    /// Whether `cleanup.policy` contains `compact`: offsets may be missing anywhere.
+    /// Whether `cleanup.policy` contains `compact`: offsets may be missing anywhere. Retention still applies unless `delete` is
+    /// off, as in [`LogConfig::compacted`].
     pub compact: bool,
     /// `delete.retention.ms`: how long a tombstone, or the marker of a transaction without records,
     /// stays after the first compaction that saw it.
@@ -79,6 +80,16 @@ impl Default for LogConfig {
 }
 
 impl LogConfig {
+    /// The defaults with `cleanup.policy=compact`: the latest record of each key stays, however old it is.
+    #[must_use]
+    pub fn compacted() -> Self {
+        Self {
+            compact: true,
+            delete: false,
+            ..Self::default()
+        }
+    }
+
     /// The first length of a new segment's file.
     pub(super) const fn first_len(&self) -> u64 {
         if self.preallocate {

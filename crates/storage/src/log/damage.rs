@@ -14,6 +14,7 @@
 //! H3  damaged bytes are deleted only when all their offsets have been replaced
 
 mod check;
+mod discard;
 mod incomplete;
 mod indexes;
 mod lost_markers;

@@ -136,6 +136,9 @@ pub enum AppendError {
     /// The disk failed.
     #[error(transparent)]
     Storage(#[from] StorageError),
+    /// A record for a compacted log has no key.
+    #[error("a compacted log needs a key in every record")]
+    MissingKey,
 }
 
 impl AppendError {
@@ -143,7 +146,7 @@ impl AppendError {
     #[must_use]
     pub const fn code(&self) -> ErrorCode {
         match self {
-            Self::Empty | Self::Unfit(_) => ErrorCode::INVALID_RECORD,
+            Self::Empty | Self::Unfit(_) | Self::MissingKey => ErrorCode::INVALID_RECORD,
             Self::OutOfOrderSequence { .. } => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
             Self::InvalidProducerEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
             Self::InvalidTxnState(_) | Self::UnverifiedTransaction(_) => {

@@ -4,7 +4,7 @@
 //! opened alone does both for itself, with the same files, beside its segments.
 //!
 //! W1  one log at a time, in all processes, has the directory open
-//! W2  a recovery point that was kept is never past the end of the log when something is appended
+//! W2  no stored offset is past the end of the log, unless records were lost
 //! W3  records that were deleted stay deleted once [`Log::delete_records_before`] has returned
 
 use std::{
@@ -16,7 +16,7 @@ use std::{
 use ottla_types::{BrokerEpoch, Offset, TopicPartition};
 use parking_lot::Mutex;
 
-use super::{Log, OpenState, StorageError};
+use super::{Log, OpenState, StorageError, synced_end::SyncedEnd};
 use crate::{
     directory::{
         DirectoryError, LogDirectory, OffsetCheckpoint, PARTITION_METADATA, PartitionOffsets,
@@ -38,6 +38,9 @@ pub enum OpenError {
     /// The disk failed.
     #[error(transparent)]
     Storage(#[from] StorageError),
+    /// All segments of the log are missing or empty, although it had records.
+    #[error("the segments of {} are missing. Restore them, or give them up with EventLogOptions::repair", .0.display())]
+    Lost(PathBuf),
 }
 
 /// A locked directory, and the offsets that its checkpoints hold. Dropping it releases the lock.
@@ -46,6 +49,8 @@ pub(super) struct OwnDirectory {
     directory: LogDirectory,
     recovery_point: Offset,
     log_start: Offset,
+    first_dirty: Offset,
+    synced_end: SyncedEnd,
 }
 
 impl OwnDirectory {
@@ -67,6 +72,8 @@ impl OwnDirectory {
         Ok(Self {
             recovery_point: kept(OffsetCheckpoint::RecoveryPoint)?,
             log_start: kept(OffsetCheckpoint::LogStart)?,
+            first_dirty: kept(OffsetCheckpoint::Cleaner)?,
+            synced_end: SyncedEnd::read(&**fs, path).map_err(refused)?,
             directory,
         })
     }
@@ -83,6 +90,11 @@ impl OwnDirectory {
         })
     }
 
+    /// The offset up to which the log is known to have been synced.
+    pub(super) fn known_end(&self) -> Offset {
+        self.recovery_point.max(self.synced_end.offset())
+    }
+
     fn write(&self, checkpoint: OffsetCheckpoint, offset: Offset) -> Result<(), DirectoryError> {
         let offsets = PartitionOffsets::from([(TopicPartition::new(NAME, 0), offset)]);
         self.directory.write_checkpoint(checkpoint, &offsets)
@@ -92,6 +104,14 @@ impl OwnDirectory {
         if self.recovery_point != offset {
             self.write(OffsetCheckpoint::RecoveryPoint, offset)?;
             self.recovery_point = offset;
+        }
+        Ok(())
+    }
+
+    fn keep_first_dirty(&mut self, offset: Offset) -> Result<(), DirectoryError> {
+        if self.first_dirty != offset {
+            self.write(OffsetCheckpoint::Cleaner, offset)?;
+            self.first_dirty = offset;
         }
         Ok(())
     }
@@ -110,7 +130,34 @@ impl Log {
     pub(super) fn own(mut self, directory: OwnDirectory) -> Result<Self, StorageError> {
         self.own_directory = Some(Box::new(Mutex::new(Some(directory))));
         self.write_own_checkpoints()?;
+        self.with_own_directory(|own| {
+            own.keep_first_dirty(own.first_dirty.min(self.log_end_offset()))
+        })?;
         Ok(self)
+    }
+
+    pub(super) const fn is_standalone(&self) -> bool {
+        self.own_directory.is_some()
+    }
+
+    /// The offset at which the last compaction of a standalone log ended.
+    pub(crate) fn own_cleaner_checkpoint(&self) -> Option<Offset> {
+        Some(self.own_directory.as_ref()?.lock().as_ref()?.first_dirty)
+    }
+
+    pub(super) fn write_own_cleaner_checkpoint(&self, end: Offset) -> Result<(), StorageError> {
+        self.with_own_directory(|own| own.keep_first_dirty(end))
+    }
+
+    /// Stores the synced end. Must not overlap with a truncation.
+    pub(crate) fn write_own_synced_end(&self) -> Result<(), StorageError> {
+        match self
+            .with_own_directory(|own| own.synced_end.raise(&*self.fs, self.synced_end_offset()))
+        {
+            // The older offset is still right.
+            Err(StorageError::Io(fault)) if fault.is_shortage() => Ok(()),
+            written => written,
+        }
     }
 
     /// Writes the recovery point and the log start offset where they changed. Does nothing for the log of a
@@ -122,9 +169,14 @@ impl Log {
         })
     }
 
-    /// Lowers the recovery point before the log is cut off at `end` (W2).
+    /// Lowers the stored offsets before the log is cut off at `end`, or restarts there (W2). An interrupted restart may leave any
+    /// of the segments, so no record is promised until the next flush.
     pub(super) fn lower_own_recovery_point(&self, end: Offset) -> Result<(), StorageError> {
-        self.with_own_directory(|own| own.keep_recovery_point(own.recovery_point.min(end)))
+        self.with_own_directory(|own| {
+            own.synced_end.remove(&*self.fs)?;
+            own.keep_first_dirty(own.first_dirty.min(end))?;
+            own.keep_recovery_point(Offset(0))
+        })
     }
 
     /// Marks the directory of a log that is closed as clean, and lets others open it.

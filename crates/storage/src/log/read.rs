@@ -3,6 +3,8 @@
 pub(super) mod consumer;
 pub(super) mod fetch;
 pub(super) mod outcomes;
+mod point;
+mod records;
 mod verify;
 
 use std::{

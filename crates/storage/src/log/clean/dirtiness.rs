@@ -59,7 +59,8 @@ fn order(a: &Dirtiness, b: &Dirtiness) -> Ordering {
 
 impl Log {
     /// Finds the part before `high_watermark` that can be compacted. `checkpoint` is the offset up to
-    /// which the log was compacted before.
+    /// which the log was compacted before. With `None`, a log from [`Log::open_dir`] continues after its last compaction if that has
+    /// left closed segments dirty. Any other log begins at its start.
     ///
     /// # Errors
     /// [`StorageError`] when a segment cannot be read.
@@ -71,6 +72,10 @@ impl Log {
     ) -> Result<Dirtiness, StorageError> {
         let stable = self.last_stable_offset(high_watermark);
         let config = self.config();
+        let is_unfinished = |end: &Offset| {
+            (self.local_start_offset().0..self.view().active().base()).contains(&end.0)
+        };
+        let checkpoint = checkpoint.or_else(|| self.own_cleaner_checkpoint().filter(is_unfinished));
         self.consistently(|view| {
             let start = self.local_start_offset();
             let kept = checkpoint.unwrap_or(start);

@@ -32,6 +32,8 @@ pub(super) struct Filter<'a> {
     pub(super) now_ms: i64,
     /// Tombstones and markers from this offset on do not expire.
     pub(super) keep_from: Offset,
+    /// Whether records without a key stay. A broker removes them, as Apache Kafka does.
+    pub(super) keeps_keyless: bool,
     pub(super) transactions: Transactions,
     pub(super) first_uncleanable: Offset,
     pub(super) log_end: Offset,
@@ -95,7 +97,7 @@ impl Filter<'_> {
         // C7. Superseded records of that batch are removed, or they would outlive a tombstone in it.
         let is_last_batch = batch.last_offset().next() >= self.log_end;
         let Some(key) = record.key else {
-            return is_last_batch;
+            return is_last_batch || self.keeps_keyless;
         };
         if self.map.get(key).is_some_and(|last| record.offset.0 < last) {
             return false;

@@ -87,6 +87,7 @@ impl<'a> Rewrite<'a> {
             mapped_end: cleaned.end,
             now_ms: now.wall.0,
             keep_from: Offset(i64::MAX),
+            keeps_keyless: log.is_standalone(),
             transactions,
             first_uncleanable: dirty.first_uncleanable,
             log_end: view.end,

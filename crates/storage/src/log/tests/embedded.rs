@@ -4,7 +4,7 @@ use std::{ops::ControlFlow, path::Path};
 
 use super::*;
 use crate::{
-    OpenError, ReadError, StorageError,
+    CleanError, CleanTools, OffsetMap, OpenError, ReadError, StorageError,
     fs::{Access, Crash},
 };
 
@@ -242,4 +242,66 @@ fn a_flush_succeeds_without_space_for_its_checkpoint() {
     log.close_clean().unwrap();
     drop(log);
     assert_eq!(offsets(&open(&fs)).len(), 10);
+}
+
+#[test]
+fn a_record_without_a_timestamp_gets_the_time_of_its_append() {
+    let log = open(&MemoryFileSystem::new());
+    let appended = log.append(at(5), &[RecordDraft::default()]).unwrap();
+    assert_eq!(appended.max_timestamp, at(5).wall.0);
+}
+
+#[test]
+fn compaction_needs_its_setting_and_continues_without_a_checkpoint() {
+    let log = open(&MemoryFileSystem::new());
+    for key in (0..40).chain(0..40) {
+        log.append(
+            at(1),
+            &[RecordDraft::new(WallMs(7), Some(&[key]), Some(b"v"))],
+        )
+        .unwrap();
+    }
+    log.roll(at(1)).unwrap();
+    let clean = || {
+        let dirty = log.dirtiness(WallMs(1), Offset(80), None).unwrap();
+        let mut tools = CleanTools {
+            map: &mut OffsetMap::new(0, 0.9, 7),
+            limit: crate::OutputLimit::default(),
+            throttle: &mut |_| true,
+        };
+        log.clean(at(1), &dirty, &mut tools)
+    };
+    assert!(matches!(clean(), Err(CleanError::NotCompacted)));
+    log.update_config(LogConfig::compacted());
+    assert!(matches!(
+        log.append(at(1), &[RecordDraft::default()]),
+        Err(AppendError::MissingKey)
+    ));
+    assert!(clean().unwrap().map_full);
+    let last = (0..80).map(|_| clean().unwrap()).find(|it| !it.map_full);
+    assert_eq!(last.unwrap().records_kept, 40);
+}
+
+#[test]
+fn damage_neither_shortens_a_log_nor_passes_unnoticed() {
+    let fs = MemoryFileSystem::new();
+    let log = open(&fs);
+    for value in ["a", "b", "c"] {
+        log.append(at(1), &[draft(value)]).unwrap();
+    }
+    log.flush().unwrap();
+    drop(log);
+    let path = Path::new(DIR).join("00000000000000000000.log");
+    let mut bytes = fs.read(&path).unwrap();
+    bytes[66] ^= 1;
+    fs.replace(&path, &bytes).unwrap();
+    let log = open(&fs);
+    assert!(log.replay(Offset(0), |_| {}).is_err());
+    assert_eq!(replayed(&log, 1), [(1, "b".into()), (2, "c".into())]);
+
+    log.close_clean().unwrap();
+    fs.remove_file(&path).unwrap();
+    for _ in 0..2 {
+        assert!(matches!(try_open(&fs), Err(OpenError::Lost(_))));
+    }
 }

@@ -1,0 +1,105 @@
+//! Retention, compaction and checkpoints of an event log.
+
+use std::hash::{BuildHasher, RandomState};
+
+use ottla_records::OutputLimit;
+use ottla_types::{Now, Offset};
+
+use super::{EventLog, EventLogError, Keep, signed};
+use crate::log::{CleanError, CleanTools, OffsetMap, StorageError};
+
+impl EventLog {
+    /// Does all upkeep: syncs, deletes what [`Keep`] allows, frees its space, and shortens the recovery after a crash.
+    ///
+    /// Call it from any thread, for example once a minute. Appends and reads continue meanwhile. With [`Keep::LatestPerKey`], it
+    /// compacts once the log has doubled since the last compaction, which takes up to 64 MiB of memory for the keys.
+    pub fn maintain(&self) -> Result<(), EventLogError> {
+        self.run_upkeep(|clean_bytes, dirty_bytes| dirty_bytes >= clean_bytes)
+    }
+
+    /// Like [`maintain`](Self::maintain), but compacts a log with [`Keep::LatestPerKey`] however little it has grown.
+    pub fn compact(&self) -> Result<(), EventLogError> {
+        self.run_upkeep(|_, _| true)
+    }
+
+    /// Durably deletes the records before `offset`. [`maintain`](Self::maintain) frees their space, in whole segments.
+    ///
+    /// # Errors
+    /// [`EventLogError::OutOfRange`] if `offset` is after the end of the log.
+    pub fn delete_before(&self, offset: u64) -> Result<(), EventLogError> {
+        let (start, end) = (self.start_offset(), self.end_offset());
+        if offset > end {
+            return Err(EventLogError::OutOfRange { start, end });
+        }
+        // The later records may replace the deleted ones, so they must be durable first.
+        self.sync()?;
+        self.log
+            .delete_records_before(signed(offset))
+            .map(drop)
+            .map_err(|it| self.error(it))
+    }
+
+    fn run_upkeep(&self, is_due: fn(u64, u64) -> bool) -> Result<(), EventLogError> {
+        let _upkeep = self.upkeep.lock();
+        let now = self.options.now();
+        self.sync()?;
+        // Retention comes first, since the other steps need space.
+        self.free_space(now).map_err(|it| self.error(it))?;
+        self.check_damage(now)?;
+        if self.options.keep == Keep::LatestPerKey {
+            let mut compacted = self.compact_if(now, is_due);
+            // Only damage interrupts this compaction. Each attempt finds that of one segment.
+            while matches!(compacted, Err(CleanError::Interrupted))
+                && !self.log.damaged_segments().is_empty()
+            {
+                self.check_damage(now)?;
+                compacted = self.compact_if(now, is_due);
+            }
+            compacted.map_err(|it| self.error(it))?;
+        }
+        self.free_space(now)
+            .and_then(|()| self.log.checkpoint())
+            .map(drop)
+            .map_err(|it| self.error(it))
+    }
+
+    fn free_space(&self, now: Now) -> Result<(), StorageError> {
+        self.log
+            .apply_retention(now, self.log.synced_end_offset())?;
+        self.log.delete_pending(now).map(drop)
+    }
+
+    /// Fails if records are known to be damaged, and rebuilds damaged indexes.
+    fn check_damage(&self, now: Now) -> Result<(), EventLogError> {
+        match self.log.first_hole().map_err(|it| self.error(it))? {
+            Some(offsets) => Err(EventLogError::hole(self.log.dir(), &offsets)),
+            None => self
+                .log
+                .rewrite_harmless_damage(now)
+                .map_err(|it| self.error(it)),
+        }
+    }
+
+    /// Compacts all records that the log has now, if `is_due` for its clean and dirty bytes.
+    fn compact_if(&self, now: Now, is_due: fn(u64, u64) -> bool) -> Result<(), CleanError> {
+        let log = &self.log;
+        let dirtiness = |end: Offset| log.dirtiness(now.wall, end, log.own_cleaner_checkpoint());
+        let clean_bytes = dirtiness(log.log_end_offset())?.clean_bytes;
+        let dirty_bytes = log.size().saturating_sub(clean_bytes);
+        if dirty_bytes == 0 || !is_due(clean_bytes, dirty_bytes) {
+            return Ok(());
+        }
+        // The active segment is never compacted.
+        log.roll(now)?;
+        let end = log.log_end_offset();
+        let mut tools = CleanTools {
+            map: &mut OffsetMap::new(self.options.map_bytes, 0.9, RandomState::new().hash_one(0)),
+            limit: OutputLimit::default(),
+            throttle: &mut |_| true,
+        };
+        while log.clean(now, &dirtiness(end)?, &mut tools)?.map_full {
+            log.delete_pending(now)?;
+        }
+        Ok(())
+    }
+}
