@@ -1,4 +1,4 @@
-//! A log directory that Apache Kafka 2.8.2 wrote while ZooKeeper kept its metadata.
+//! A log directory that Apache Kafka 2.8.2 wrote while ZooKeeper kept its metadata, and the directory of an `EventLog`.
 //!
 //! `tests/fixtures/kafka-2.8.2.tar.gz` holds, of broker 1:
 //!
@@ -15,6 +15,7 @@ use std::{
     process::Command,
 };
 
+use ottla_storage::{EventLog, EventLogError, Keep, Record};
 use tempfile::TempDir;
 
 use crate::server::{self, Server, binary};
@@ -122,6 +123,38 @@ fn records_and_offsets_from_a_broker_with_zookeeper_are_there_after_adoption() {
     check_reads(&server, &[from_beginning, topic, "cut"], 21..=30);
     let rest = [&committed[..], &["--group", "readers", topic, "orders"]].concat();
     check_reads(&server, &rest, 13..=20);
+    server.stop();
+}
+
+#[test]
+fn an_event_log_is_adopted_without_its_deleted_records() {
+    let (data, home) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let properties = format!(
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n\
+         listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
+         controller.quorum.bootstrap.servers=localhost:0\nlog.dirs={}\n",
+        data.path().display()
+    );
+    fs::write(home.path().join("server.properties"), properties).unwrap();
+    let dir = data.path().join("orders-0");
+    let options = EventLog::options().keep(Keep::LatestPerKey);
+    let log = options.segment_bytes(1024).open(&dir).unwrap();
+    for number in (1..=40).chain(11..=40) {
+        let text = format!("{number}");
+        log.append(Record::new(&text).key(&text)).unwrap();
+    }
+    log.maintain().unwrap();
+    log.delete_before(2).unwrap();
+    log.close().unwrap();
+
+    let old = Old { data, home };
+    old.check_adopts(&["--execute"], "Done");
+    assert!(matches!(
+        EventLog::open(&dir),
+        Err(EventLogError::OwnedByBroker(_))
+    ));
+    let server = Server::start(old.data);
+    check_reads(&server, &["--from-beginning", "--topic", "orders"], 3..=40);
     server.stop();
 }
 

@@ -171,7 +171,7 @@ impl Directories {
         Ok(())
     }
 
-    /// Writes and syncs the topic id of a partition directory that has none.
+    /// Writes and syncs the topic id of a partition directory that has none. It may be a standalone log, with its own log start offset.
     pub(super) fn give_topic_id(
         &self,
         found: &FoundPartition,
@@ -180,7 +180,8 @@ impl Directories {
         let holder = self.all.iter().find(|dir| dir.id == found.log_dir);
         match holder.filter(|_| found.topic_id.is_none()) {
             Some(Directory { handle, .. }) => handle
-                .finish_partition(&found.directory, id)
+                .inherit_log_start(&found.directory)
+                .and_then(|()| handle.finish_partition(&found.directory, id))
                 .and_then(|()| handle.sync_partition(&found.directory))
                 .map_err(failed),
             None => Ok(()),
