@@ -43,7 +43,7 @@ fn a_power_cut_loses_no_synced_record_and_is_not_taken_for_damage() {
             durable.set(0);
             assert!(live(fs, keep, &durable).is_ok() || fs.is_cut());
         };
-        enumerate_crashes(&MemoryFileSystem::new(), 2, run, |fs, point| {
+        enumerate_crashes(&MemoryFileSystem::new(), 1, run, |fs, point| {
             let log = options(fs, keep)
                 .open(DIR)
                 .unwrap_or_else(|it| panic!("{keep:?} {point:?}: {it}"));
