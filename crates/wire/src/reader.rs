@@ -348,6 +348,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length in compact form; `None` for null.
+    #[inline]
     fn compact_len(&mut self, what: &'static str) -> Result<Option<usize>, DecodeError> {
         let raw = self.uvarint()?;
         let Some(length) = raw.checked_sub(1) else {
@@ -361,6 +362,7 @@ impl<'a> Reader<'a> {
             .map_err(|_| self.error(what, DecodeErrorKind::InvalidLength(i64::from(length))))
     }
 
+    #[inline]
     fn text_len(&mut self, form: Form) -> Result<Option<usize>, DecodeError> {
         let length = match form {
             Form::Compact => self.compact_len("string")?,
@@ -376,6 +378,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline]
     fn block_len(&mut self, what: &'static str, form: Form) -> Result<Option<usize>, DecodeError> {
         match form {
             Form::Compact => self.compact_len(what),
@@ -384,6 +387,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline]
     fn not_null<T>(&self, what: &'static str, value: Option<T>) -> Result<T, DecodeError> {
         value.ok_or_else(|| self.error(what, DecodeErrorKind::UnexpectedNull))
     }
@@ -490,6 +494,17 @@ impl<'a> Reader<'a> {
         self.array_len_as(Form::Compact)
     }
 
+    /// Reads a section of tagged fields if it is empty, as most are. Returns whether it was.
+    #[doc(hidden)]
+    #[inline]
+    pub fn skip_empty_tags(&mut self) -> bool {
+        let [0, rest @ ..] = self.rest else {
+            return false;
+        };
+        self.rest = rest;
+        true
+    }
+
     /// Reads the size of a tagged field, or the number of tagged fields.
     pub(crate) fn tag_number(&mut self, what: &'static str) -> Result<usize, DecodeError> {
         self.uvarint_len(what)
@@ -504,6 +519,7 @@ impl<'a> Reader<'a> {
 #[allow(clippy::missing_errors_doc, reason = "said once for the block")]
 impl<'a> Reader<'a> {
     /// Reads an array of primitive values, or null.
+    #[inline]
     pub fn nullable_array_of<T>(
         &mut self,
         form: Form,
@@ -520,6 +536,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an array of primitive values.
+    #[inline]
     pub fn array_of<T>(
         &mut self,
         form: Form,
