@@ -76,7 +76,6 @@ pub(crate) use produce::{
 };
 pub(crate) use produce_refusal::{FirstBatch, ProduceRefusal, first_batch};
 pub(crate) use progress::CommitWait;
-pub(crate) use volume_space::{Claim, VolumeSpace};
 pub(crate) use read::{FoundOffset, OffsetQuery, ReadBound, ReadOutcome, ReadRequest};
 pub(crate) use restore::RestoredBatches;
 pub(crate) use role::LeaderAndIsr;
@@ -86,6 +85,7 @@ pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
 use tracing::{debug, warn};
+pub(crate) use volume_space::{Claim, VolumeSpace};
 
 use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
 use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};

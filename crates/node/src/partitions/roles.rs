@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_storage::SetAside;
+use ottla_storage::{SetAside, StorageError};
 use ottla_types::Now;
 use tracing::{info, warn};
 
@@ -68,7 +68,15 @@ impl HostedPartitions {
             kind = SetAside::Committed;
         }
         let is_kept = kind == SetAside::Committed || !self.is_handed_over(partition, cut);
-        let truncated = partition.truncate(now, (cut, is_kept.then_some(kind)), note, out);
+        let mut truncated = partition.truncate(now, (cut, is_kept.then_some(kind)), note, out);
+        // The only copy of lost records waits for space, until the operator acknowledges their loss.
+        if kind == SetAside::Committed
+            && matches!(&truncated, Err(CopyError::Storage(StorageError::Io(it))) if it.is_no_space())
+            && self.has_only_acknowledged_losses(partition)
+        {
+            kind = SetAside::Diverged;
+            truncated = partition.truncate(now, (cut, Some(kind)), note, out);
+        }
         self.process_disk_failures(out);
         truncated?;
         let (name, new_end) = (partition.name(), partition.log().log_end_offset());

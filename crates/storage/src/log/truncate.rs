@@ -52,10 +52,10 @@ impl Log {
         self.truncate(now, offset, None, true)
     }
 
-    /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log, as far as the disk has space.
+    /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log.
     ///
     /// # Errors
-    /// [`StorageError`].
+    /// [`StorageError`], also if there is no space for committed records.
     #[doc(hidden)]
     pub fn truncate_keeping(
         &self,
@@ -65,14 +65,7 @@ impl Log {
     ) -> Result<Offset, StorageError> {
         let has_records = self.local_start_offset() < self.log_end_offset();
         if kind == SetAside::Committed {
-            match self.flush() {
-                Err(StorageError::Io(fault)) if fault.is_no_space() => {
-                    tracing::warn!(
-                        "The disk is full, so truncated records are set aside without a sync: {fault}"
-                    );
-                }
-                flushed => drop(flushed?),
-            }
+            self.flush()?;
         }
         self.truncate(now, offset, has_records.then_some(kind), has_records)
     }
@@ -112,9 +105,9 @@ impl Log {
             )?;
         }
         let keep = kind.map(|kind| self.keep_as(kind, cut.kept.end));
-        let postponed = keep.map_or(Ok(None), |keep| {
-            self.set_tail_aside(&cut.segment, cut.kept.position, keep)
-        })?;
+        if let Some(keep) = keep {
+            self.set_tail_aside(&cut.segment, cut.kept.position, keep)?;
+        }
         self.leave_journal()?;
         self.lower_own_recovery_point(cut.kept.end)?;
         if !cut.gone.is_empty() {
@@ -127,9 +120,6 @@ impl Log {
                 .and_then(|()| self.reload_producers(&flushing, now, &writer, &cut))
                 .and_then(|()| self.write_own_checkpoints()),
         )?;
-        if let Some(tail) = &postponed {
-            self.write_postponed(tail);
-        }
         Ok(cut.kept.end)
     }
 

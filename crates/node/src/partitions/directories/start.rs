@@ -36,9 +36,7 @@ use super::{
     replica_list::ListedReplicas,
     unclaimed::UnclaimedReplicas,
 };
-use crate::{
-    support::{Random, Summary},
-};
+use crate::support::{Random, Summary};
 
 /// The contents of a log directory at the start.
 #[derive(Debug, Default)]
@@ -129,7 +127,7 @@ impl Directories {
         let kept = KeptReplicas::new(fs, roots.map(Path::to_owned));
         let fs = kept.file_system();
         let spaces = super::space::spaces(&kept, &handles);
-for (mut handle, space) in handles.into_iter().zip(spaces) {
+        for (mut handle, space) in handles.into_iter().zip(spaces) {
             handle.use_file_system(Arc::clone(&fs));
             let fault = OnceLock::new();
             let DirectoryContents {

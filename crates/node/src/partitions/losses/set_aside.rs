@@ -38,6 +38,15 @@ impl HostedPartitions {
         }
     }
 
+    /// Whether the partition has recorded losses, and none of them is open.
+    pub(in crate::partitions) fn has_only_acknowledged_losses(
+        &self,
+        partition: &Partition,
+    ) -> bool {
+        let losses = self.losses.0.lock().of(partition.id());
+        !losses.is_empty() && losses.iter().all(|it| !it.is_open())
+    }
+
     /// Orders [`Self::expire_set_aside`] ahead of the next retention check.
     pub(in crate::partitions) fn expire_set_aside_soon(
         partition: &Arc<Partition>,

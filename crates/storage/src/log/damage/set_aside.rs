@@ -21,12 +21,9 @@ use super::{tolerant::TolerantFile, walk::Walk};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::{Access, DirEntry, File as _, remove_leftover, write_whole},
+    fs::{Access, DirEntry, remove_leftover},
     log::{Log, Segment, StorageError, recovery::quarantine},
 };
-
-/// The most bytes that wait in memory until a truncation has freed the space for them.
-const MAX_POSTPONED_BYTES: u64 = 64 << 20;
 
 /// The kind of truncated records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,17 +75,17 @@ impl SetAsideState {
     }
 }
 
-/// Bytes for which the disk had no space before the truncation.
-pub(in crate::log) struct PostponedTail {
-    target: PathBuf,
-    bytes: Vec<u8>,
-}
-
-fn log_dropped(bytes: u64, target: &Path) {
-    tracing::warn!(
-        "The disk is full, so {bytes} bytes of truncated records are not kept in {}",
-        target.display()
-    );
+impl Keep {
+    /// Accepts the failure to keep `bytes` if the disk is full and they are not known to be committed.
+    fn give_up(self, bytes: u64, fault: Fault) -> Result<(), Fault> {
+        if self.kind == SetAside::Committed || !fault.is_no_space() {
+            return Err(fault);
+        }
+        tracing::warn!(
+            "The disk is full, so {bytes} bytes of truncated records are not kept: {fault}"
+        );
+        Ok(())
+    }
 }
 
 impl Log {
@@ -116,66 +113,30 @@ impl Log {
         quarantine::free_name(&*self.fs, &stem, keep.kind.suffix())
     }
 
-    /// Copies the bytes of a segment from `position` on, durably. Returns them instead if the disk is full.
+    /// Copies the bytes of a segment from `position` on, durably.
     pub(in crate::log) fn set_tail_aside(
         &self,
         segment: &Segment,
         position: u64,
         keep: Keep,
-    ) -> Result<Option<PostponedTail>, Fault> {
+    ) -> Result<(), Fault> {
         if position >= segment.size() {
-            return Ok(None);
+            return Ok(());
         }
         let path = segment.path(Kind::Log);
         let target = self.name_for(&quarantine::suffixed(&path, &format!(".{position}")), keep)?;
         let unreadable = |error| Fault::new("read", &path, error);
         let source = TolerantFile::new(segment.log()).map_err(unreadable)?;
         let copied = quarantine::copy(&*self.fs, &source, position, segment.size(), &target);
-        if self.finish_copy(&target, copied)? {
-            return Ok(None);
+        if let Err(error) = copied {
+            remove_leftover(&*self.fs, &target);
+            return keep.give_up(
+                segment.size() - position,
+                Fault::new("write", &target, error),
+            );
         }
-        let (len, mut bytes) = (segment.size() - position, Vec::new());
-        source
-            .read_at(
-                &mut bytes,
-                len.min(MAX_POSTPONED_BYTES).saturate(),
-                position,
-            )
-            .map_err(unreadable)?;
-        if len > MAX_POSTPONED_BYTES {
-            log_dropped(len - MAX_POSTPONED_BYTES, &target);
-        }
-        Ok(Some(PostponedTail { target, bytes }))
-    }
-
-    /// Writes a tail into the space that its truncation has freed. The truncation is complete, so a failure is only logged.
-    pub(in crate::log) fn write_postponed(&self, PostponedTail { target, bytes }: &PostponedTail) {
-        let written = self.fs.open(target, Access::Create).and_then(|file| {
-            write_whole(&*file, bytes)?;
-            file.sync_data()
-        });
-        match self.finish_copy(target, written) {
-            Ok(true) => {}
-            Ok(false) => log_dropped(bytes.len().saturate(), target),
-            Err(fault) => {
-                tracing::warn!("Truncated records are not kept: {fault}: {}", fault.kind())
-            }
-        }
-    }
-
-    /// Syncs the name of a copy, or removes one that has failed. Returns `false` if the disk is full.
-    fn finish_copy(&self, target: &Path, written: io::Result<()>) -> Result<bool, Fault> {
-        let Err(error) = written else {
-            self.aside.note_file();
-            return self.sync_dir(&self.dir).map(|()| true);
-        };
-        remove_leftover(&*self.fs, target);
-        let fault = Fault::new("write", target, error);
-        if fault.is_no_space() {
-            Ok(false)
-        } else {
-            Err(fault)
-        }
+        self.aside.note_file();
+        self.sync_dir(&self.dir)
     }
 
     /// Removes a segment's file of batches, or renames it if its records are kept.
@@ -192,13 +153,10 @@ impl Log {
         self.syncs.note_new_name();
         let renamed = self.fs.rename(&path, &target);
         self.aside.note_file();
-        match renamed.map_err(|error| Fault::new("rename", &path, error)) {
-            Err(fault) if fault.is_no_space() => {
-                log_dropped(segment.size(), &target);
-                self.remove_if_there(&path)
-            }
-            renamed => renamed,
-        }
+        renamed.or_else(|error| {
+            keep.give_up(segment.size(), Fault::new("rename", &path, error))?;
+            self.remove_if_there(&path)
+        })
     }
 
     /// Marks the quarantined files of a short log as truncated, if it was elected at an `end` before their records.

@@ -143,17 +143,15 @@ fn a_quarantined_file_is_spare_only_if_the_log_has_its_records() {
 }
 
 #[test]
-fn a_truncation_on_a_full_disk_keeps_its_records_in_the_space_that_it_frees() {
+fn a_truncation_on_a_full_disk_drops_only_uncommitted_records() {
     let fs = disk();
     let log = open_with(&fs, LogConfig::default(), OpenState::default()).0;
     append(&log, &["first"]);
     append(&log, &[&"secret".repeat(1000)]);
     log.checkpoint().unwrap();
     fs.limit_space(Some(fs.space_used() + 500));
-    assert_eq!(
-        log.truncate_keeping(at(0), Offset(1), SetAside::Committed)
-            .unwrap(),
-        Offset(1)
-    );
-    assert!(holds(&fs, "secret"));
+    let truncate = |kind| log.truncate_keeping(at(0), Offset(1), kind);
+    assert!(truncate(SetAside::Committed).is_err());
+    assert_eq!(log.log_end_offset(), Offset(2));
+    assert_eq!(truncate(SetAside::Diverged).unwrap(), Offset(1));
 }
