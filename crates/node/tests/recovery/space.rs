@@ -149,3 +149,52 @@ fn a_follower_without_space_learns_that_its_records_are_committed() {
         (2, 2)
     );
 }
+
+/// A cluster whose stopped broker 1 has the only copy of a large committed record.
+fn after_unclean_election() -> Cluster {
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[("unclean.leader.election.enable", "true")]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(2);
+    cluster.wait_until("it has left", |it| it.isr("t") == [1]);
+    assert_eq!(cluster.produce("t", &[&"x".repeat(900_000)]), OK);
+    cluster.stop(1);
+    cluster.start(2);
+    cluster.wait_until("it leads", |it| it.leader("t") == Some(2));
+    cluster
+}
+
+#[test]
+fn lost_records_wait_for_space_until_their_loss_is_acknowledged() {
+    let _capture = capture();
+    let mut cluster = after_unclean_election();
+    cluster.start(1);
+    leave(cluster.disk(1), 150);
+    cluster.run_for(Duration::from_secs(20));
+    assert_eq!(
+        (cluster.isr("t"), cluster.values(1, "t").len()),
+        (vec![2], 2)
+    );
+    cluster.acknowledge_losses("t");
+    cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
+    assert_eq!(cluster.values(1, "t"), ["a"]);
+}
+
+#[test]
+fn the_budget_removes_lost_records_only_after_their_acknowledgement() {
+    let _capture = capture();
+    let mut cluster = after_unclean_election();
+    cluster.start(1);
+    cluster.wait_until("it is back", |it| it.isr("t") == [1, 2]);
+    let has_copy = |it: &Cluster| {
+        let files = it.disk(1).read_dir(Path::new("/data/t-0")).unwrap();
+        files
+            .iter()
+            .any(|it| it.name.to_string_lossy().ends_with(".truncated"))
+    };
+    leave(cluster.disk(1), 150);
+    cluster.run_for(Duration::from_secs(20));
+    assert!(has_copy(&cluster));
+    cluster.acknowledge_losses("t");
+    cluster.wait_until("the copy is gone", |it| !has_copy(it));
+}

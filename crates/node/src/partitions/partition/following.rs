@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_records::batches;
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
-use ottla_storage::{AppendError, RestartError, SetAside, StorageError};
+use ottla_storage::{AppendError, Fault, RestartError, SetAside, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, Saturate};
 
 use super::{Claim, Partition, role::last_epoch, tail::Tail};
@@ -286,7 +286,20 @@ impl Partition {
                     log.truncate_fully_and_start_at(now, start).map(|()| start)
                 }
             };
-            let truncated = truncated.inspect_err(|error| self.note_storage_error(error));
+            let truncated = truncated.inspect_err(|error| {
+                // A copy that does not fit holds up only this replica, whose fetcher reports it.
+                let is_copy = |it: &Fault| {
+                    it.path()
+                        .to_string_lossy()
+                        .ends_with(SetAside::Committed.suffix())
+                };
+                if !error
+                    .fault()
+                    .is_some_and(|it| it.is_no_space() && is_copy(it))
+                {
+                    self.note_storage_error(error);
+                }
+            });
             truncated.map_err(CopyError::from).and_then(|end| {
                 record_end(end)?;
                 let mut progress = self.progress.lock();

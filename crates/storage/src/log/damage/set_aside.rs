@@ -21,7 +21,7 @@ use super::{tolerant::TolerantFile, walk::Walk};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::{Access, DirEntry, remove_leftover},
+    fs::{Access, DirEntry, Footprint, remove_leftover},
     log::{Log, Segment, StorageError, recovery::quarantine},
 };
 
@@ -127,7 +127,9 @@ impl Log {
         let target = self.name_for(&quarantine::suffixed(&path, &format!(".{position}")), keep)?;
         let unreadable = |error| Fault::new("read", &path, error);
         let source = TolerantFile::new(segment.log()).map_err(unreadable)?;
-        let copied = quarantine::copy(&*self.fs, &source, position, segment.size(), &target);
+        let copied = self
+            .check_room(segment.size() - position)
+            .and_then(|()| quarantine::copy(&*self.fs, &source, position, segment.size(), &target));
         if let Err(error) = copied {
             remove_leftover(&*self.fs, &target);
             return keep.give_up(
@@ -137,6 +139,18 @@ impl Log {
         }
         self.aside.note_file();
         self.sync_dir(&self.dir)
+    }
+
+    /// Fails if a copy of `bytes` would take more than half of the volume's reserve.
+    fn check_room(&self, bytes: u64) -> io::Result<()> {
+        // The node logs it if the volume cannot be measured.
+        let volume = self.fs.volume(&self.dir).ok().flatten();
+        match volume.map(|it| it.account(Footprint::default()).bytes) {
+            Some(it) if it.free.saturating_sub(bytes) < it.reserved / 2 => {
+                Err(io::ErrorKind::StorageFull.into())
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Removes a segment's file of batches, or renames it if its records are kept.
