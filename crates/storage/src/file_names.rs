@@ -121,7 +121,7 @@ impl SegmentFileName {
         };
         if parts.next().is_some()
             || name == SEGMENT_LIST
-            || digits.is_empty()
+            || digits.len() != 20
             || !digits.bytes().all(|b| b.is_ascii_digit())
         {
             return None;

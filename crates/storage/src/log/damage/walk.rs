@@ -16,8 +16,8 @@ pub(in crate::log) const HEADER_BYTES: usize = 61;
 const MAGIC_AT: u64 = 16;
 /// The size of a read. Writes to the same disk may have to wait for one.
 const CHUNK: u64 = 256 << 10;
-/// A larger batch is read only if another one follows it, since its size may be the damage.
-const PLAUSIBLE_BYTES: u64 = 16 << 20;
+/// A larger batch is read only if another one follows it, since its size may be the damage. No append to an event log is larger.
+const PLAUSIBLE_BYTES: u64 = 64 << 20;
 /// The size of a read through the page cache, which fits the processor's cache.
 const CACHED_CHUNK: u64 = 64 << 10;
 /// A thread keeps no larger buffer.

@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use ottla_records::{AnyHeader, crc32c};
 use ottla_types::{Offset, Saturate};
 
 use super::Opening;
@@ -26,6 +27,8 @@ use crate::{
 
 /// A power cut loses whole sectors, which then read as zeros.
 const SECTOR: u64 = 512;
+/// The position in a batch of the first byte that its checksum covers.
+const CRC_COVERS_FROM: u64 = 21;
 
 impl Opening {
     /// The offset up to which the log is known to have been synced, if its damage is to be confined.
@@ -98,7 +101,11 @@ impl Opening {
                 None => break,
             };
             let is_last = walk.bytes.is_empty();
-            if expected >= synced && (is_last || may_be_unwritten(&mut walk, &hole.bytes)) {
+            if expected >= synced
+                && (is_last
+                    || may_be_unwritten(&mut walk, &hole.bytes)
+                    || ends_within_batch(&mut walk, &hole))
+            {
                 break;
             }
             if is_last {
@@ -142,6 +149,18 @@ impl Opening {
         }
         Ok(())
     }
+}
+
+/// Whether the hole ends within its first batch, at a value that only looks like the next batch.
+fn ends_within_batch(walk: &mut Walk, hole: &Hole) -> bool {
+    let Range { start, end } = hole.bytes;
+    let Some(AnyHeader::V2(header)) = walk.header_at(start) else {
+        return false;
+    };
+    // If only the length field is damaged, the checksum matches the bytes of the hole.
+    header.base_offset() == hole.offsets.start
+        && end < start.saturating_add(header.size_in_bytes().saturate())
+        && crc32c(walk.read(start + CRC_COVERS_FROM..end)) != header.crc()
 }
 
 /// Whether a power cut explains the damage of these bytes: the end of one of their sectors has only zeros.
