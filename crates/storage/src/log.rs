@@ -50,6 +50,7 @@ mod own_directory;
 mod producers;
 mod published;
 mod read;
+mod readers;
 mod recovery;
 mod retention;
 mod roll;

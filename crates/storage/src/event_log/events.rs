@@ -3,6 +3,7 @@
 use std::{
     collections::VecDeque,
     ops::{ControlFlow, Range},
+    sync::Arc,
     time::Duration,
 };
 
@@ -12,8 +13,10 @@ use super::{Event, EventLog, EventLogError, unsigned};
 
 /// An iterator over the records of an [`EventLog`]. It holds no lock.
 ///
-/// It ends at the offset where the log ended when it was created, or after an error. [`wait`](Self::wait) lets it continue. If a
-/// compaction runs meanwhile, a key's record may be replaced by one after that end.
+/// It ends at the offset where the log ended when it was created, or after an error. [`wait`](Self::wait) lets it continue.
+///
+/// A compaction takes no key from it: until the iterator ends or is dropped, later records replace none of its own. So drop an
+/// iterator that you will not finish, or a compacted log keeps growing.
 #[derive(Debug)]
 #[must_use]
 pub struct Events<'a> {
@@ -21,16 +24,20 @@ pub struct Events<'a> {
     /// The records that were read, but not yet returned.
     ready: VecDeque<Event>,
     unread: Range<Offset>,
+    /// Limits compaction while offsets are unread.
+    registration: Option<Arc<Range<Offset>>>,
     read_bytes: usize,
     has_failed: bool,
 }
 
 impl<'a> Events<'a> {
     pub(super) fn new(log: &'a EventLog, from: Offset) -> Self {
+        let offsets = log.log.register_reader(from);
         Self {
             log,
             ready: VecDeque::new(),
-            unread: from..log.log.log_end_offset(),
+            unread: from..offsets.end,
+            registration: Some(offsets),
             read_bytes: 0,
             has_failed: false,
         }
@@ -73,7 +80,9 @@ impl<'a> Events<'a> {
             |()| is_idle(log.log_end_offset()),
             timeout,
         );
-        (self.unread.end, self.has_failed) = (log.log_end_offset(), false);
+        let offsets = log.register_reader(self.unread.start);
+        (self.unread.end, self.has_failed) = (offsets.end, false);
+        self.registration = Some(offsets);
         !is_idle(self.unread.end)
     }
 
@@ -97,6 +106,9 @@ impl<'a> Events<'a> {
                 return Err(self.log.error(error));
             }
         }
+        if self.unread.is_empty() {
+            self.registration = None;
+        }
         Ok(())
     }
 }
@@ -110,7 +122,7 @@ impl Iterator for Events<'_> {
             && !self.has_failed
             && let Err(error) = self.fill()
         {
-            self.has_failed = true;
+            (self.has_failed, self.registration) = (true, None);
             return Some(Err(error));
         }
         self.ready.pop_front().map(Ok)

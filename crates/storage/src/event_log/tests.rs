@@ -132,7 +132,16 @@ fn invalid_calls_change_nothing() {
 fn compaction_keeps_earlier_records_without_a_key_and_foreign_files() {
     let fs = MemoryFileSystem::new();
     open(&fs, Keep::Everything).append(&[7; 5000]).unwrap();
-    let foreign = ["app.log", "users.deleted", "memory.swap"].map(|it| Path::new(DIR).join(it));
+    let foreign = [
+        "app.log",
+        "0.log",
+        "20270102.log",
+        "1.index",
+        "7.snapshot",
+        "users.deleted",
+        "memory.swap",
+    ]
+    .map(|it| Path::new(DIR).join(it));
     foreign
         .iter()
         .for_each(|it| fs.replace(it, b"mine").unwrap());
@@ -225,4 +234,44 @@ fn a_log_directory_inherits_the_start_of_a_closed_log() {
             .unwrap()[&found.partition],
         Offset(2)
     );
+}
+
+#[test]
+fn a_compaction_takes_no_key_from_an_unfinished_reader() {
+    for is_replay in [false, true] {
+        let log = open(&MemoryFileSystem::new(), Keep::LatestPerKey);
+        fill(&log, 0..12);
+        let mut seen = Vec::new();
+        let mut each = |event: &Event| {
+            seen.push(event.offset);
+            fill(&log, 10..12);
+            log.compact().unwrap();
+        };
+        let mut events = (!is_replay).then(|| log.iter());
+        match &mut events {
+            Some(events) => events.for_each(|it| each(&it.unwrap())),
+            None => assert_eq!(log.replay(0, each).unwrap(), 12),
+        }
+        assert_eq!(seen, Vec::from_iter(0..12));
+        log.compact().unwrap();
+        assert_eq!(offsets(&log).len(), 12);
+    }
+}
+
+#[test]
+fn a_slow_reader_sees_the_tombstone_of_a_value_that_it_has_read() {
+    let log = open(&MemoryFileSystem::new(), Keep::LatestPerKey);
+    fill(&log, 0..2);
+    log.append(Record::tombstone(&[0])).unwrap();
+    log.compact().unwrap();
+    log.append(Record::tombstone(&[1])).unwrap();
+    fill(&log, 2..3);
+    let mut events = log.iter();
+    assert_eq!(events.next().unwrap().unwrap().offset, 1);
+    for _ in 0..2 {
+        pass(DAY * 2);
+        fill(&log, 2..3);
+        log.compact().unwrap();
+    }
+    assert!(events.any(|it| it.unwrap().offset == 3));
 }

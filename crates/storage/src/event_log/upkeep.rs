@@ -12,7 +12,8 @@ impl EventLog {
     /// Does all upkeep: syncs, deletes what [`Keep`] allows, frees its space, and shortens the recovery after a crash.
     ///
     /// Call it from any thread, for example once a minute. Appends and reads continue meanwhile. With [`Keep::LatestPerKey`], it
-    /// compacts once the log has doubled since the last compaction, which takes up to 64 MiB of memory for the keys.
+    /// compacts once the log has doubled since the last compaction, which takes up to 64 MiB of memory for the keys. Records that
+    /// were appended after the end of an unfinished [iterator](super::Events) or replay are left for a later call.
     pub fn maintain(&self) -> Result<(), EventLogError> {
         self.run_upkeep(|clean_bytes, dirty_bytes| dirty_bytes >= clean_bytes)
     }
@@ -47,14 +48,9 @@ impl EventLog {
         self.free_space(now).map_err(|it| self.error(it))?;
         self.check_damage(now)?;
         if self.options.keep == Keep::LatestPerKey {
-            let mut compacted = self.compact_if(now, is_due);
-            // Only damage interrupts this compaction. Each attempt finds that of one segment.
-            while matches!(compacted, Err(CleanError::Interrupted))
-                && !self.log.damaged_segments().is_empty()
-            {
-                self.check_damage(now)?;
-                compacted = self.compact_if(now, is_due);
-            }
+            let compacted = self.compact_if(now, is_due);
+            // This names the offsets of any damage that the compaction has found.
+            self.check_damage(now)?;
             compacted.map_err(|it| self.error(it))?;
         }
         self.free_space(now)
@@ -86,7 +82,11 @@ impl EventLog {
         let dirtiness = |end: Offset| log.dirtiness(now.wall, end, log.own_cleaner_checkpoint());
         let clean_bytes = dirtiness(log.log_end_offset())?.clean_bytes;
         let dirty_bytes = log.size().saturating_sub(clean_bytes);
-        if dirty_bytes == 0 || !is_due(clean_bytes, dirty_bytes) {
+        let is_blocked = Some(log.reader_limits().end)
+            <= log
+                .own_cleaner_checkpoint()
+                .max(Some(log.log_start_offset()));
+        if dirty_bytes == 0 || is_blocked || !is_due(clean_bytes, dirty_bytes) {
             return Ok(());
         }
         // The active segment is never compacted.

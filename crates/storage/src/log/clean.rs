@@ -14,6 +14,7 @@
 //! C6  the last batch before the first uncleanable offset stays too, if need be without records. No other batch stays empty,
 //!     so a segment may end before the next one begins, as in Apache Kafka
 //! C7  the last batch of the log keeps its last record, since readers wait for that offset
+//! C8  an unfinished replay or iterator finds the last record of each key within its offsets
 //!
 //! No lock is held while batches are read and written. The replacement checks whether the log was
 //! truncated meanwhile.
@@ -156,7 +157,8 @@ impl Log {
     /// Compacts the part of the log that [`Log::dirtiness`] found. Calls must not overlap. Closed
     /// segments are made durable first. If the result has `map_full`, repeat both calls.
     ///
-    /// A log from [`Log::open_dir`] stores its cleaner checkpoint, and keeps records without a key.
+    /// A log from [`Log::open_dir`] stores its cleaner checkpoint, and keeps records without a key. Records that were appended
+    /// during an unfinished [`Log::replay`] are left for a later compaction.
     ///
     /// # Errors
     /// [`CleanError`]; some groups of segments may be compacted then, which does no harm.
@@ -181,8 +183,11 @@ impl Log {
         keep_from: Offset,
         tools: &mut CleanTools<'_>,
     ) -> Result<Cleaned, CleanError> {
-        if self.is_standalone() && !self.config().compact {
-            return Err(CleanError::NotCompacted);
+        if self.is_standalone() {
+            if !self.config().compact {
+                return Err(CleanError::NotCompacted);
+            }
+            self.check_before_cleaning(now, dirty.first_uncleanable, tools.throttle)?;
         }
         if !self.damaged_segments().is_empty() || self.has_short_segment() {
             // A hole at the end of a segment would become a gap.
@@ -191,17 +196,22 @@ impl Log {
         let cuts = self.published.truncation_count();
         self.flush_closed_segments()?;
         if self.is_repaired.load(Ordering::Relaxed)
+            && !self.is_standalone()
             && !self.is_fit_for_cleaning(dirty.first_uncleanable, tools.throttle)?
         {
             return Err(CleanError::Interrupted);
         }
         let mut cleaned = Cleaned::from(dirty.first_dirty);
-        let outcome = self.survey(dirty, tools, &mut cleaned).and_then(|()| {
-            if cleaned.end <= dirty.first_dirty {
-                return Ok(());
-            }
-            Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
-        });
+        let limits = self.reader_limits();
+        let keep_from = keep_from.min(limits.keep_from);
+        let outcome = self
+            .survey(dirty, limits.end, tools, &mut cleaned)
+            .and_then(|()| {
+                if cleaned.end <= dirty.first_dirty {
+                    return Ok(());
+                }
+                Rewrite::new(self, now, dirty, cuts, tools, &mut cleaned)?.run(keep_from)
+            });
         tools.map.release();
         outcome?;
         self.note_cleaned(cuts, cleaned.end)?;

@@ -37,7 +37,7 @@ impl Unconfirmed {
 
     /// Gives up all damaged and missing records, and returns their offsets.
     pub(crate) fn repair(&self, now: Now) -> Result<Vec<Range<Offset>>, CleanError> {
-        let Some(lost) = self.lost_end() else {
+        let Some(lost) = self.lost_end().filter(|_| self.log.size() == 0) else {
             return self.log.discard_damage(now);
         };
         self.log.truncate_fully_and_start_at(now, lost.end)?;
@@ -56,7 +56,7 @@ impl Log {
     /// After [`close_clean`](Log::close_clean) no record is read. After a crash the log is read
     /// from its last checkpoint on, and ends before the first unfinished write; [`Recovered`] tells what was cut off.
     ///
-    /// Damage does not shorten the log. Reads of a damaged batch or a missing segment fail until the file is restored, or
+    /// Damage before that checkpoint does not shorten the log. Reads of a damaged batch or a missing segment fail until the file is restored, or
     /// [`EventLogOptions::repair`](crate::EventLogOptions::repair) gives those records up.
     ///
     /// # Errors
@@ -202,7 +202,8 @@ impl Log {
         from: Offset,
         mut each: impl FnMut(RecordView<'_>) -> ControlFlow<()>,
     ) -> Result<Offset, ReadError> {
-        let (mut offsets, mut read_bytes) = (from..self.log_end_offset(), 0);
+        let registration = self.register_reader(from);
+        let (mut offsets, mut read_bytes) = (from..registration.end, 0);
         loop {
             let flow = self.read_records(&mut offsets, &mut read_bytes, &mut each)?;
             if flow.is_break() || offsets.is_empty() {

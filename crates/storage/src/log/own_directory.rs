@@ -83,7 +83,8 @@ impl OwnDirectory {
         let clean = self.directory.take_clean_shutdown();
         let clean = clean.map_err(|error| OpenError::from_directory(self.directory.path(), error));
         Ok(OpenState {
-            clean: clean?.is_some(),
+            // A clean close leaves no higher synced end, so the files would be from different times.
+            clean: clean?.is_some() && self.synced_end.offset() <= self.recovery_point,
             recovery_point: self.recovery_point,
             log_start_offset: self.log_start,
             ..OpenState::default()

@@ -18,6 +18,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::{
     append::{fresh::FreshStarts, positions::AppendPositions},
+    readers::Readers,
     segment::Segment,
 };
 
@@ -48,6 +49,7 @@ pub(super) struct Published {
     pub(super) truncations: Arc<AtomicU64>,
     /// The lowest offset that the log was cut back to since it was compacted.
     pub(super) lowest_truncation: AtomicI64,
+    pub(super) readers: Readers,
 }
 
 /// A consistent snapshot of the log for readers.
@@ -77,6 +79,7 @@ impl Published {
             size: AtomicU64::new(size),
             truncations: Arc::default(),
             lowest_truncation: AtomicI64::new(i64::MAX),
+            readers: Readers::default(),
             view: Mutex::new(view),
         };
         published.debug_assert_order();

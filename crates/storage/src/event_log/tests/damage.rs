@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use ottla_types::extensions::files::SYNCED_END;
 
 use super::*;
-use crate::fs::enumerate_crashes;
+use crate::{
+    CleanError, CleanTools, Cleaned, LogConfig, OffsetMap, OutputLimit, StorageError, WallMs,
+    file_names::SEGMENT_LIST, fs::enumerate_crashes,
+};
 
 const BATCH: usize = 171;
 
@@ -213,5 +216,133 @@ fn a_read_through_the_index_never_returns_a_wrong_record() {
             assert_eq!(read(&log, damaged), None);
             assert!((damaged - 5..damaged + 5).all(|it| read(&log, it) != Some(false)));
         }
+    }
+}
+
+#[test]
+fn a_repair_keeps_a_backup_that_was_copied_over_the_log() {
+    let fs = MemoryFileSystem::new();
+    fill(&open(&fs, Keep::Everything), 0..7);
+    // The backup was never synced before its close, so it lacks this file.
+    let path = Path::new(DIR).join(SYNCED_END);
+    fs.replace(&path, &stored(9, false).read(&path).unwrap())
+        .unwrap();
+    let lost = options(&fs, Keep::Everything).repair(DIR).unwrap();
+    assert_eq!(lost, std::slice::from_ref(&(7..9)));
+    assert_eq!(offsets(&open(&fs, Keep::Everything)), Vec::from_iter(0..7));
+}
+
+#[test]
+fn a_batch_within_a_torn_value_is_no_record() {
+    let batches = stored(5, true).read(&segment(0)).unwrap();
+    let fs = stored(1, true);
+    let log = open(&fs, Keep::Everything);
+    log.append(&batches[2 * BATCH..]).unwrap();
+    let fs = fs.crash(Crash::KeepAll);
+    edit(&fs, &segment(0), |it| it.truncate(it.len() - 50));
+    let repaired = fs.fork();
+    options(&repaired, Keep::Everything).repair(DIR).unwrap();
+    for fs in [repaired, fs] {
+        assert_eq!(offsets(&open(&fs, Keep::Everything)), [0]);
+    }
+}
+
+#[test]
+fn a_torn_write_does_not_cost_the_large_append_before_it() {
+    let fs = MemoryFileSystem::new();
+    let log = EventLog::options()
+        .file_system(fs.clone())
+        .open(DIR)
+        .unwrap();
+    log.append(&vec![1; 17 << 20]).unwrap();
+    log.sync().unwrap();
+    let synced: usize = log.size_in_bytes().saturate();
+    fill(&log, 0..9);
+    let fs = fs.crash(Crash::KeepAll);
+    edit(&fs, &segment(0), |it| {
+        it[synced..synced.next_multiple_of(512)].fill(0)
+    });
+    assert_eq!(offsets(&open(&fs, Keep::Everything)), [0]);
+}
+
+/// One round of compaction through the calls of `Log`.
+fn clean(log: &Log) -> Result<Cleaned, CleanError> {
+    let now = Now::default();
+    let mut tools = CleanTools {
+        map: &mut OffsetMap::new(1 << 16, 0.9, 7),
+        limit: OutputLimit::default(),
+        throttle: &mut |_| true,
+    };
+    log.clean(
+        now,
+        &log.dirtiness(now.wall, log.log_end_offset(), None)?,
+        &mut tools,
+    )
+}
+
+fn open_engine(fs: &MemoryFileSystem) -> Log {
+    let config = LogConfig {
+        segment_bytes: 1024,
+        ..LogConfig::compacted()
+    };
+    Log::open_dir_in(Arc::new(fs.clone()), DIR, config)
+        .unwrap()
+        .0
+}
+
+#[test]
+fn clean_rebuilds_damaged_indexes() {
+    let fs = stored(14, true);
+    for base in [0, 5] {
+        edit(&fs, &segment(base).with_extension("timeindex"), |it| {
+            it[7] ^= 1
+        });
+    }
+    assert_eq!(clean(&open_engine(&fs)).unwrap().records_kept, 10);
+}
+
+#[test]
+fn clean_reports_damaged_records_as_such() {
+    let fs = stored(14, true);
+    edit(&fs, &segment(5), |it| it[BATCH + 100] ^= 1);
+    let log = open_engine(&fs);
+    for _ in 0..2 {
+        let error = clean(&log).unwrap_err();
+        assert!(
+            matches!(error, CleanError::Storage(StorageError::Corrupt { .. })),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn the_gaps_of_a_log_that_an_earlier_release_compacted_are_no_damage() {
+    for (is_clean, is_synced) in [(true, true), (false, true), (false, false)] {
+        let fs = MemoryFileSystem::new();
+        let log = open_engine(&fs);
+        for key in (0..15).chain([3, 4, 5, 6, 7, 8, 9, 14, 20, 21, 22]) {
+            log.append(
+                Now::default(),
+                &[Record::new(&[1; 100]).key(&[key]).draft(WallMs(7))],
+            )
+            .unwrap();
+        }
+        assert_eq!(clean(&log).unwrap().records_kept, 17);
+        if is_clean {
+            log.close_clean().unwrap();
+        }
+        let mut fs = fs.crash(Crash::KeepAll);
+        for name in [SEGMENT_LIST, "cleaner-offset-checkpoint"] {
+            fs.remove_file(&Path::new(DIR).join(name)).unwrap();
+        }
+        for _ in 0..3 {
+            let log = open(&fs, Keep::Everything);
+            assert_eq!(offsets(&log).len(), 18);
+            if is_synced {
+                log.sync().unwrap();
+            }
+            fs = fs.crash(Crash::KeepAll);
+        }
+        assert_eq!(options(&fs, Keep::Everything).repair(DIR).unwrap(), []);
     }
 }

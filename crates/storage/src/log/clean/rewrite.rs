@@ -284,6 +284,8 @@ impl<'a> Rewrite<'a> {
                 false => Ok(Remainder::Nothing),
             };
         }
+        // C8. A tombstone must not age while the values before it are still there.
+        has_tombstone &= batch.last_offset() < self.filter.mapped_end || !self.log.is_standalone();
         let sets_horizon = (has_tombstone || fate.is_passing_marker) && !batch.has_delete_horizon();
         if left == count(&self.kept) && !sets_horizon {
             return Ok(Remainder::All);

@@ -13,10 +13,11 @@ use super::{
 };
 
 impl Log {
-    /// Notes the last offset of each key in the dirty part, up to its end or until the map is full.
+    /// Notes the last offset of each key in the dirty part, up to its end or `limit`, or until the map is full.
     pub(super) fn survey(
         &self,
         dirty: &Dirtiness,
+        limit: Offset,
         tools: &mut CleanTools<'_>,
         cleaned: &mut Cleaned,
     ) -> Result<(), CleanError> {
@@ -33,12 +34,14 @@ impl Log {
             decompressor: Decompressor::with_limit(tools.limit),
             from: dirty.first_dirty,
             end: dirty.first_dirty,
+            limit,
+            is_at_limit: false,
             homes: Vec::new(),
         };
         for (segment, next_base) in segments {
             let is_whole = survey.segment(self, segment, tools, cleaned)?;
             if !is_whole {
-                cleaned.map_full = true;
+                cleaned.map_full = !survey.is_at_limit;
                 break;
             }
             // If offsets are missing at the end of the segment, their records were removed earlier.
@@ -78,12 +81,15 @@ struct Survey {
     from: Offset,
     /// The map knows all keys before this offset.
     end: Offset,
+    /// Batches that reach this offset are left out (C8).
+    limit: Offset,
+    is_at_limit: bool,
     /// Scratch space for looking up the keys of a batch.
     homes: Vec<usize>,
 }
 
 impl Survey {
-    /// Notes the keys of a segment. Returns `false` if the map is full.
+    /// Notes the keys of a segment. Returns `false` at the limit, or if the map is full.
     fn segment(
         &mut self,
         log: &Log,
@@ -119,7 +125,7 @@ impl Survey {
         Ok(true)
     }
 
-    /// Notes the keys of a batch. Returns `false` if the map is full.
+    /// Notes the keys of a batch. Returns `false` at the limit, or if the map is full.
     fn batch(
         &mut self,
         batch: &AnyBatch<'_>,
@@ -128,6 +134,10 @@ impl Survey {
         let header = batch.header();
         if header.last_offset() < self.from {
             return Ok(true);
+        }
+        if header.last_offset() >= self.limit {
+            self.is_at_limit = true;
+            return Ok(false);
         }
         let is_skipped = match batch {
             AnyBatch::V2(view) if view.is_control() => {

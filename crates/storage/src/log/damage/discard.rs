@@ -4,11 +4,11 @@ use std::{io, ops::Range};
 
 use ottla_types::{Now, Offset};
 
-use super::{DamagedSegment, Patch};
+use super::{DamagedSegment, Patch, missing_at};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    log::{CleanError, Log, StorageError, recovery::quarantine},
+    log::{CleanError, Log, StorageError, Throttle, append::scan_failed, recovery::quarantine},
 };
 
 impl Log {
@@ -39,6 +39,36 @@ impl Log {
             self.patch_segment(now, damaged, &[])?;
         }
         Ok(())
+    }
+
+    /// Checks what a compaction up to `end` relies on. Rebuilds damaged indexes, and fails at damaged records.
+    pub(in crate::log) fn check_before_cleaning(
+        &self,
+        now: Now,
+        end: Offset,
+        throttle: &mut Throttle<'_>,
+    ) -> Result<(), CleanError> {
+        self.flush_closed_segments()?;
+        // Each attempt finds the damage of one segment.
+        for _ in 0..=self.segment_count() {
+            if let Some(hole) = self.first_hole()? {
+                let view = self.view();
+                let segment = view
+                    .segments
+                    .get(view.floor(hole.start))
+                    .unwrap_or_else(|| view.active());
+                let position = segment.health.next_hole(hole.start).map_or(0, |it| it.0);
+                return Err(scan_failed(segment, missing_at(position)).into());
+            }
+            self.rewrite_harmless_damage(now)?;
+            if self.is_fit_for_cleaning(end, throttle)? {
+                return Ok(());
+            }
+            if self.damaged_segments().is_empty() {
+                break;
+            }
+        }
+        Err(CleanError::Interrupted)
     }
 
     /// Checks all segments, and rewrites them without their holes. Returns the offsets of the holes.
