@@ -1,8 +1,9 @@
 //! The options of an event log, and opening or repairing one.
 
 use std::{
+    io,
     ops::Range,
-    path::Path,
+    path::{self, Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -50,6 +51,8 @@ pub struct EventLogOptions {
     pub(super) keep: Keep,
     segment_bytes: u64,
     fs: Arc<dyn FileSystem>,
+    /// Makes a path of `fs` independent of the working directory, which the program may change.
+    resolve: fn(&Path) -> io::Result<PathBuf>,
     pub(super) clock: fn() -> SystemTime,
     /// The most memory for the keys of one round of compaction.
     pub(super) map_bytes: usize,
@@ -65,6 +68,7 @@ impl Default for EventLogOptions {
             keep: Keep::Everything,
             segment_bytes: 64 << 20,
             fs: Arc::new(OsFileSystem),
+            resolve: |it| path::absolute(it),
             clock: SystemTime::now,
             map_bytes: 64 << 20,
         }
@@ -101,6 +105,7 @@ impl EventLogOptions {
     /// ```
     pub fn file_system(mut self, fs: impl FileSystem + 'static) -> Self {
         self.fs = Arc::new(fs);
+        self.resolve = |it| Ok(it.to_owned());
         self
     }
 
@@ -111,6 +116,8 @@ impl EventLogOptions {
     /// recovery meets a damaged record. Older records are checked when they are read.
     pub fn open(&self, dir: impl AsRef<Path>) -> Result<EventLog, EventLogError> {
         let dir = dir.as_ref();
+        let dir =
+            &(self.resolve)(dir).map_err(|it| EventLogError::Io(Fault::new("open", dir, it)))?;
         let opened = Log::open_unconfirmed(Arc::clone(&self.fs), dir, self.config()?, self.now())
             .map_err(|it| it.in_dir(dir))?;
         let hole = opened.log.first_hole().map_err(|it| it.in_dir(dir))?;
@@ -118,6 +125,8 @@ impl EventLogOptions {
             return Err(EventLogError::hole(dir, &offsets));
         }
         let (log, _) = opened.confirm().map_err(|it| it.in_dir(dir))?;
+        // This needs the right to read the parent directory. Without it, no append could become durable.
+        log.sync_names().map_err(EventLogError::Io)?;
         Ok(EventLog {
             epoch: log.latest_epoch().unwrap_or(LeaderEpoch(0)),
             log,

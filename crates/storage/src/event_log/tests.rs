@@ -275,3 +275,36 @@ fn a_slow_reader_sees_the_tombstone_of_a_value_that_it_has_read() {
     }
     assert!(events.any(|it| it.unwrap().offset == 3));
 }
+
+#[test]
+fn a_deletion_succeeds_on_a_full_disk() {
+    let fs = MemoryFileSystem::new();
+    let log = open(&fs, Keep::Everything);
+    fill(&log, 0..20);
+    log.maintain().unwrap();
+    fs.limit_space(Some(fs.space_used()));
+    log.delete_before(12).unwrap();
+    assert_eq!(
+        open(&fs.crash(Crash::LoseUnsynced), Keep::Everything).start_offset(),
+        12
+    );
+}
+
+#[test]
+fn a_directory_that_cannot_be_synced_is_refused_before_any_append() {
+    let fs = MemoryFileSystem::new();
+    fs.create_dir_all(Path::new(DIR)).unwrap();
+    fs.fail_directory_syncs(Path::new(DIR).parent());
+    assert!(matches!(
+        options(&fs, Keep::Everything).open(DIR),
+        Err(EventLogError::Io(_))
+    ));
+}
+
+#[test]
+fn a_directory_does_not_follow_the_working_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let to_root = "../".repeat(std::env::current_dir().unwrap().components().count());
+    let log = EventLog::open(format!("{to_root}{}", dir.path().display())).unwrap();
+    assert!(log.log.dir().is_absolute());
+}

@@ -26,7 +26,8 @@ impl EventLog {
     /// Durably deletes the records before `offset`. [`maintain`](Self::maintain) frees their space, in whole segments.
     ///
     /// # Errors
-    /// [`EventLogError::OutOfRange`] if `offset` is after the end of the log.
+    /// [`EventLogError::OutOfRange`] if `offset` is after the end of the log. After [`EventLogError::Io`], the records may
+    /// or may not be deleted.
     pub fn delete_before(&self, offset: u64) -> Result<(), EventLogError> {
         let (start, end) = (self.start_offset(), self.end_offset());
         if offset > end {
@@ -34,10 +35,16 @@ impl EventLog {
         }
         // The later records may replace the deleted ones, so they must be durable first.
         self.sync()?;
-        self.log
-            .delete_records_before(signed(offset))
-            .map(drop)
-            .map_err(|it| self.error(it))
+        let delete = || self.log.delete_records_before(signed(offset)).map(drop);
+        let deleted = match delete() {
+            // The start offset has risen in memory, so the segments before it can make room for its checkpoint.
+            Err(StorageError::Io(fault)) if fault.is_no_space() => {
+                let _upkeep = self.upkeep.lock();
+                self.free_space(self.options.now()).and_then(|()| delete())
+            }
+            deleted => deleted,
+        };
+        deleted.map_err(|it| self.error(it))
     }
 
     fn run_upkeep(&self, is_due: fn(u64, u64) -> bool) -> Result<(), EventLogError> {

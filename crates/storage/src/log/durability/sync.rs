@@ -83,7 +83,7 @@ impl Log {
     }
 
     /// Syncs the directories whose names changed.
-    pub(in crate::log) fn sync_names(&self) -> Result<(), Fault> {
+    pub(crate) fn sync_names(&self) -> Result<(), Fault> {
         let is_directory_new = &self.syncs.is_directory_new;
         if is_directory_new.load(Ordering::Acquire) && !self.syncs.are_left_to_volume() {
             self.sync_topic_id()?;
