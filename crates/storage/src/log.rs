@@ -51,6 +51,7 @@ mod preallocation;
 mod producers;
 mod published;
 mod read;
+mod readers;
 mod recovery;
 mod retention;
 mod roll;
