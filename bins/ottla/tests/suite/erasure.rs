@@ -151,7 +151,9 @@ fn erased_values_leave_every_file_and_object() {
     });
     retry(|| {
         for what in ["users --history", "events --history", "orders"] {
-            passed(cluster.run(&format!("backup erase {BUCKET} --execute --topic {what}")))?;
+            passed(cluster.run(&format!(
+                "backup erase {BUCKET} --bootstrap-server {{B}} --execute --topic {what}"
+            )))?;
         }
         passed(search_bucket(cluster, "MARKED"))
     });

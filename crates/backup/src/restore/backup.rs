@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use ottla_tiering::StoreError;
 use ottla_types::{TopicId, text::Escaped};
 
 use super::{
@@ -85,7 +86,7 @@ impl Backup {
             Pin::Named(time) => time,
             _ => series.times.last().copied().unwrap_or(point.time),
         };
-        let base = load_base(series, request, &point, notes).await?;
+        let (base, later_only) = load_base(series, request, &point, notes).await?;
         let is_after = |it: &Point| request.options.until.is_none() || !request.is_in_time(it);
         let following = match point.time < last {
             true => series.first_after(found.time, is_after).await?,
@@ -108,6 +109,7 @@ impl Backup {
                 .saturating_add(4 * interval.min(MAX_INTERVAL_MS)),
             missing: marks
                 .map(|(id, text)| (id, format!("The backup is marked {text}.")))
+                .chain(later_only.into_iter().map(|text| (None, text)))
                 .collect(),
         };
         if point.time != found.time {
@@ -241,29 +243,41 @@ impl Backup {
     }
 }
 
+/// Also returns a sentence for each topic that an erasure has left only in later restore points.
 async fn load_base(
     series: &Series<'_>,
     request: Request<'_>,
     point: &Point,
     notes: &mut Vec<String>,
-) -> Result<State, Error> {
+) -> Result<(State, Vec<String>), Error> {
     let (archive, options) = (&series.archive, request.options);
     let erased = archive
         .erased(point.time)
         .await
         .context_at(archive, "list the backups")?;
-    let mut ids = BTreeSet::new();
+    let (mut ids, mut later_only) = (BTreeSet::new(), Vec::new());
     for topic in request.topics(point) {
-        let text = || {
-            format!(
-                "The topic {} was erased from the backups.",
-                Escaped(&topic.name)
-            )
-        };
-        match erased.contains(&topic.id) {
-            false => ids.extend([topic.id]),
-            true if options.topics.is_empty() => notes.push(text()),
-            true => return Err(Error::new(text())),
+        if !erased.contains(&topic.id) {
+            ids.insert(topic.id);
+            continue;
+        }
+        let later = newest_with(series, topic.id)
+            .await
+            .context_at(archive, "read the newest restore point")?;
+        let name = Escaped(&topic.name);
+        let text = later.map_or_else(
+            || format!("The topic {name} was erased from the backups."),
+            |time| {
+                format!(
+                    "The history of the topic {name} was erased. Restore its newest state with {}",
+                    series.option(time)
+                )
+            },
+        );
+        match later {
+            _ if !options.topics.is_empty() => return Err(Error::new(text)),
+            Some(_) => later_only.push(text),
+            None => notes.push(text),
         }
     }
     let failure = |error| series.failure(point.time, &error);
@@ -283,7 +297,7 @@ async fn load_base(
         .into_iter()
         .find(|it| it.topic.is_some() || lacks_groups)
     else {
-        return Ok(state);
+        return Ok((state, later_only));
     };
     let topic = point.topics.iter().find(|it| Some(it.id) == part.topic);
     let option = topic.map_or_else(
@@ -295,6 +309,18 @@ async fn load_base(
         part.what,
         failure(part.error)
     )))
+}
+
+/// The time of the newest restore point, if it is readable and has the topic.
+async fn newest_with(series: &Series<'_>, id: TopicId) -> Result<Option<i64>, StoreError> {
+    let Some(&time) = series.times.last() else {
+        return Ok(None);
+    };
+    let has_topic = match series.archive.root(time).await {
+        Err(error) if crate::archive::is_unreadable(&error) => false,
+        root => root?.topics.iter().any(|it| it.id == id),
+    };
+    Ok((has_topic && !series.archive.erased(time).await?.contains(&id)).then_some(time))
 }
 
 async fn load_newest(series: &mut Series<'_>, base: &State, time: i64) -> Result<State, Error> {

@@ -7,34 +7,48 @@ use std::collections::BTreeSet;
 
 use ottla_objects::Bucket;
 use ottla_tiering::StoreError;
-use ottla_types::text::{Quoted, joined};
+use ottla_types::{
+    TopicId,
+    text::{Quoted, joined},
+};
 
 use super::{Erasure, ErasureStep, keys};
 use crate::{
     Context, Error,
     archive::{Archive, Marker, Object},
     points::Filter,
+    state::{Mark, MarkKind},
 };
 
 impl Erasure {
-    /// Plans to erase the history of the topic of `filter`, which must match only one backup. Changes nothing.
+    /// Plans to erase the history of the topic of `filter`, which must match only one backup. Unless `filter` names that
+    /// backup, the topic must be among the `existing` ones of the cluster. Changes nothing.
     ///
     /// # Errors
-    /// When the store fails, or the newest restore point is unreadable or lacks the topic.
+    /// When the store fails, or the newest restore point is unreadable, lacks the topic, or lacks some of its records.
     #[doc(hidden)]
-    pub async fn plan_history(bucket: &Bucket, filter: &Filter) -> Result<Self, Error> {
-        let (Some(topic), (_, None)) = (&filter.topic, filter.split()?) else {
+    pub async fn plan_history(
+        bucket: &Bucket,
+        filter: &Filter,
+        existing: &BTreeSet<TopicId>,
+    ) -> Result<Self, Error> {
+        let (Some(topic), (backup, None)) = (&filter.topic, filter.split()?) else {
             return Err(Error::new(
                 "The erasure of a history needs a topic, and no time.",
             ));
         };
+        let is_named = backup.is_some_and(|it| it.contains('/'));
         let mut plan = Self::default();
         for archive in &filter.archives(bucket).await? {
-            plan.add_history(archive, filter)
+            plan.add_history(archive, filter, (!is_named).then_some(existing))
                 .await
                 .context_at(archive, "read the newest restore point")?;
         }
         match &plan.steps[..] {
+            [] if !plan.notes.is_empty() => Err(Error::new(format!(
+                "Nothing can be erased. {}",
+                plan.notes.join(" ")
+            ))),
             [] => Err(Error::new(format!(
                 "No backup has the topic {} in its newest restore point.",
                 Quoted(topic)
@@ -47,7 +61,12 @@ impl Erasure {
         }
     }
 
-    async fn add_history(&mut self, archive: &Archive, filter: &Filter) -> Result<(), StoreError> {
+    async fn add_history(
+        &mut self,
+        archive: &Archive,
+        filter: &Filter,
+        existing: Option<&BTreeSet<TopicId>>,
+    ) -> Result<(), StoreError> {
         let index = archive.index().await?;
         let Some(&newest) = index.states.keys().next_back() else {
             return Ok(());
@@ -61,6 +80,30 @@ impl Erasure {
             return Ok(());
         };
         let id = entry.id;
+        if existing.is_some_and(|it| !it.contains(&id)) {
+            self.notes.push(format!(
+                "The backup {} has a topic of that name, which may be another cluster's. Give --bootstrap-server of its cluster, or \
+                 name it with --backup.",
+                archive.id
+            ));
+            return Ok(());
+        }
+        let lacks_records = |it: &&Mark| match it.kind {
+            MarkKind::RecordsLost | MarkKind::UnfinishedRestore => {
+                it.topic.is_none_or(|it| it == id)
+            }
+            MarkKind::Incomplete => it.topic == Some(id),
+            MarkKind::Stale | MarkKind::UnprovedCut => false,
+        };
+        if let Some(mark) = root.marks.iter().find(lacks_records) {
+            self.notes.push(format!(
+                "The newest restore point of {} is marked {}, so earlier ones may have the only copy of some records. Run \
+                 `ottla health`, restore what you need, and acknowledge any loss.",
+                archive.id,
+                mark.kind.name()
+            ));
+            return Ok(());
+        }
         let state = archive.load(&root, |it| it.id == id).await?;
         let chunks = BTreeSet::from_iter(state.chunks().map(|it| &it.name));
         let segments = BTreeSet::from_iter(state.segments().map(|it| it.segment.id));
@@ -99,9 +142,6 @@ impl Erasure {
              copy, and a second erasure then removes the old one. Check the result with `ottla backup search`."
                 .to_owned(),
         );
-        if !root.marks.is_empty() {
-            self.notes.push("The newest restore point is marked, so earlier ones may have records that it lacks. See `ottla backup list`.".to_owned());
-        }
         Ok(())
     }
 }

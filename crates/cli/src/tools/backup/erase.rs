@@ -24,7 +24,7 @@ pub(super) async fn run(
         Timestamp::now().as_millisecond(),
     );
     let plan = if history {
-        Erasure::plan_history(&store.bucket, &options.filter()).await
+        Erasure::plan_history(&store.bucket, &options.filter(), &cluster.topics).await
     } else {
         Erasure::plan(&store.bucket, &options.filter(), &cluster.topics, now).await
     };

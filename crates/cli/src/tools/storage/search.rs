@@ -76,6 +76,11 @@ impl Walk<'_> {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 self.vanished.push(path.to_owned())
             }
+            // The directory at the root of an ext4 volume belongs to root, and no node writes there.
+            Err(error)
+                if error.kind() == io::ErrorKind::PermissionDenied
+                    && depth == 1
+                    && path.ends_with("lost+found") => {}
             Err(error) => {
                 self.done.insert(path.to_owned());
                 self.search.add_unchecked(path.display(), error);

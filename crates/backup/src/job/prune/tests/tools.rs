@@ -129,3 +129,37 @@ async fn a_restore_point_is_erased_at_any_time_and_a_backup_only_after_its_end()
             .is_err_and(|it| it.to_string().contains("erased"))
     );
 }
+
+#[tokio::test]
+async fn the_history_of_another_cluster_or_of_an_open_loss_is_not_erased() {
+    use crate::state::{Mark, MarkKind};
+    let (mut writer, prices) = (Writer::new().await, filter(None, Some("prices")));
+    writer.copy().await;
+    let since = writer.round(1).await;
+    let bucket = writer.archive.bucket.clone();
+    let plan = async |topic| Erasure::plan_history(&bucket, &prices, &[id(topic)].into()).await;
+    assert!(plan(1).await.is_ok());
+    assert!(
+        plan(2)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("another cluster")
+    );
+    writer.state.marks.push(Mark {
+        kind: MarkKind::RecordsLost,
+        topic: Some(id(1)),
+        partition: None,
+        since,
+        last_good: None,
+        detail: String::new(),
+    });
+    writer.round(1).await;
+    assert!(
+        plan(1)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("records-lost")
+    );
+}
