@@ -11,6 +11,9 @@ use ottla_types::Offset;
 
 use super::{Event, EventLog, EventLogError, unsigned};
 
+/// The pause that keeps a loop from spinning on a lasting error.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
 /// An iterator over the records of an [`EventLog`]. It holds no lock.
 ///
 /// It ends at the offset where the log ended when it was created, or after an error. [`wait`](Self::wait) lets it continue.
@@ -52,7 +55,7 @@ impl<'a> Events<'a> {
     }
 
     /// Waits until there is more to read, and extends the iterator to the current end of the log. Returns `false` after `timeout`.
-    /// A read that has failed is tried again.
+    /// A read that has failed is tried again, after a pause of up to a second.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -77,8 +80,12 @@ impl<'a> Events<'a> {
         let is_idle = |end| self.ready.is_empty() && end == self.unread.start;
         appended.wait_while_for(
             &mut waiting.lock(),
-            |()| is_idle(log.log_end_offset()),
-            timeout,
+            |()| self.has_failed || is_idle(log.log_end_offset()),
+            if self.has_failed {
+                timeout.min(RETRY_PAUSE)
+            } else {
+                timeout
+            },
         );
         let offsets = log.register_reader(self.unread.start);
         (self.unread.end, self.has_failed) = (offsets.end, false);
