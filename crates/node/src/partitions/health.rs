@@ -14,6 +14,7 @@ impl HealthSource for HostedPartitions {
         problems.extend(self.directories.kept_notice());
         self.report_closed(problems);
         self.report_held_retention(problems);
+        problems.extend(self.directories.held_notices());
         problems.extend(self.directories.inode_problems());
         self.dropped_writes.report(now, problems);
         let all = self.all_partitions();

@@ -356,6 +356,21 @@ impl KeptReplicas {
         })
     }
 
+    /// The names of the topics with held replicas in one directory (K4).
+    #[must_use]
+    pub fn held_topics(&self, root: usize) -> BTreeSet<String> {
+        self.roots.get(root).map_or_else(BTreeSet::new, |root| {
+            let list = root.replicas.lock();
+            let held = list
+                .holds
+                .iter()
+                .filter(|it| *it.1)
+                .filter_map(|it| list.all.get(it.0));
+            held.map(|it| String::from(&*it.directory.partition.topic))
+                .collect()
+        })
+    }
+
     /// Holds the replicas with set-aside records whose partition has an open loss, and ends the other holds (K4).
     pub fn review_holds(&self, has_open_loss: impl Fn((TopicId, PartitionIndex)) -> bool) {
         for root in &self.roots {

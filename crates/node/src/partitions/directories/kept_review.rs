@@ -162,4 +162,19 @@ impl Directories {
         has_records
             .then(|| Problem::new(Severity::Notice, "deleted topics are kept", text.to_owned()))
     }
+
+    /// A notice for each deleted topic that the budget may not erase.
+    pub(crate) fn held_notices(&self) -> impl Iterator<Item = Problem> {
+        let topics = BTreeSet::from_iter(
+            self.online_roots()
+                .flat_map(|(root, _)| self.kept.held_topics(root)),
+        );
+        topics.into_iter().map(|topic| {
+            let text = format!(
+                "The deleted topic {topic} stays even on a full disk, because it has records of a loss that was not acknowledged. \
+                 `ottla topics --purge --topic {topic}` frees its space."
+            );
+            Problem::new(Severity::Notice, "a deleted topic has lost records", text).of_topic(&topic)
+        })
+    }
 }

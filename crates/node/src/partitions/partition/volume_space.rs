@@ -39,10 +39,10 @@ pub(crate) enum Claim {
     Producer,
     /// Records that a leader has accepted, and the files of new replicas.
     Replica,
-    /// Transaction markers, and everything in the brokers' own topics.
-    Coordinator,
     /// The output of compaction.
     Cleaner,
+    /// Transaction markers, and everything in the brokers' own topics.
+    Coordinator,
 }
 
 impl Claim {
@@ -52,8 +52,8 @@ impl Claim {
             let floor = match self {
                 Self::Producer => it.reserved,
                 Self::Replica => it.reserved / 2,
+                Self::Cleaner => it.reserved / 8 * 3,
                 Self::Coordinator => it.reserved / 4,
-                Self::Cleaner => it.reserved / 8,
             };
             it.free.saturating_sub(amount) > floor
         };

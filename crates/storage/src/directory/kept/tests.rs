@@ -98,6 +98,7 @@ fn the_records_of_an_open_loss_are_not_reclaimable() {
     assert_eq!(release(&kept, u64::MAX), [1, 2]);
     assert!(kept.footprint(0).is_zero());
     kept.review_holds(|(topic, _)| topic == Uuid([1; 16]));
+    assert_eq!(kept.held_topics(0).len(), 1);
     assert_eq!(release(&kept, u64::MAX), [1]);
 }
 

@@ -39,13 +39,17 @@ pub(super) struct Contents {
 impl Contents {
     /// Whether the start of a log with the offsets `log` has passed the file.
     fn is_before(&self, name: FileName, log: &Range<Offset>, is_spare: bool) -> bool {
+        let has_passed_all = log.start >= self.offsets.end.min(log.end);
         match name.cut {
             // A start at the cut itself may also mean that only the older records have expired.
-            Some(cut) => {
-                log.start > cut.offset || log.start == cut.offset && cut.has_predecessor && is_spare
+            Some(cut) if is_spare => {
+                log.start > cut.offset || log.start == cut.offset && cut.has_predecessor
             }
-            None if name.kind.is_some() => log.start > self.offsets.start,
-            None => log.start > self.offsets.start && log.start >= self.offsets.end.min(log.end),
+            Some(cut) => log.start > cut.offset && has_passed_all,
+            None => {
+                log.start > self.offsets.start
+                    && (has_passed_all || is_spare && name.kind.is_some())
+            }
         }
     }
 

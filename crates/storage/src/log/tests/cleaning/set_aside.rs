@@ -73,10 +73,11 @@ fn compaction_removes_only_the_keys_that_were_written_after_the_truncation() {
 }
 
 #[test]
-fn a_deletion_past_the_cut_removes_the_offsets_beyond_the_log_end() {
+fn a_deletion_of_all_records_removes_the_offsets_beyond_the_log_end() {
     let (fs, log) = truncated(small(), SetAside::Committed);
     put_later(&log, &[("c", None)]);
-    for (start, stays) in [(1, true), (2, false)] {
+    put_later(&log, &[("d", None)]);
+    for (start, stays) in [(1, true), (2, true), (3, false)] {
         log.delete_records_before(Offset(start)).unwrap();
         review(&log, 0, &[loss()]);
         assert_eq!(holds(&fs, "secret"), stays);
