@@ -168,6 +168,7 @@ impl DryRun {
                 space::check(directory, space::FIRST_FILES)?;
             }
         }
+        space::check_vote(Layout::of(&options.config).metadata())?;
         // The first controller writes the bootstrap records to an empty log.
         if is_first_start && options.config.identity.roles.controller {
             for name in supported_features().keys() {

@@ -1,12 +1,16 @@
-//! The free space for the first files of a log directory. Later starts also work on a full disk.
+//! The free space for the first files of a log directory. Later starts need only the reserve file.
 
 use std::{io, path::Path};
+
+use ottla_storage::fs::{Counting, FileSystem as _, OsFileSystem};
+use ottla_types::extensions::files;
 
 use crate::error::StartError;
 
 /// The number of small files that a first start and a clean stop write, with a margin.
 pub(super) const FIRST_FILES: u64 = 16;
 const FILE_BYTES: u64 = 4096;
+const XFS_FILE_BYTES: u64 = 512 << 10;
 
 /// Checks that the volume of `directory`, which need not exist, has room for this number of small files.
 pub(super) fn check(directory: &Path, files: u64) -> Result<(), StartError> {
@@ -38,6 +42,23 @@ pub(super) fn check(directory: &Path, files: u64) -> Result<(), StartError> {
     };
     let text = format!("{} needs at least {lack}", directory.display());
     Err(refusal(io::Error::new(io::ErrorKind::StorageFull, text)))
+}
+
+/// Checks that a vote can be stored in the `directory` of the metadata log. XFS creates a file only if some blocks are free.
+pub(super) fn check_vote(directory: &Path) -> Result<(), StartError> {
+    let is_xfs =
+        matches!(OsFileSystem.volume(directory), Ok(Some(it)) if it.counting == Counting::Early);
+    let reserved = directory
+        .join(files::RESERVE)
+        .metadata()
+        .map_or(0, |it| it.len());
+    match is_xfs {
+        true => check(
+            directory,
+            XFS_FILE_BYTES.saturating_sub(reserved) / FILE_BYTES,
+        ),
+        false => Ok(()),
+    }
 }
 
 #[cfg(test)]

@@ -116,7 +116,10 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
                 .volume()
                 .measure()
                 .map_or((UNKNOWN, UNKNOWN), |it| {
-                    (it.bytes.total.saturate(), it.usable_bytes().saturate())
+                    (
+                        it.bytes.total.saturate(),
+                        dir.space().usable_bytes(&it).saturate(),
+                    )
                 });
             DescribeLogDirsResult {
                 error_code: match reports_hangs && dir.hangs() {

@@ -161,7 +161,10 @@ impl HostedPartitions {
             // The log may have records that were accepted under a higher limit.
             limit: self.context.output_limit().max(OutputLimit::default()),
             throttle: &mut |bytes| {
-                has_room = space.volume().admit(bytes, || Claim::Cleaner).is_ok();
+                has_room = space
+                    .volume()
+                    .admit(bytes, || (Claim::Cleaner, false))
+                    .is_ok();
                 has_room && pace(bytes)
             },
         };

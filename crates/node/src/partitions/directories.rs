@@ -88,6 +88,8 @@ pub struct Directory {
     /// The contents of `cleaner-offset-checkpoint`: the first dirty offset of each compacted log.
     first_dirty: Mutex<PartitionOffsets>,
     partitions: AtomicU64,
+    /// The number of logs that this process has created in it.
+    created: AtomicU64,
     is_cordoned: AtomicBool,
     /// Whether `cordoned.log.dirs` names it, even if the metadata version has no cordons.
     is_avoided: AtomicBool,
@@ -182,6 +184,7 @@ impl Directory {
             directory: self.id,
             requests: Arc::clone(&self.requests),
             space: Arc::clone(&self.space),
+            has_grown: AtomicBool::new(false),
         }
     }
 

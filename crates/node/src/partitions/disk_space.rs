@@ -8,18 +8,17 @@ use std::io::{self, IoSlice};
 
 use ottla_storage::{
     StorageError,
-    fs::{Access, Account},
+    fs::{Access, Account, Footprint},
 };
 use ottla_types::{Mono, Now, extensions::files};
-use tracing::{debug, warn};
+use tracing::debug;
 
 use super::{
     HostedPartitions,
     directories::Directory,
     output::Output,
-    partition::{Claim, Partition},
+    partition::{Claim, Partition, SEGMENT_FILES},
 };
-use crate::support::with_causes;
 
 /// A full disk has space again when a twentieth of it, or this many bytes, are usable. Without a margin its replicas
 /// would join and leave their ISRs all the time.
@@ -62,11 +61,7 @@ impl HostedPartitions {
     pub(super) fn look_for_space(&self, now: Now, directory: &Directory, out: &mut Vec<Output>) {
         let (space, volume) = (directory.space(), directory.space().volume());
         volume.advance(now.mono);
-        let mut account = volume.measure();
-        while account.is_some_and(|it| space.take_trim(&it)) {
-            self.free_preallocated(now, directory);
-            account = volume.measure();
-        }
+        let account = volume.measure();
         if let Some(reserve) = self.directories.reserve_file(directory) {
             reserve.restore();
         }
@@ -91,19 +86,6 @@ impl HostedPartitions {
             out.push(Output::Fetch);
         }
         self.follow_disk_space(now.mono, out);
-    }
-
-    fn free_preallocated(&self, now: Now, directory: &Directory) {
-        for partition in self.partitions_in(directory.id()) {
-            match partition.log().free_preallocated(now) {
-                Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
-                Err(error) => warn!(
-                    "The unused blocks of {} stay allocated: {}",
-                    partition.name(),
-                    with_causes(&error)
-                ),
-            }
-        }
     }
 
     /// Applies retention to a partition. If another process has taken the reserve, the space for a new segment comes from
@@ -143,6 +125,6 @@ fn highest_lacking(account: &Account) -> Option<Claim> {
     ];
     let lacking = margins
         .into_iter()
-        .find(|(it, margin)| !it.fits(account, *margin));
+        .find(|(it, margin)| !it.fits(account, Footprint::new(*margin, SEGMENT_FILES)));
     lacking.map(|(claim, _)| claim)
 }

@@ -27,6 +27,7 @@ mod following;
 mod in_sync;
 mod linking;
 mod metrics;
+mod preallocated;
 mod produce;
 mod produce_refusal;
 mod progress;
@@ -85,7 +86,7 @@ pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
 use tracing::{debug, warn};
-pub(crate) use volume_space::{Claim, VolumeSpace};
+pub(crate) use volume_space::{Claim, SEGMENT_FILES, VolumeSpace};
 
 use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
 use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
@@ -112,6 +113,8 @@ pub(crate) struct PartitionLog {
     /// Requests that use the log directory.
     pub(crate) requests: Arc<DirectoryRequests>,
     pub(crate) space: Arc<DirectorySpace>,
+    /// Whether this process has appended to the log.
+    pub(crate) has_grown: AtomicBool,
 }
 
 /// The log of a partition when this value was created. A later move to another log directory replaces the

@@ -65,14 +65,18 @@ fn producers_leave_the_reserve_to_offset_commits_and_metadata() {
 fn producers_leave_a_reserve_of_inodes() {
     let _capture = capture();
     let (disk, mut node) = node_on(Footprint::new(LARGE.bytes, 10_000));
-    node.create_topic("many", 50, &[]);
+    node.create_topic("many", 50, &[("segment.bytes", "1048576")]);
     assert_eq!(produce(&mut node, "t"), OK);
     node.checkpoint().expect("a checkpoint");
     let volume = disk.volume(Path::new("/")).unwrap().unwrap();
     let used = volume.total.inodes - volume.free.inodes;
     disk.report_size(Footprint::new(LARGE.bytes, used + used / 40));
     node.checkpoint().expect("a checkpoint");
-    assert_eq!(produce(&mut node, "t"), FULL);
+    let taken = (0..30).take_while(|_| produce(&mut node, "many") == OK);
+    assert_eq!(taken.count(), 20, "only a new segment is refused");
+    node.create_topic("late", 1, &[]);
+    assert_eq!(produce(&mut node, "late"), FULL);
+    assert_eq!(produce(&mut node, "t"), OK);
     assert_eq!(node.commit("g", "t", 0, 1), OK);
 }
 
@@ -97,6 +101,13 @@ fn new_partitions_go_to_the_directory_with_room() {
             .count()
     };
     assert_eq!(["/a", "/b"].each_ref().map(count), [2, 6]);
+
+    disks
+        .disk("/a")
+        .report_size(Footprint::new(LARGE.bytes, 100));
+    node.checkpoint().expect("a checkpoint");
+    node.create_topic("wide", 60, &[]);
+    assert_eq!(node.node().all_partitions().len(), 68);
 }
 
 /// Three brokers with a record in `t`, whose disks then have these percentages of their reserves free.

@@ -135,15 +135,6 @@ pub struct Account {
 }
 
 impl Account {
-    /// The bytes that producers may still write; 0 if they are refused for lack of inodes.
-    #[must_use]
-    pub fn usable_bytes(&self) -> u64 {
-        match self.inodes.map(Balance::usable) {
-            Some(0) => 0,
-            _ => self.bytes.usable(),
-        }
-    }
-
     /// The inodes, if they are nearly used up while the bytes are not. XFS derives its free inodes from its free bytes.
     #[must_use]
     pub fn scarce_inodes(&self) -> Option<Balance> {
@@ -225,7 +216,7 @@ mod tests {
 
     #[test]
     fn safety_copies_count_as_usable_and_stay_below_their_limit() {
-        assert_eq!(account(1000, 300, 500).usable_bytes(), 784 * MIB);
+        assert_eq!(account(1000, 300, 500).bytes.usable(), 784 * MIB);
         let excess = |free, copies| account(1000, free, copies).over_budget().bytes / MIB;
         assert_eq!(excess(200, 500), 0);
         assert_eq!(excess(150, 500), 50);

@@ -7,10 +7,6 @@ use ottla_storage::{StorageError, directory::PartitionDirectory};
 use ottla_types::{TopicId, TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
-use crate::partitions::partition::Claim;
-
-/// The blocks of a new log's directory and small files.
-const NEW_LOG_BYTES: u64 = 16 << 10;
 
 /// The log directory in which a partition's log will be opened or created.
 #[derive(Clone, Copy, Debug)]
@@ -113,9 +109,9 @@ impl Directories {
         self.remove_retired_if(directory, |it| {
             it.index() == name.partition && *it.topic() == *name.topic
         })?;
-        let claim = || Claim::Replica.in_topic(&name.topic);
-        let admitted = directory.space.admit(NEW_LOG_BYTES, claim);
-        admitted.map_err(StorageError::from)?;
+        directory
+            .admit_log(&name.topic)
+            .map_err(StorageError::from)?;
         self.report_error(directory, directory.clear_offsets(name))?;
         self.report_error(directory, directory.handle.create_partition(name, topic))
     }

@@ -1,18 +1,27 @@
 //! Finds the volumes of the log directories, and answers questions about their space.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering},
+};
 
 use ottla_storage::{
+    Fault,
     directory::{LogDirectory, kept::KeptReplicas},
-    fs::{Account, Balance, ReserveFile},
+    fs::{Account, Balance, Footprint, ReserveFile},
 };
 use ottla_types::text::Quoted;
 
 use super::{Directories, Directory};
 use crate::{
     health::{Problem, Severity},
-    partitions::partition::{DirectorySpace, SetAsideFiles, VolumeSpace},
+    partitions::partition::{Claim, DirectorySpace, SetAsideFiles, VolumeSpace},
 };
+
+/// The directory and the small files of a log with one segment.
+const NEW_LOG: Footprint = Footprint::new(16 << 10, 8);
+/// The files that a new log creates only later, at the latest when it is closed.
+const LATER_FILES: u64 = 4;
 
 /// The space of each directory. Directories share an account if they have the same device and size; project quotas give
 /// those of one device their own free space.
@@ -52,12 +61,32 @@ impl Directory {
     /// 0 if a tenth of the volume is usable, and more with each halving below that. The steps are coarse, so that
     /// similar directories take new partitions in turn.
     pub(super) fn tightness(&self) -> u32 {
-        let of = |it: Balance| {
-            let ratio = it.total / 10 / it.usable().max(1);
+        let of = |it: Balance, planned: u64| {
+            let ratio = it.total / 10 / it.usable().saturating_sub(planned).max(1);
             ratio.checked_ilog2().map_or(0, |steps| steps + 1)
         };
-        self.account()
-            .map_or(0, |it| of(it.bytes).max(it.inodes.map_or(0, of)))
+        // The partitions of a topic are all placed before the first is created, so the measurement may not show them.
+        let count = self.partitions.load(Ordering::Relaxed);
+        self.account().map_or(0, |it| {
+            let by_inodes = it.inodes.map_or(0, |it| of(it, count * NEW_LOG.inodes));
+            of(it.bytes, count * NEW_LOG.bytes).max(by_inodes)
+        })
+    }
+
+    /// Admits the creation of a log. A refusal does not affect the existing ones. Waits for the disk.
+    pub(super) fn admit_log(&self, topic: &str) -> Result<(), Fault> {
+        let young =
+            (self.created.load(Ordering::Relaxed)).min(self.partitions.load(Ordering::Relaxed));
+        let need = NEW_LOG + Footprint::new(0, young * LATER_FILES);
+        if !self
+            .space
+            .volume()
+            .has_room(Claim::Replica.in_topic(topic), need)
+        {
+            return Err(self.space.refusal());
+        }
+        self.created.fetch_add(1, Ordering::Relaxed);
+        Ok(())
     }
 }
 
@@ -77,7 +106,7 @@ impl Directories {
         self.online().filter_map(|directory| {
             let inodes = directory.account()?.scarce_inodes()?;
             let text = format!(
-                "The volume of {} has {} of {} inodes left, and refuses producers when none is. Remove files from it, \
+                "The volume of {} has {} of {} inodes left for new segments and partitions. Remove files from it, \
                  delete topics, or raise segment.bytes and segment.ms.",
                 Quoted(&directory.path().to_string_lossy()),
                 inodes.usable(),

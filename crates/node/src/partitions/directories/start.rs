@@ -172,6 +172,7 @@ impl Directories {
                 checkpoints: Mutex::new(checkpoints),
                 first_dirty: Mutex::new(first_dirty),
                 partitions: AtomicU64::new(0),
+                created: AtomicU64::new(0),
                 is_cordoned: AtomicBool::new(false),
                 is_avoided: AtomicBool::new(false),
                 // The marker beside the metadata log concerns replicas, not that directory.

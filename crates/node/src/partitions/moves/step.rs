@@ -102,7 +102,7 @@ impl HostedPartitions {
         }
         let space = self.directories.at(moving.dir_index)?.space();
         if space
-            .admit(super::copy::CHUNK.saturate(), || Claim::Producer)
+            .admit(super::copy::CHUNK.saturate(), || (Claim::Producer, true))
             .is_err()
         {
             return Ok(MoveStep::Waiting);

@@ -5,19 +5,22 @@ use std::{
     path::PathBuf,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
 };
 
 use ottla_storage::{
     AppendError, Fault,
-    fs::{Account, Counting},
+    fs::{Account, Footprint},
 };
-use ottla_types::system_topics::{CATALOGUE_TOPIC, is_kafka_internal};
+use ottla_types::{
+    Now,
+    system_topics::{CATALOGUE_TOPIC, is_kafka_internal},
+};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
-use super::{Claim, Partition, SetAsideFiles, VolumeSpace};
+use super::{Claim, Partition, SetAsideFiles, VolumeSpace, volume_space::SEGMENT_FILES};
 
 /// The space of a log directory.
 #[derive(Debug)]
@@ -29,8 +32,6 @@ pub(crate) struct DirectorySpace {
     refused: Mutex<Option<Claim>>,
     /// Whether the node has yet to react to a change of `refused`.
     has_changed: AtomicBool,
-    /// The most usable bytes since the preallocated blocks of the logs were freed.
-    usable_since_trim: AtomicU64,
 }
 
 impl Claim {
@@ -55,7 +56,6 @@ impl DirectorySpace {
             set_aside,
             refused: Mutex::new(None),
             has_changed: AtomicBool::new(false),
-            usable_since_trim: AtomicU64::new(u64::MAX),
         }
     }
 
@@ -67,9 +67,13 @@ impl DirectorySpace {
         &self.set_aside
     }
 
-    /// Admits a write of `bytes`, or records its refusal. May wait for the disk.
-    pub(crate) fn admit(&self, bytes: u64, claim: impl FnOnce() -> Claim) -> Result<(), Fault> {
-        self.volume.admit(bytes, claim).map_err(|claim| {
+    /// Like [`VolumeSpace::admit`], and records a refusal.
+    pub(crate) fn admit(
+        &self,
+        bytes: u64,
+        purpose: impl FnOnce() -> (Claim, bool),
+    ) -> Result<(), Fault> {
+        self.volume.admit(bytes, purpose).map_err(|claim| {
             self.change(|refused| refused.max(Some(claim)));
             self.refusal()
         })
@@ -77,7 +81,7 @@ impl DirectorySpace {
 
     /// The error for a write that would take too much of the reserve.
     pub(crate) fn refusal(&self) -> Fault {
-        let text = "No space left on the volume, apart from its reserve";
+        let text = "No space left on the volume, apart from its reserve of bytes and inodes";
         let error = io::Error::new(io::ErrorKind::StorageFull, text);
         Fault::new("write to", &self.path, error)
     }
@@ -120,17 +124,12 @@ impl DirectorySpace {
         }
     }
 
-    /// Whether to free the preallocated blocks of the logs. That delays appends, so it is due only on a volume that is
-    /// almost nearly full, each time that the usable space has halved.
-    pub(crate) fn take_trim(&self, account: &Account) -> bool {
-        let usable = account.bytes.usable();
-        let most = self.usable_since_trim.fetch_max(usable, Ordering::Relaxed);
-        let is_due = self.volume.counts(Counting::Early)
-            && usable < (account.bytes.total / 16).min(most / 2);
-        if is_due {
-            self.usable_since_trim.store(usable, Ordering::Relaxed);
+    /// The bytes that producers may still write; 0 if one was refused, and no inodes are left for a segment.
+    pub(crate) fn usable_bytes(&self, account: &Account) -> u64 {
+        match self.is_full() && !Claim::Producer.fits(account, Footprint::new(0, SEGMENT_FILES)) {
+            true => 0,
+            false => account.bytes.usable(),
         }
-        is_due
     }
 
     pub(crate) fn has_changed(&self) -> bool {
@@ -145,9 +144,22 @@ impl DirectorySpace {
 
 impl Partition {
     /// Admits an append of `bytes` to the log. May wait for the disk.
-    pub(super) fn claim_space(&self, claim: Claim, bytes: u64) -> Result<(), AppendError> {
+    pub(super) fn claim_space(
+        &self,
+        now: Now,
+        claim: Claim,
+        bytes: u64,
+    ) -> Result<(), AppendError> {
         let log = self.log.load();
-        let admitted = log.space.admit(bytes, || claim.in_topic(self.topic()));
+        if !log.has_grown.load(Ordering::Relaxed) && !log.has_grown.swap(true, Ordering::Relaxed) {
+            log.space.volume.note_growth(&log);
+        }
+        let admitted = log.space.admit(bytes, || {
+            (
+                claim.in_topic(self.topic()),
+                log.log.is_about_to_roll(now, bytes),
+            )
+        });
         admitted.map_err(AppendError::NoSpace)
     }
 

@@ -145,7 +145,7 @@ impl Partition {
         }
         let bytes = fetched.records.len();
         let written = (bytes > 0).then(|| {
-            self.claim_space(Claim::Replica, bytes.saturate())?;
+            self.claim_space(now, Claim::Replica, bytes.saturate())?;
             let outcome = log.append_as_follower(now, fetched.records, epoch);
             outcome.map_err(|error| self.copy_error(error, fetched))
         });

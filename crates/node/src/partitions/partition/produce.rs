@@ -362,7 +362,7 @@ impl Partition {
                 _ => Claim::Producer,
             };
             let bytes: i64 = appends.clone().map(|it| it.bytes).sum();
-            self.claim_space(claim, bytes.saturate())
+            self.claim_space(now, claim, bytes.saturate())
                 .map_err(|error| ProduceRefusal::by_log(error.code(), log.log_start_offset()))
         });
         let written = match admitted {

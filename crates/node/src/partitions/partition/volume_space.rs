@@ -21,11 +21,12 @@ use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::SetAsideFiles;
+use super::{PartitionLog, SetAsideFiles, preallocated::Preallocated};
 
-/// The credit that each write costs beyond its bytes, since it may begin a block, or a segment with four files.
+/// The credit that each write costs beyond its bytes, since it may begin a block, or a segment.
 const WRITE_BYTES: u64 = 4096;
-const BYTES_PER_INODE: u64 = WRITE_BYTES / 4;
+pub(crate) const SEGMENT_FILES: u64 = 4;
+const BYTES_PER_INODE: u64 = WRITE_BYTES / SEGMENT_FILES;
 /// The credit of a volume that cannot be measured.
 const UNMEASURED_CREDIT: u64 = 64 << 20;
 /// The time within which Linux writes dirty pages back.
@@ -46,8 +47,8 @@ pub(crate) enum Claim {
 }
 
 impl Claim {
-    /// Whether a write of `bytes` leaves enough of the reserve, without the removal of any safety copy.
-    pub(crate) fn fits(self, account: &Account, bytes: u64) -> bool {
+    /// Whether a write that takes `need` leaves enough of the reserve, without the removal of any safety copy.
+    pub(crate) fn fits(self, account: &Account, need: Footprint) -> bool {
         let leaves = |it: Balance, amount| {
             let floor = match self {
                 Self::Producer => it.reserved,
@@ -57,7 +58,8 @@ impl Claim {
             };
             it.free.saturating_sub(amount) > floor
         };
-        leaves(account.bytes, bytes) && account.inodes.is_none_or(|it| leaves(it, 0))
+        leaves(account.bytes, need.bytes)
+            && (need.inodes == 0 || account.inodes.is_none_or(|it| leaves(it, need.inodes)))
     }
 }
 
@@ -77,6 +79,7 @@ pub(crate) struct VolumeSpace {
     state: Mutex<State>,
     /// Held while safety copies are removed, or while the volume is synced.
     settling: Mutex<()>,
+    preallocated: Preallocated,
     has_failed: AtomicBool,
 }
 
@@ -85,6 +88,8 @@ struct State {
     latest: Option<(Account, Counting)>,
     /// The credit after the last measurement.
     granted: i64,
+    /// The bytes that were claimed until the last measurement.
+    claimed: u64,
     /// The bytes that were claimed since `period_start`, and in the period before. [`Counting::Late`] may not show them yet.
     unsettled: [u64; 2],
     period_start: Mono,
@@ -106,6 +111,7 @@ impl VolumeSpace {
             credit: AtomicI64::new(0),
             state: Mutex::default(),
             settling: Mutex::default(),
+            preallocated: Preallocated::default(),
             has_failed: AtomicBool::new(false),
         }
     }
@@ -115,13 +121,24 @@ impl VolumeSpace {
         self.state.lock().latest.map(|(account, _)| account)
     }
 
-    pub(crate) fn counts(&self, counting: Counting) -> bool {
+    /// Notes the first append of this process to a log.
+    pub(super) fn note_growth(&self, log: &Arc<PartitionLog>) {
+        if self.counts(Counting::Early) {
+            self.preallocated.add(log);
+        }
+    }
+
+    fn counts(&self, counting: Counting) -> bool {
         self.state.lock().latest.is_some_and(|it| it.1 == counting)
     }
 
     /// The current account; `None` if the volume cannot be measured. Waits for the disk.
     pub(crate) fn measure(&self) -> Option<Account> {
-        let latest = self.volume().map(|volume| {
+        let latest = self.volume().map(|mut volume| {
+            if volume.counting == Counting::Early {
+                let reported = volume.account(Footprint::default()).bytes;
+                volume.free.bytes += self.preallocated.bytes(reported, self.claimed());
+            }
             let kept = self.roots.iter().map(|it| self.kept.footprint(*it));
             let copies = kept.chain(self.set_aside.iter().map(|it| it.footprint()));
             (volume.account(copies.sum()), volume.counting)
@@ -129,6 +146,7 @@ impl VolumeSpace {
         let mut state = self.state.lock();
         state.latest = latest;
         let claimed: u64 = (state.granted - self.credit.swap(0, Ordering::Relaxed)).saturate();
+        state.claimed += claimed;
         if matches!(latest, Some((_, Counting::Late))) {
             state.unsettled[0] = state.unsettled[0].saturating_add(claimed);
         }
@@ -138,6 +156,13 @@ impl VolumeSpace {
             .saturate();
         self.credit.fetch_add(state.granted, Ordering::Relaxed);
         latest.map(|(account, _)| account)
+    }
+
+    /// The bytes that were claimed since the start.
+    fn claimed(&self) -> u64 {
+        let state = self.state.lock();
+        let recent: u64 = (state.granted - self.credit.load(Ordering::Relaxed)).saturate();
+        state.claimed + recent
     }
 
     fn volume(&self) -> Option<Volume> {
@@ -151,14 +176,22 @@ impl VolumeSpace {
         volume.ok()?.filter(|it| it.total.bytes > 0)
     }
 
-    /// Admits a write of `bytes`, or returns its claim (V1). May wait for the disk.
+    /// Admits a write of `bytes`, or returns its claim (V1). `purpose` gives the claim, and whether the write may begin a
+    /// segment. May wait for the disk.
     #[inline]
-    pub(crate) fn admit(&self, bytes: u64, claim: impl FnOnce() -> Claim) -> Result<(), Claim> {
+    pub(crate) fn admit(
+        &self,
+        bytes: u64,
+        purpose: impl FnOnce() -> (Claim, bool),
+    ) -> Result<(), Claim> {
         let cost: i64 = bytes.saturating_add(WRITE_BYTES).saturate();
         if self.credit.fetch_sub(cost, Ordering::Relaxed) < cost {
             self.credit.fetch_add(cost, Ordering::Relaxed);
-            let claim = claim();
-            if !self.has_room(claim, bytes) {
+            let (claim, rolls) = purpose();
+            if !self.has_room(
+                claim,
+                Footprint::new(bytes, u64::from(rolls) * SEGMENT_FILES),
+            ) {
                 return Err(claim);
             }
             self.credit.fetch_sub(cost, Ordering::Relaxed);
@@ -166,9 +199,10 @@ impl VolumeSpace {
         Ok(())
     }
 
+    /// Whether `need` fits, if necessary after the removal of safety copies (V2). Waits for the disk.
     #[cold]
-    fn has_room(&self, claim: Claim, bytes: u64) -> bool {
-        let fits = |it: &Account| claim.fits(it, bytes.saturating_add(self.unsettled()));
+    pub(crate) fn has_room(&self, claim: Claim, need: Footprint) -> bool {
+        let fits = |it: &Account| claim.fits(it, need + Footprint::new(self.unsettled(), 0));
         let Some(account) = self.measure() else {
             return true;
         };
@@ -185,12 +219,12 @@ impl VolumeSpace {
         let _settling = self.settling.lock();
         let mut has_synced = false;
         while let Some(account) = self.measure().filter(|it| !fits(it)) {
-            if claim.fits(&account, bytes) {
+            if claim.fits(&account, need) {
                 if std::mem::replace(&mut has_synced, true) {
                     break;
                 }
                 self.settle();
-            } else if self.release(account.over_budget() + Footprint::new(bytes.max(1), 0)) {
+            } else if self.release(account.over_budget() + Footprint::new(need.bytes.max(1), 0)) {
                 self.settle();
             } else {
                 return false;
@@ -218,8 +252,9 @@ impl VolumeSpace {
         }
     }
 
-    /// Forgets the writes that the system has had time to write back.
+    /// Forgets the writes that the system has had time to write back. To be called every few seconds.
     pub(crate) fn advance(&self, now: Mono) {
+        self.preallocated.review();
         let mut state = self.state.lock();
         if now.since(state.period_start) >= WRITEBACK {
             (state.unsettled, state.period_start) = ([0, state.unsettled[0]], now);
