@@ -111,16 +111,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
                         });
                 }
             }
-            let (total, usable) = dir
-                .space()
-                .volume()
-                .measure()
-                .map_or((UNKNOWN, UNKNOWN), |it| {
-                    (
-                        it.bytes.total.saturate(),
-                        dir.space().usable_bytes(&it).saturate(),
-                    )
-                });
+            let account = dir.space().volume().measure();
+            let total = account.map_or(UNKNOWN, |it| it.bytes.total.saturate());
+            let usable = account.map_or(UNKNOWN, |it| dir.space().usable_bytes(&it).saturate());
             DescribeLogDirsResult {
                 error_code: match reports_hangs && dir.hangs() {
                     true => ErrorCode::REQUEST_TIMED_OUT,

@@ -37,7 +37,7 @@ impl Progress<'_> {
     /// Returns the value, or notes the error.
     fn check<T>(&mut self, outcome: Result<T, impl Into<DirectoryError>>) -> Option<T> {
         outcome
-            .map_err(|it| _ = self.error.get_or_insert(it.into()))
+            .map_err(|it| _ = self.error.get_or_insert_with(|| it.into()))
             .ok()
     }
 }
@@ -110,7 +110,8 @@ impl Directories {
             }
             if directory.is_online() {
                 let forgotten = self.forget_first_dirty(directory, &progress.done);
-                outcome = outcome.and(progress.error.map_or(forgotten, Err));
+                let of_batch = progress.error.map_or(forgotten, Err);
+                outcome = outcome.and(of_batch);
             } else {
                 progress.done = batch;
             }

@@ -149,7 +149,6 @@ impl Directories {
                 }
             };
             epochs.push(clean_shutdown_epoch);
-            let was_clean = clean_shutdown_epoch.is_some();
             let dir_index = all.len();
             kept.load(dir_index, &mut partitions);
             space.volume().measure();
@@ -168,7 +167,7 @@ impl Directories {
                 journal: Arc::new(journal),
                 counters,
                 fault,
-                was_clean,
+                was_clean: clean_shutdown_epoch.is_some(),
                 checkpoints: Mutex::new(checkpoints),
                 first_dirty: Mutex::new(first_dirty),
                 partitions: AtomicU64::new(0),
