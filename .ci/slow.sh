@@ -208,6 +208,7 @@ done
 step soak-false-health 10 soak_finds false-health outage
 needs=
 step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
+step lint-peers 15 cargo clippy --locked --manifest-path benches/peers/Cargo.toml --all-targets -- -D warnings
 step features 30 check_features
 step lean-server 30 test_lean_server
 step portable 30 test_portable

@@ -193,6 +193,7 @@ pub(crate) fn inventory(data: &[u8]) {
             list
         );
     }
+    handover(data);
     if let Ok(state) = ScrubState::parse(path, data) {
         assert_eq!(
             ScrubState::parse(path, state.encode().as_bytes()).unwrap(),
@@ -212,6 +213,17 @@ pub(crate) fn inventory(data: &[u8]) {
     if let Ok(history) = DirectoryHistory::parse(path, data) {
         let again = DirectoryHistory::parse(path, history.encode().as_bytes());
         assert_eq!(again.unwrap(), history);
+    }
+}
+
+fn handover(data: &[u8]) {
+    use ottla_storage::directory::inventory::handover::{read, write};
+    let (fs, root) = (MemoryFileSystem::new(), std::path::Path::new("/"));
+    fs.replace(&root.join("ottla.handover"), data).unwrap();
+    if let Ok(entries) = read(&fs, root) {
+        let fs = MemoryFileSystem::new();
+        write(&fs, root, &entries).unwrap();
+        assert_eq!(read(&fs, root).unwrap(), entries);
     }
 }
 
