@@ -1,13 +1,17 @@
 //! The commands of `ottla cluster-mirrors`. Each can be repeated after an interruption.
 
+mod alter;
 mod claim;
 mod compare;
-mod link;
+mod create;
+mod delete;
+mod pause;
 mod promote;
 mod recover;
 mod replace;
 mod reverse;
 mod save;
+mod start;
 mod stop;
 mod wait;
 
@@ -21,9 +25,10 @@ use ottla_types::{
 };
 
 use crate::{
-    Context as _, Failure, LinkStatus, Settings, TopicStatus,
+    Context as _, Failure, LinkStatus, Settings, Subject, TopicStatus,
     copy::other_cluster,
     listed,
+    report::Round,
     store::{self, Binding, Change, Link, Store},
     sync,
 };
@@ -112,6 +117,24 @@ impl<'a> Tool<'a> {
 
     fn say(&self, line: impl fmt::Display) {
         (self.output)(&line.to_string());
+    }
+
+    /// Shows a round without its remarks on topics that are not selected.
+    fn show_of(&self, mut round: Round, options: &Switch) {
+        round
+            .remarks
+            .retain(|it| !matches!(&it.subject, Subject::Topic(name) if !options.selects(name)));
+        self.show(&round);
+    }
+
+    fn show(&self, round: &Round) {
+        for remark in &round.remarks {
+            self.say(format_args!(
+                "{}: {}",
+                if remark.is_problem { "Problem" } else { "Note" },
+                remark.text
+            ));
+        }
     }
 
     /// Ends a plan. Returns whether it is to be carried out.
@@ -290,4 +313,14 @@ fn refuse(action: &str, obstacles: &[String]) -> Result<(), Failure> {
             obstacles.join("\n")
         ))),
     }
+}
+
+fn first_problem(round: &Round) -> Failure {
+    Failure::new(
+        round
+            .remarks
+            .first()
+            .map(|it| it.text.clone())
+            .unwrap_or_default(),
+    )
 }

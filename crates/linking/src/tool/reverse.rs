@@ -9,10 +9,9 @@ use ottla_types::{
 };
 
 use super::{
-    Switch, Tool, alter,
-    link::as_copy,
-    load, refuse,
+    Switch, Tool, alter, load, refuse,
     replace::{Origin, Replaced},
+    start::as_copy,
     states_of,
 };
 use crate::{
