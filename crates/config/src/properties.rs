@@ -23,6 +23,8 @@ pub struct Properties {
     pub(crate) references: ConfigMap,
     /// Whether the file is neither UTF-8 nor UTF-16.
     pub(crate) is_latin_1: bool,
+    /// The first key that the file has more than once.
+    repeated: Option<String>,
 }
 
 /// Leaves out the values, which may be passwords.
@@ -123,7 +125,10 @@ impl Properties {
     fn of_text(text: &str, syntax: Syntax) -> Result<Self, ConfigError> {
         let mut properties = Self::default();
         properties::parse(text, syntax, |key, value, line| {
-            properties.put(key, value, line)
+            if properties.repeated.is_none() && properties.positions.contains_key(&key) {
+                properties.repeated = Some(key.clone());
+            }
+            properties.put(key, value, line);
         })
         .map_err(|error| ConfigError::MalformedEscape { line: error.line })?;
         Ok(properties)
@@ -165,6 +170,13 @@ impl Properties {
         self.entry(key)
             .map(|entry| entry.line)
             .filter(|line| *line > 0)
+    }
+
+    /// The first key that the file has more than once. Only its last value counts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn repeated_key(&self) -> Option<&str> {
+        self.repeated.as_deref()
     }
 
     /// The properties as the text of a file, escaped so that [`Properties::parse`] gives them back.

@@ -23,6 +23,8 @@ pub mod cause {
     pub const ELECTION: &str = "election";
     /// The last replica was lost, and the partition has started empty.
     pub const REPLICA: &str = "replica";
+    /// An operator has given up records with a command of a link between clusters.
+    pub const LINK: &str = "link";
     /// Stands for the losses that only the backup has noticed until the record's time. It exists only as an acknowledgement.
     pub const BACKUP: &str = "backup";
 }
@@ -89,10 +91,10 @@ impl Loss {
         self.acknowledged.is_none()
     }
 
-    /// Whether new records get the offsets.
+    /// Whether the partition's log was cut, so that new records get the offsets.
     #[must_use]
     pub fn reuses_offsets(&self) -> bool {
-        !self.is_hole() && self.cause != cause::TRANSACTION
+        !self.is_hole() && ![cause::TRANSACTION, cause::LINK].contains(&&*self.cause)
     }
 
     /// Whether the offsets cannot be read and stay unused, so that the records can come back.
@@ -177,6 +179,7 @@ impl fmt::Display for Loss {
             }
             cause::ELECTION => "the elected leader lacked them",
             cause::REPLICA => "the last replica was lost",
+            cause::LINK => "given up with cluster-mirrors --accept-loss",
             other => other,
         };
         write!(f, " ({cause}; found {})", utc(self.time.0))
