@@ -6,7 +6,7 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_groups::{GroupReply, GroupRequest};
-use ottla_metadata::{ConfigKind, Image, Topic};
+use ottla_metadata::{ConfigKind, Image};
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse,
     offset_commit_request::OffsetCommitRequestTopic,
@@ -76,14 +76,9 @@ fn split(
         let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         (TopicKey::Name(&topic.name), found, unknown)
     };
-    let is_copy = |topic: &Topic| {
-        let state = image.configs().value(ConfigKind::TOPIC, &topic.name, STATE);
-        state.map(MirrorState::named) == Some(MirrorState::Copy)
-    };
     // If the client may not read the topic, it is handled as if it did not exist.
     let (found, unknown) = match call.access().topic(key) {
-        // A link's late commit must not move a group after the switch.
-        Ok(_) if call.client_id == CLIENT_ID && found.is_some_and(|it| !is_copy(it)) => {
+        Ok(_) if found.is_some_and(|it| is_late_for_link(call, image, &it.name)) => {
             (None, ErrorCode::POLICY_VIOLATION)
         }
         Ok(_) => (found, unknown),
@@ -119,6 +114,12 @@ fn split(
     if !topic.partitions.is_empty() {
         known.push(topic);
     }
+}
+
+/// Whether a link sets an offset in a topic that is no longer a copy. That must not move a group after the switch.
+pub(super) fn is_late_for_link(call: &Call<'_>, image: &Image, topic: &str) -> bool {
+    let state = || image.configs().value(ConfigKind::TOPIC, topic, STATE);
+    call.client_id == CLIENT_ID && state().map(MirrorState::named) != Some(MirrorState::Copy)
 }
 
 /// Answers with the coordinator's reply and the refused partitions, with one entry for each topic.

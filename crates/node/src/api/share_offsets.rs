@@ -24,7 +24,7 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, TopicId
 
 use crate::{
     admission::{Admitted, TopicKey},
-    api::groups::ask,
+    api::{groups::ask, offset_commit::is_late_for_link},
     messages::{EndOffsetQuestion, Message, Receiver, ReplyCollector, StateRequest, StateSender},
     node::Node,
     partitions::Output,
@@ -242,8 +242,12 @@ pub(crate) fn alter(call: &mut Call<'_>, request: AlterShareGroupOffsetsRequest<
     let mut refused = Vec::new();
     request.topics.retain(|topic| {
         let access = call.access().topic(TopicKey::Name(&topic.topic_name));
-        let Err(error_code) = access else {
-            return true;
+        let error_code = match access {
+            Err(refusal) => refusal,
+            Ok(_) if is_late_for_link(call, &call.node.image(), &topic.topic_name) => {
+                ErrorCode::POLICY_VIOLATION
+            }
+            Ok(_) => return true,
         };
         let partitions = topic.partitions.iter();
         let partitions = partitions.map(|partition| AlterShareGroupOffsetsResponsePartition {

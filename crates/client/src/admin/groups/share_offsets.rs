@@ -53,6 +53,20 @@ impl Admin {
         .await
     }
 
+    /// Like [`Self::share_group_offsets`], but a group fails if a partition has an error in a topic that `is_needed` selects.
+    #[doc(hidden)]
+    pub async fn complete_share_group_offsets(
+        &self,
+        groups: &[String],
+        is_needed: impl Fn(&str) -> bool,
+    ) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
+        let (config, is_needed) = (self.cluster().config(), &is_needed);
+        self.ask_coordinators("describeShareGroupOffsets", groups, |batch| async move {
+            fetch(&batch.connection, &batch.groups, config, is_needed).await
+        })
+        .await
+    }
+
     /// Sets start offsets of a share group without members. Creates the group if it does not
     /// exist.
     ///
@@ -92,6 +106,15 @@ pub(crate) async fn fetch_share_offsets(
     groups: &[String],
     config: &ClientConfig,
 ) -> Result<GroupResults<Offsets>, ClientError> {
+    fetch(connection, groups, config, &|_: &str| false).await
+}
+
+async fn fetch(
+    connection: &Connection,
+    groups: &[String],
+    config: &ClientConfig,
+    is_needed: &impl Fn(&str) -> bool,
+) -> Result<GroupResults<Offsets>, ClientError> {
     let mut request = DescribeShareGroupOffsetsRequest::default();
     for group in groups {
         request.groups.push(DescribeShareGroupOffsetsRequestGroup {
@@ -104,13 +127,14 @@ pub(crate) async fn fetch_share_offsets(
     let response = reply.decode(DescribeShareGroupOffsetsResponse::decode)?;
     let groups = response.groups.iter();
     Ok(groups
-        .map(|group| (group.group_id.to_string(), offsets_of(group, config)))
+        .map(|it| (it.group_id.to_string(), offsets_of(it, config, is_needed)))
         .collect())
 }
 
 fn offsets_of(
     group: &DescribeShareGroupOffsetsResponseGroup<'_>,
     config: &ClientConfig,
+    is_needed: &impl Fn(&str) -> bool,
 ) -> Result<Offsets, ClientError> {
     ClientError::check(group.error_code, group.error_message.as_deref())?;
     let mut offsets = Offsets::new();
@@ -119,6 +143,9 @@ fn offsets_of(
         for it in &topic.partitions {
             let partition = TopicPartition::new(Arc::clone(&name), it.partition_index);
             if let Err(error) = ClientError::check(it.error_code, it.error_message.as_deref()) {
+                if is_needed(&name) {
+                    return Err(error);
+                }
                 let code = it.error_code.0;
                 let text = format_args!(
                     "Skipping return offset for {partition} due to error {code}: {error}."
