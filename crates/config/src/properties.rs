@@ -23,8 +23,8 @@ pub struct Properties {
     pub(crate) references: ConfigMap,
     /// Whether the file is neither UTF-8 nor UTF-16.
     pub(crate) is_latin_1: bool,
-    /// The first key that the file has more than once.
-    repeated: Option<String>,
+    /// The keys that the file has more than once.
+    repeated: Vec<String>,
 }
 
 /// Leaves out the values, which may be passwords.
@@ -125,8 +125,8 @@ impl Properties {
     fn of_text(text: &str, syntax: Syntax) -> Result<Self, ConfigError> {
         let mut properties = Self::default();
         properties::parse(text, syntax, |key, value, line| {
-            if properties.repeated.is_none() && properties.positions.contains_key(&key) {
-                properties.repeated = Some(key.clone());
+            if properties.positions.contains_key(&key) {
+                properties.repeated.push(key.clone());
             }
             properties.put(key, value, line);
         })
@@ -172,11 +172,11 @@ impl Properties {
             .filter(|line| *line > 0)
     }
 
-    /// The first key that the file has more than once. Only its last value counts.
+    /// The keys that the file has more than once. Only their last values count.
     #[doc(hidden)]
     #[must_use]
-    pub fn repeated_key(&self) -> Option<&str> {
-        self.repeated.as_deref()
+    pub fn repeated_keys(&self) -> &[String] {
+        &self.repeated
     }
 
     /// The properties as the text of a file, escaped so that [`Properties::parse`] gives them back.
