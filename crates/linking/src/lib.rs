@@ -13,11 +13,14 @@
 //! L5  a link deletes no records on its own, apart from following the source's log start
 //! L6  a switch changes a topic only while it has the topic's latest claim
 //! L7  a command succeeds only when all unfenced brokers show its result, both in their metadata and in the links' state
+//! L8  a command removes the only copy of a record, or lowers a guarantee, only if its plan says so
 //!
 //! Spec: KIP-1279, for the names of commands and states.
 
 mod copy;
+mod guarantees;
 mod host;
+mod late;
 mod report;
 mod service;
 mod settings;
@@ -32,8 +35,11 @@ pub use self::{
     report::{Cause, Problem, Remark, Report, Subject},
     service::Service,
     settings::Settings,
-    status::{LinkStatus, PartitionStatus, State, Status, TopicStatus, describe},
-    tool::{Switch, Tool},
+    status::{
+        ForkStatus, GroupStatus, LinkStatus, PartitionStatus, State, Status, TopicStatus, Verdict,
+        age_text, describe,
+    },
+    tool::{Stopped, Switch, Tool},
 };
 
 use ottla_client::relay::{Context, Failure};

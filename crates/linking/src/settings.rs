@@ -42,7 +42,7 @@ pub struct Settings {
     request_timeout: Duration,
     /// `security.protocol`, `ssl.*` and `sasl.*`, with their references.
     pub(crate) security: BTreeMap<String, String>,
-    topics: Filter,
+    pub(crate) topics: Filter,
     pub(crate) groups: Filter,
     pub(crate) principals: Patterns,
     pub(crate) excluded_configs: [Patterns; 2],
@@ -95,6 +95,24 @@ impl Unread {
     }
 }
 
+/// Refuses a pattern such as `pii*`, which is valid, but does not match `pii.users`. Links that have stored one keep running.
+fn refuse_globs(key: &str, list: &str) -> Result<(), Failure> {
+    if !matches!(key.rsplit('.').next(), Some("include" | "exclude")) {
+        return Ok(());
+    }
+    let is_glob = |item: &&str| {
+        !item.contains(['\\', '['])
+            && (item.match_indices('*')).any(|(at, _)| !item[..at].ends_with(['.', ')']))
+    };
+    list.split(',').find(is_glob).map_or(Ok(()), |item| {
+        let reason = format!(
+            "in {}, the * only repeats the character before it. Patterns are regular expressions, so write .* for any text",
+            Quoted(item.trim())
+        );
+        Err(invalid(key, &reason))
+    })
+}
+
 fn invalid(key: &str, reason: &str) -> Failure {
     Failure::new(format!("{} is invalid: {reason}.", Quoted(key)))
 }
@@ -103,8 +121,18 @@ impl Settings {
     /// Checks the contents of a file.
     ///
     /// # Errors
-    /// When a key is unknown, a value is invalid, or a secret is given instead of a reference to it.
+    /// When a key is unknown, a list is given twice, a value is invalid, or a secret is given instead of a reference to it.
     pub fn of(properties: &Properties) -> Result<Self, Failure> {
+        // A second line looks as if it added to a list, but replaces it.
+        let is_list = |key: &&String| matches!(key.rsplit('.').next(), Some("include" | "exclude"));
+        if let Some(key) = properties.repeated_keys().iter().find(is_list) {
+            let reason =
+                "the file has it more than once. Give it once, and separate patterns by commas";
+            return Err(invalid(key, reason));
+        }
+        for (key, value) in properties.iter() {
+            refuse_globs(key, value)?;
+        }
         let pairs = properties.iter();
         Self::parse(pairs.map(|(k, v)| (k.into(), v.trim().into())).collect())
     }
@@ -259,6 +287,8 @@ pub(crate) mod tests {
     fn a_wrong_setting_is_named() {
         for line in [
             "topics=a",
+            "topics.exclude=a.*,pii*",
+            "groups.include=shop-*",
             "topics.exclude=a # private",
             "topics.exclude=\"a\"",
             "sasl.username=a",
@@ -268,6 +298,7 @@ pub(crate) mod tests {
             "follow.log.start=no",
             "config.providers=file",
             "bootstrap.servers=source",
+            "topics.exclude=a\ntopics.exclude=b",
         ] {
             let key = line.split('=').next().unwrap();
             assert!(parse(line).unwrap_err().to_string().contains(key), "{line}");

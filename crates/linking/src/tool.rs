@@ -5,6 +5,8 @@ mod claim;
 mod compare;
 mod create;
 mod delete;
+mod history;
+mod losses;
 mod pause;
 mod promote;
 mod recover;
@@ -24,6 +26,7 @@ use ottla_types::{
     text::Quoted,
 };
 
+pub use self::stop::Stopped;
 use crate::{
     Context as _, Failure, LinkStatus, Settings, Subject, TopicStatus,
     copy::other_cluster,
@@ -33,8 +36,11 @@ use crate::{
     sync,
 };
 
+const NOT_EXECUTED: &str = "Nothing was changed. Add --execute to do this.";
 /// The least time limit of a call to the source.
 const MIN_CALL_TIME: Duration = Duration::from_secs(5);
+/// The time limit of a look at a cluster without which the command can go on.
+const GLANCE_TIME: Duration = Duration::from_secs(15);
 
 /// The options of the commands that switch or compare topics.
 #[derive(Clone, Debug, Default)]
@@ -48,6 +54,8 @@ pub struct Switch {
     pub source: Option<Connector>,
     /// Whether a promote goes on although groups still read the topics at the source.
     pub allows_active_groups: bool,
+    /// Whether the command goes past the guards that protect records. It then records the offsets that it gives up as lost.
+    pub accepts_loss: bool,
 }
 
 impl Switch {
@@ -140,7 +148,7 @@ impl<'a> Tool<'a> {
     /// Ends a plan. Returns whether it is to be carried out.
     fn proceeds(&self, options: &Switch) -> bool {
         if !options.executes {
-            self.say("Nothing was changed. Add --execute to do this.");
+            self.say(NOT_EXECUTED);
         }
         options.executes
     }
@@ -151,7 +159,8 @@ impl<'a> Tool<'a> {
 
     /// Reads the state of the links, if the cluster has any.
     async fn load(&self) -> Result<(), Failure> {
-        load(&self.target, &self.store).await
+        load(&self.target, &self.store).await?;
+        self.store.read().check_readable(Some(&self.name))
     }
 
     async fn link(&self) -> Result<(Link, Settings), Failure> {
@@ -298,6 +307,25 @@ async fn set_state(admin: &Admin, topics: &[&str], state: MirrorState) -> Result
         _ => AlterConfig::set(STATE, state.name()),
     };
     alter(admin, topics.iter().map(|it| (*it, vec![change.clone()]))).await
+}
+
+/// Limits `look` to [`GLANCE_TIME`].
+async fn glance<T>(look: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let outcome = tokio::time::timeout(GLANCE_TIME, look).await;
+    outcome.unwrap_or_else(|_| {
+        Err(Failure::new(format!(
+            "There was no answer within {} s.",
+            GLANCE_TIME.as_secs()
+        )))
+    })
+}
+
+/// Ends the plan of a command that needs no `--execute` otherwise. It fails, so that a script does not take it as done.
+fn require_execute(options: &Switch) -> Result<(), Failure> {
+    match options.executes {
+        true => Ok(()),
+        false => Err(Failure::new(NOT_EXECUTED)),
+    }
 }
 
 fn names_of<'t>(topics: impl IntoIterator<Item = &'t TopicStatus>) -> Vec<&'t str> {

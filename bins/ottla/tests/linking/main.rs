@@ -2,12 +2,16 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod access;
+mod application;
 mod coordinators;
+mod copying;
 mod failures;
 mod groups;
 mod interrupted;
 mod model;
 mod observing;
+mod plans;
+mod readiness;
 mod records;
 mod replacing;
 #[path = "../server/mod.rs"]

@@ -4,8 +4,10 @@
 
 mod cases;
 mod checks;
+mod commands;
 mod history;
 mod ledger;
+mod random;
 
 use std::{ops::Range, panic, thread};
 

@@ -9,14 +9,17 @@ use std::{ffi::OsString, time::Duration};
 use clap::{ArgGroup, Args, CommandFactory as _, Parser, value_parser};
 use ottla_client::Connector;
 use ottla_config::{Properties, patterns::Patterns};
-use ottla_linking::{Settings, Switch, Tool};
+use ottla_linking::{Settings, Stopped, Switch, Tool};
 use ottla_types::text::Escaped;
 
 use crate::{
     args::syntax::{Syntax, parse_clap},
     io::Io,
     java::exception::Exception,
-    print::{output::Format, report},
+    print::{
+        output::{self, Format},
+        report,
+    },
     properties,
     shared::{
         connect::{self, Bootstrap, Connection},
@@ -39,8 +42,10 @@ const OF_TOPICS: [&str; 9] = [
     name = "cluster-mirrors",
     bin_name = "ottla cluster-mirrors",
     group = ArgGroup::new("of_topics").args(OF_TOPICS),
-    group = ArgGroup::new("planned").args(["promote", "stop", "reverse", "recover"]),
-    group = ArgGroup::new("of_source").args(["promote", "start", "resume", "reverse", "recover", "verify"]),
+    group = ArgGroup::new("planned").args(["alter", "delete", "start", "promote", "stop", "reverse", "recover"]),
+    group = ArgGroup::new("guarded").args(["delete", "promote", "reverse", "recover"]),
+    group = ArgGroup::new("formatted").args(["list", "describe", "stop"]),
+    group = ArgGroup::new("of_source").args(["alter", "delete", "promote", "start", "resume", "reverse", "recover", "verify"]),
     group = ArgGroup::new("configured").args(["create", "alter"]).requires("mirror_config"),
     group = ArgGroup::new("shown").args(["list", "describe"]),
     after_help = "Exit codes: 0 success or a plan without obstacles, 1 refused, failed or different, 2 wrong arguments."
@@ -62,20 +67,23 @@ struct Arguments {
     /// A client's properties file for the source, with bootstrap.servers [default: the link's settings, if they have no secrets]
     #[arg(long, value_name = "FILE", requires = "of_source")]
     source_config: Option<String>,
-    /// Carry out the plan
+    /// Carry out the plan. --alter, --start and --delete need this only to give up records, lower a guarantee or copy more
     #[arg(long, requires = "planned")]
     execute: bool,
+    /// Go past the guards of --promote, --reverse, --recover or --delete, and record the offsets that this gives up as lost
+    #[arg(long, requires = "guarded")]
+    accept_loss: bool,
     /// Promote although groups still read the topics at the source, or have members here and are behind. They repeat records
     #[arg(long, requires = "promote")]
     allow_active_groups: bool,
     /// The time limit of each wait
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = value_parser!(u64).range(1..=86_400))]
     timeout: u64,
-    /// The format of --list and --describe
-    #[arg(long, value_enum, value_name = "FORMAT", requires = "shown")]
+    /// The format of --list, --describe and --stop
+    #[arg(long, value_enum, value_name = "FORMAT", requires = "formatted")]
     output: Option<Format>,
     /// The same as --output json
-    #[arg(long, requires = "shown", conflicts_with = "output")]
+    #[arg(long, requires = "formatted", conflicts_with = "output")]
     json: bool,
 }
 
@@ -110,10 +118,10 @@ struct Action {
     /// Open copies for producers, with all records and group offsets of the source, or refuse
     #[arg(long)]
     promote: bool,
-    /// Open copies as they are, without the source, and show what they may lack
+    /// Open copies as they are, without the source, and show where they end and what they may lack
     #[arg(long)]
     stop: bool,
-    /// Make former sources in this cluster copies again, and save the records that only they have
+    /// Make former sources in this cluster copies again, and keep or save the records that only they have
     #[arg(long)]
     reverse: bool,
     /// Copy failed topics anew, and save the records that only the copies have
@@ -156,19 +164,24 @@ impl Arguments {
         let mut options = Switch::default();
         (options.topics, options.executes) = (self.topics.clone(), self.execute);
         options.allows_active_groups = self.allow_active_groups;
+        options.accepts_loss = self.accept_loss;
         options.source = (self.source_config.as_deref().map(|it| source(it, io))).transpose()?;
+        let format = if self.json {
+            Format::Json
+        } else {
+            self.output.unwrap_or_default()
+        };
+        let (is_json, mut stopped) = (format == Format::Json, Stopped::default());
         if action.list || action.describe {
-            let format = if self.json {
-                Format::Json
-            } else {
-                self.output.unwrap_or_default()
-            };
             let selection = (self.mirror.as_deref(), self.topics.as_ref());
             return Ok(describe::run(&target, selection, (action.list, format), io).await);
         }
         let (clock, output) = (
             || jiff::Timestamp::now().as_millisecond(),
-            |line: &str| io.out.line(Escaped(line)),
+            |line: &str| match is_json {
+                true => io.err.line(Escaped(line)),
+                false => io.out.line(Escaped(line)),
+            },
         );
         let name = self.mirror.as_deref().unwrap_or_default();
         let tool = Tool::new(
@@ -180,16 +193,20 @@ impl Arguments {
         );
         let outcome = match action {
             Action { create: true, .. } => Box::pin(tool.create(&self.settings()?)).await,
-            Action { alter: true, .. } => Box::pin(tool.alter(&self.settings()?)).await,
-            Action { delete: true, .. } => Box::pin(tool.delete()).await,
+            Action { alter: true, .. } => Box::pin(tool.alter(&self.settings()?, &options)).await,
+            Action { delete: true, .. } => Box::pin(tool.delete(&options)).await,
             Action { start: true, .. } => Box::pin(tool.start(&options)).await,
             Action { promote: true, .. } => Box::pin(tool.promote(&options)).await,
-            Action { stop: true, .. } => Box::pin(tool.stop(&options)).await,
+            Action { stop: true, .. } => Box::pin(tool.stop(&options, &mut stopped)).await,
             Action { reverse: true, .. } => Box::pin(tool.reverse(&options)).await,
             Action { recover: true, .. } => Box::pin(tool.recover(&options)).await,
             Action { verify: true, .. } => Box::pin(tool.verify(&options)).await,
             Action { pause, .. } => Box::pin(tool.set_paused(&options, *pause)).await,
         };
+        if is_json {
+            let json = serde_json::to_value(&stopped);
+            output::json(&io.out, &json.map_err(|it| Exception::kafka(it.to_string()))?);
+        }
         Ok(outcome.map_err(|failure| failure.to_string()))
     }
 

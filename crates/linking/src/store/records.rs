@@ -116,6 +116,9 @@ pub(crate) struct Replacement {
     pub(crate) replication_factor: i16,
     /// The value of [`Binding::reverses`].
     pub(crate) reverses: Option<String>,
+    /// The value of [`Binding::keeps_history`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) keeps_history: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +140,10 @@ pub(crate) struct Binding {
     pub(crate) run: String,
     /// After a reverse, the run of the other cluster's former copy. The fork of that run no longer applies.
     pub(crate) reverses: Option<String>,
+    /// Whether a reverse has found a longer history here than at the source. Such a copy does not follow the source's log
+    /// start, and the link only raises its limits of retention and compaction.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) keeps_history: bool,
 }
 
 /// The place at which a copy has stopped following its source (L4).
@@ -194,6 +201,7 @@ pub(super) fn decode(key: &[u8], value: Option<&[u8]>) -> Option<Change> {
 #[derive(Debug, Default)]
 pub(crate) struct Records {
     all: BTreeMap<Key, Value>,
+    pub(super) unreadable: super::unreadable::Unreadable,
     /// The offset after the last record that was read.
     pub(crate) offset: i64,
     /// The offset after the last record of a link or a binding.
@@ -284,6 +292,13 @@ impl Records {
                 Key::Run(_, Fact::Group(id)) => Some(&**id),
                 _ => None,
             })
+    }
+
+    /// [`Binding::keeps_history`] of the topic's copy, or of the copy that is about to replace it.
+    pub(crate) fn keeps_history(&self, topic: &str) -> bool {
+        let next = self.claim(topic).and_then(|it| it.replacement.as_ref());
+        let present = self.binding(topic).filter(|it| self.fork(&it.run).is_none());
+        next.is_some_and(|it| it.keeps_history) || present.is_some_and(|it| it.keeps_history)
     }
 
     /// The fork of a topic's binding.

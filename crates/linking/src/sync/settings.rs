@@ -9,10 +9,13 @@ use ottla_config::Scope;
 use ottla_types::{
     cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
     system_topics::OwnSetting,
+    text::joined,
 };
+use tracing::info;
 
 use crate::{
     Remark, Settings, Subject,
+    guarantees::{self, RETENTION_LIMITS, TIERING},
     service::Context,
     store::{Binding, Replacement},
 };
@@ -29,8 +32,8 @@ const RETENTION: [&str; 4] = [
 ];
 
 /// Whether the link sets and removes `key` on its copies.
-fn is_followed(settings: &Settings, key: &str) -> bool {
-    let is_retention = ["retention.ms", "retention.bytes"].contains(&key);
+pub(crate) fn is_followed(settings: &Settings, key: &str) -> bool {
+    let is_retention = RETENTION_LIMITS.contains(&key);
     is_copied(settings, key) && (settings.follows_start || !is_retention)
 }
 
@@ -42,7 +45,12 @@ fn is_portable(key: &str) -> bool {
     OwnSetting::of(key).is_none_or(|it| matches!(it, OwnSetting::Portable | OwnSetting::Validation))
 }
 
-/// The settings of a topic that are left to its own cluster, apart from the throttles of its present replicas.
+fn is_of_tiering(key: &str) -> bool {
+    key.starts_with("remote.") || key.starts_with("local.retention.")
+}
+
+/// The settings of a topic that are left to its own cluster, apart from the throttles of its present replicas. They include
+/// its tiering, which a link never turns off.
 pub(crate) fn not_followed(
     settings: &Settings,
     topic: &ConfigResource,
@@ -51,7 +59,7 @@ pub(crate) fn not_followed(
     let own = entries.into_iter().filter(|it| {
         it.is_set_on(topic)
             && is_portable(&it.name)
-            && !is_followed(settings, &it.name)
+            && (!is_followed(settings, &it.name) || is_of_tiering(&it.name))
             && !it.name.ends_with("throttled.replicas")
     });
     own.filter_map(|it| Some((it.name, it.value?))).collect()
@@ -98,14 +106,23 @@ fn changes(
     settings: &Settings,
     topic: &ConfigResource,
     (source, current): (&[ConfigEntry], &[ConfigEntry]),
+    keeps_history: bool,
 ) -> (Vec<AlterConfig>, Vec<String>) {
+    let mut kept = guarantees::lowered(current, source);
+    kept.retain(|it| keeps_history && it.is_limit());
+    let is_tiered = |entries| guarantees::value(entries, TIERING) == Some("true");
+    let has_own_tiering = is_tiered(current) && !is_tiered(source);
+    let follows = |key: &str| {
+        let is_own = has_own_tiering && is_of_tiering(key) || kept.iter().any(|it| it.key == key);
+        is_followed(settings, key) && !is_own
+    };
     let (wanted, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) = (wanted(settings, source)
         .into_iter())
-    .filter(|it| is_followed(settings, it.0))
+    .filter(|it| follows(it.0))
     .partition(|it| ottla_config::find(Scope::Topic, it.0).is_some());
     let own = current
         .iter()
-        .filter(|it| it.is_set_on(topic) && is_followed(settings, &it.name));
+        .filter(|it| it.is_set_on(topic) && follows(&it.name));
     let own =
         BTreeMap::from_iter(own.map(|it| (&*it.name, it.value.as_deref().unwrap_or_default())));
     let different = wanted
@@ -140,7 +157,9 @@ pub(super) async fn sync(
             let (name, subject) = (&topic.name, || Subject::Topic(topic.name.clone()));
             match described {
                 (Ok(source), Ok(target)) => {
-                    let (changes, unknown) = changes(&context.settings, topic, (source, target));
+                    let keeps_history = topics.get(&**name).is_some_and(|it| it.keeps_history);
+                    let (changes, unknown) =
+                        changes(&context.settings, topic, (source, target), keeps_history);
                     updates.extend((!changes.is_empty()).then(|| (topic.clone(), changes)));
                     let text = |key| {
                         format!(
@@ -158,8 +177,15 @@ pub(super) async fn sync(
             }
         }
         for (topic, result) in context.target.alter_each_config(&updates).await {
-            if let (Err(_), Some(changes)) = (result, updates.get(&topic)) {
-                remarks.extend(alter_one_by_one(context.target, &topic, changes).await);
+            let changes = updates.get(&topic).map_or(&[][..], Vec::as_slice);
+            match result {
+                Ok(()) => info!(
+                    "The link {} has given {} the source's {}.",
+                    context.name,
+                    topic.name,
+                    joined(changes.iter().map(|it| &it.name))
+                ),
+                Err(_) => remarks.extend(alter_one_by_one(context.target, &topic, changes).await),
             }
         }
     }

@@ -17,7 +17,7 @@ use ottla_records::{AnyBatch, RecordView};
 use ottla_types::Saturate;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
-use super::{Switch, Tool};
+use super::{Switch, Tool, losses};
 use crate::{Context as _, Failure, State};
 
 const CONCURRENT_PARTITIONS: usize = 4;
@@ -367,7 +367,7 @@ impl Tool<'_> {
     /// Compares the records that both sides have of the selected topics, up to their forks.
     ///
     /// # Errors
-    /// When a partition differs, or could not be compared.
+    /// When a partition differs or could not be compared, or the source has records beyond a fork.
     pub async fn verify(&self, options: &Switch) -> Result<(), Failure> {
         let (topics, (source, _)) = (self.select(options).await?, self.source(options).await?);
         let fetchers = [&source, &self.target].map(|it| fetcher(it, Isolation::ReadCommitted));
@@ -386,8 +386,13 @@ impl Tool<'_> {
                 }
             }
         }
+        let late = self.late(&source, options).await;
+        let late = late.and_then(|it| losses::check_none(&it));
+        if let (Err(failure), 1..) = (&late, failed) {
+            self.say(failure);
+        }
         match failed {
-            0 => Ok(()),
+            0 => late,
             _ => Err(Failure::new(format!(
                 "{failed} of {} topic(s) differ, or were not compared.",
                 topics.len()

@@ -1,14 +1,20 @@
 //! Deletes a link.
 
-use super::{Tool, listed, names_of};
-use crate::{Cause, Failure, State, store::Key};
+use ottla_client::TopicPartition;
+
+use super::{
+    Switch, Tool, glance, listed,
+    losses::{self, Span},
+    names_of, require_execute,
+};
+use crate::{Cause, Context as _, Failure, State, store::Key};
 
 impl Tool<'_> {
     /// Deletes a link whose topics are all stopped. They stay, with their ACLs and groups.
     ///
     /// # Errors
-    /// When a topic is still a copy.
-    pub async fn delete(&self) -> Result<(), Failure> {
+    /// When a topic is still a copy, or the source has records that a stopped topic lacks.
+    pub async fn delete(&self, options: &Switch) -> Result<(), Failure> {
         self.link().await?;
         let topics = self.status().await?.topics;
         let is_gone = |it: &crate::TopicStatus| {
@@ -27,6 +33,7 @@ impl Tool<'_> {
                 listed(&copies)
             )));
         }
+        self.settle_late(&names_of(&topics), options).await?;
         let mut changes = vec![(Key::Link(self.name.clone()), None)];
         {
             let records = self.store.read();
@@ -59,5 +66,52 @@ impl Tool<'_> {
         self.await_visible(&[]).await?;
         self.say(format_args!("Deleted the link {}.", self.name));
         Ok(())
+    }
+
+    /// Fails if the source has records beyond the forks of `topics`, or records them as lost. Nothing looks for them later.
+    async fn settle_late(&self, topics: &[&str], options: &Switch) -> Result<(), Failure> {
+        let here = self.target.describe_all_partitions().await;
+        let here = here.context_at(&self.target, "list the topics")?.topics;
+        if !topics.iter().any(|it| here.contains_key(*it)) {
+            return Ok(());
+        }
+        let mut late = self.ask_for_late(options).await.unwrap_or_else(|failure| {
+            // The source of a finished migration may be gone.
+            self.say(format_args!(
+                "It is unknown whether the source has received records since the switch. {failure}"
+            ));
+            Vec::new()
+        });
+        late.retain(|it| here.contains_key(&it.0.topic));
+        match losses::check_none(&late) {
+            Ok(()) => Ok(()),
+            Err(failure) if !options.accepts_loss => Err(failure.reworded(format!(
+                "The link was not deleted. {failure} --accept-loss --execute deletes it all the same, and records them as lost."
+            ))),
+            Err(_) => {
+                for span in losses::named(&late) {
+                    self.say(format_args!("Gives up {span}, which only the source has."));
+                }
+                require_execute(options)?;
+                self.record_losses(&late).await
+            }
+        }
+    }
+
+    /// Asks the brokers, which have the link's secrets, or else the source itself.
+    async fn ask_for_late(&self, options: &Switch) -> Result<Vec<Span>, Failure> {
+        if options.source.is_none() && !self.link().await?.0.is_paused {
+            let round = self.next_round().await?;
+            if let Some(late) = round.late {
+                let spans = late.into_iter().map(|(topic, index, start, end)| {
+                    (TopicPartition::new(topic, index), start..end)
+                });
+                return Ok(spans.collect());
+            } else if round.cluster.is_none() {
+                return Err(super::first_problem(&round));
+            }
+        }
+        let (source, _) = glance(Box::pin(self.source(options))).await?;
+        self.late(&source, options).await
     }
 }

@@ -3,9 +3,14 @@
 //! An Ottla source is sealed first. Another source must stand still, and is checked again before and after the opening.
 
 mod active_groups;
+mod groups;
 mod plan;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_client::{Admin, Isolation, OffsetSpec, TopicPartition};
 use ottla_types::cluster_mirror::MirrorState;
@@ -14,15 +19,17 @@ use tokio::time::{Instant, sleep};
 use super::{
     Switch, Tool,
     claim::Claimed,
-    listed, names_of, refuse, set_state, states_of,
+    listed,
+    losses::{self, Span},
+    names_of, refuse, set_state, states_of,
+    stop::shared_of,
     wait::{Pending, Settled, all_reports},
 };
 use crate::{
-    Context as _, Failure, Problem, Report, Settings, State, TopicStatus,
+    Context as _, Failure, Problem, Report, Settings, State,
     report::{self, PartitionReport},
     status::merge,
     store::{Action, Binding},
-    sync::groups,
 };
 
 /// The time for which the ends of a source that cannot be sealed must not move.
@@ -40,6 +47,8 @@ struct Promotion<'a> {
     schemas: BTreeMap<Arc<str>, Binding>,
     /// The reports of the source's brokers, or the reason why it gives none and cannot be sealed.
     reports: Result<Vec<Report>, Problem>,
+    /// Whether it goes past its guards.
+    accepts_loss: bool,
 }
 
 impl Promotion<'_> {
@@ -74,6 +83,7 @@ impl Tool<'_> {
             topics: self.bindings(new.iter().copied()),
             names: names_of(new.iter().copied()),
             schemas: BTreeMap::new(),
+            accepts_loss: options.accepts_loss,
         };
         let mut obstacles = self.begun_stops(&begun);
         if !new.is_empty() {
@@ -81,10 +91,8 @@ impl Tool<'_> {
                 link.is_paused
                     .then(|| "The link is paused. Resume it first.".to_owned()),
             );
-            obstacles.extend(
-                self.plan(&mut promotion, (&new, &metadata), options)
-                    .await?,
-            );
+            obstacles
+                .extend(Box::pin(self.plan(&mut promotion, (&new, &metadata), options)).await?);
         }
         refuse("promoted", &obstacles)?;
         if new.is_empty() && begun.is_empty() {
@@ -98,11 +106,11 @@ impl Tool<'_> {
             let closed = async {
                 self.approach(&promotion, claimed).await?;
                 paused_at = Some(Instant::now());
-                self.close(&promotion, claimed, options).await
+                Box::pin(self.close(&promotion, claimed, options)).await
             };
             match closed.await {
-                Ok(settled) => self
-                    .store_forks(&settled, true)
+                Ok((settled, incomplete)) => self
+                    .store_forks(&settled, |it| !incomplete.contains(it))
                     .await
                     .map_err(|it| it.reworded(format!("{it} Repeat the command.")))?,
                 Err(cause) => {
@@ -142,7 +150,25 @@ impl Tool<'_> {
                 pause.unwrap_or_default()
             ));
         }
-        self.check_afterwards(&promotion, &selected).await
+        self.check_afterwards(&promotion, options).await
+    }
+
+    /// Passes on the outcome of a check. With `--accept-loss`, a failure is only shown, and gives `None`.
+    fn guard<T>(
+        &self,
+        promotion: &Promotion<'_>,
+        outcome: Result<T, Failure>,
+    ) -> Result<Option<T>, Failure> {
+        match outcome {
+            Err(failure) if promotion.accepts_loss => {
+                failure.to_string().lines().for_each(|it| self.say(format_args!("Accepted: {it}")));
+                Ok(None)
+            }
+            Err(failure) => Err(failure.reworded(format!(
+                "{failure}\nIf that cannot be resolved, --accept-loss promotes all the same, and records any missing offsets as lost."
+            ))),
+            Ok(value) => Ok(Some(value)),
+        }
     }
 
     /// The value of [`Promotion::reports`].
@@ -170,16 +196,14 @@ impl Tool<'_> {
         self.applied(&self.target, &promotion.names, MirrorState::Copy)
             .await?;
         let problems = self.problems_of(promotion, self.next_round().await?, false);
-        if !problems.is_empty() {
-            return Err(Failure::new(problems.join("\n")));
-        }
+        self.guard(promotion, none_of(&problems))?;
         let ends = ends(
             &promotion.source,
             &promotion.topics,
             Isolation::ReadUncommitted,
         )
         .await?;
-        self.catch_up(promotion, claimed, &ends).await?;
+        self.guard(promotion, self.catch_up(promotion, claimed, &ends).await)?;
         let states = states_of(&promotion.source, &promotion.names).await?;
         if let Some((name, _)) = states
             .iter()
@@ -223,6 +247,7 @@ impl Tool<'_> {
                     Pending::retry(format!("The copy of {partition} has no leader."))
                 })?;
                 match &report.problem {
+                    Some((problem, _)) if problem.is_failure() && promotion.accepts_loss => {}
                     Some((problem, _)) if problem.is_failure() => {
                         return Err(Pending::Refused(Failure::new(problem.text.clone())));
                     }
@@ -249,73 +274,54 @@ impl Tool<'_> {
         })
     }
 
-    /// Brings both sides to rest at equal ends, with the groups' last offsets on the target.
+    /// Brings both sides to rest at equal ends, with the groups' last offsets on the target. Also returns the topics that
+    /// are not equal, which takes `--accept-loss`.
     async fn close(
         &self,
         promotion: &Promotion<'_>,
         claimed: Claimed,
         options: &Switch,
-    ) -> Result<Settled, Failure> {
-        self.confirm(claimed, &promotion.names).await?;
+    ) -> Result<(Settled, BTreeSet<Arc<str>>), Failure> {
+        let (source, names) = (&promotion.source, &promotion.names);
+        let source_ends =
+            async || ends(source, &promotion.topics, Isolation::ReadUncommitted).await;
+        self.confirm(claimed, names).await?;
         let last = match promotion.can_seal() {
-            true => self
-                .seal(&promotion.source, &promotion.names)
-                .await
-                .map(|it| ends_of(&it))?,
-            false => self.stand_still(promotion).await?,
+            true => self.seal(source, names).await.map(|it| ends_of(&it)),
+            false => self.stand_still(promotion).await,
         };
-        self.catch_up(promotion, claimed, &last).await?;
-        set_state(&self.target, &promotion.names, MirrorState::Paused).await?;
+        let last = match self.guard(promotion, last)? {
+            Some(last) => last,
+            None => source_ends().await?,
+        };
+        self.guard(promotion, self.catch_up(promotion, claimed, &last).await)?;
+        self.confirm(claimed, names).await?;
+        set_state(&self.target, names, MirrorState::Paused).await?;
+        let is_ready = |topic: &str, partition: &PartitionReport| match promotion.accepts_loss {
+            true => Ok(()),
+            false => has_no_open_transaction(topic, partition),
+        };
         let settled = self
-            .settle(
-                &self.target,
-                (&promotion.names, MirrorState::Paused),
-                has_no_open_transaction,
-            )
+            .settle(&self.target, (names, MirrorState::Paused), is_ready)
             .await?;
-        if let Some(obstacle) = active_groups::obstacles(promotion, self, options)
-            .await?
-            .pop()
-        {
-            return Err(Failure::new(obstacle));
-        }
-        let sides = groups::Sides {
-            source: &promotion.source,
-            target: &self.target,
-            store: &self.store,
-            now_ms: (self.clock)(),
-            pass: groups::Pass::Last,
-        };
-        let notes = self.until(async || {
-            self.confirm(claimed, &promotion.names)
-                .await
-                .map_err(Pending::Refused)?;
-            let remarks =
-                groups::sync(&sides, &promotion.settings.groups, &promotion.topics).await?;
-            match remarks.iter().find(|it| it.is_problem) {
-                Some(problem) => Err(Pending::retry(problem.text.clone())),
-                None => Ok(remarks),
-            }
+        let copied = ends_of(&settled);
+        self.move_groups((promotion, claimed), &copied, options)
+            .await?;
+        let now = source_ends().await?;
+        let difference = first_difference(&now, &copied).map(|partition| {
+            format!("The source and the copy of {partition} end at different offsets. Stop the source's producers.")
         });
-        notes
-            .await?
-            .iter()
-            .for_each(|it| self.say(format_args!("Note: {}", it.text)));
-        let now = ends(
-            &promotion.source,
-            &promotion.topics,
-            Isolation::ReadUncommitted,
-        )
-        .await?;
-        match first_difference(&now, &ends_of(&settled)) {
-            Some(partition) => Err(Failure::new(format!(
-                "The source and the copy of {partition} end at different offsets. Stop the source's producers."
-            ))),
-            None => self
-                .confirm(claimed, &promotion.names)
-                .await
-                .map(|()| settled),
-        }
+        self.guard(promotion, none_of(difference.as_slice()))?;
+        self.confirm(claimed, names).await?;
+        let lost = unshared(&settled, now);
+        let lines = Vec::from_iter(
+            losses::named(&lost)
+                .iter()
+                .map(|it| format!("The copy may lack {it}.")),
+        );
+        self.guard(promotion, none_of(&lines))?;
+        self.record_losses(&lost).await?;
+        Ok((settled, lost.into_iter().map(|it| it.0.topic).collect()))
     }
 
     /// Closes topics of `cluster` to producers, and waits for their open transactions.
@@ -401,61 +407,39 @@ impl Tool<'_> {
     async fn check_afterwards(
         &self,
         promotion: &Promotion<'_>,
-        topics: &[TopicStatus],
+        options: &Switch,
     ) -> Result<(), Failure> {
-        let source = &promotion.source;
-        let unchecked = |it: Failure| {
+        let late = self.late(&promotion.source, options).await.map_err(|it| {
             it.reworded(format!(
                 "The topics are open, but it is unknown whether the source has received more records. {it}"
             ))
-        };
-        let metadata = source
-            .describe_all_partitions()
-            .await
-            .context_at(source, "reach the source")
-            .map_err(unchecked)?;
-        let resources = Vec::from_iter(
-            topics
-                .iter()
-                .filter(|it| metadata.topics.contains_key(&*it.name)),
-        );
-        let states = states_of(source, &names_of(resources.iter().copied()))
-            .await
-            .map_err(unchecked)?;
-        let reported = promotion.reports.iter().flatten().flat_map(|it| &it.topics);
-        let reversed =
-            std::collections::BTreeSet::from_iter(reported.filter_map(|it| it.reverses.as_ref()));
-        let mut bindings = self.bindings(resources);
-        bindings.retain(|name, it| {
-            // After a reverse, the source follows this cluster.
-            !states.get(&**name).is_some_and(|it| it.is_copy())
-                && !reversed.contains(&it.run)
-                && metadata
-                    .topics
-                    .get(name)
-                    .is_some_and(|topic| topic.id.to_string() == it.source_id)
-        });
-        let ends = ends(source, &bindings, Isolation::ReadUncommitted)
-            .await
-            .map_err(unchecked)?;
-        let records = self.store.read();
-        let late = Vec::from_iter(ends.iter().filter_map(|(partition, end)| {
-            let fork = records.fork(&bindings.get(&partition.topic)?.run)?;
-            let own = usize::try_from(partition.partition.0)
-                .ok()
-                .and_then(|it| fork.ends.get(it))
-                .copied()
-                .unwrap_or(0);
-            (*end > own).then(|| format!("{partition} (offsets {own} to {})", end - 1))
-        }));
-        match late.is_empty() {
-            true => Ok(()),
-            false => Err(Failure::new(format!(
-                "The source has records that the open topics lack: {}. Stop its producers, and send those records again.",
-                listed(&late)
-            ))),
+        })?;
+        match promotion.accepts_loss {
+            true => self.guard(promotion, losses::check_none(&late)).map(drop),
+            false => losses::check_none(&late),
         }
     }
+}
+
+/// Fails with one line for each obstacle, if there is any.
+fn none_of(obstacles: &[String]) -> Result<(), Failure> {
+    match obstacles {
+        [] => Ok(()),
+        _ => Err(Failure::new(obstacles.join("\n"))),
+    }
+}
+
+/// The offsets at which the copies may differ from a source that has `ends`.
+fn unshared(copies: &Settled, ends: Ends) -> Vec<Span> {
+    let spans = ends.into_iter().map(|(partition, end)| {
+        let place = usize::try_from(partition.partition.0).ok();
+        let copy = place.and_then(|it| copies.get(&*partition.topic)?.get(it));
+        (
+            partition,
+            copy.map_or(0..end, |it| shared_of(it)..end.max(it.end)),
+        )
+    });
+    spans.filter(|it| !it.1.is_empty()).collect()
 }
 
 fn has_no_open_transaction(topic: &str, partition: &PartitionReport) -> Result<(), Pending> {

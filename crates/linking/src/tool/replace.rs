@@ -1,10 +1,10 @@
 //! Replaces a topic of this cluster by a new copy, for `--reverse` and `--recover`.
 
-use std::{collections::BTreeMap, sync::Arc};
+mod plan;
 
 use ottla_client::{
-    Admin, AlterConfig, ConfigEntry, ConfigResource, ErrorCode, Isolation, NewTopic, OffsetSpec,
-    TopicMetadata, TopicPartition, admin::groups::GroupKind,
+    Admin, AlterConfig, ConfigResource, ErrorCode, Isolation, NewTopic, OffsetSpec, TopicMetadata,
+    TopicPartition,
 };
 use ottla_types::{
     Saturate,
@@ -15,18 +15,16 @@ use ottla_types::{
 use super::{
     Switch, Tool, alter,
     claim::Claimed,
+    history::{History, settings_of},
     listed,
-    save::{replication_factor, saved_name},
+    save::replication_factor,
     states_of,
     wait::Pending,
 };
 use crate::{
     Context as _, Failure, Settings,
     store::{Link, Replacement},
-    sync::{
-        acls, groups,
-        settings::{new_copy, not_followed},
-    },
+    sync::settings::{new_copy, not_followed},
 };
 
 /// A link, and a client of its source.
@@ -45,17 +43,8 @@ pub(super) struct Replaced<'a> {
     pub(super) shared: Vec<i64>,
     /// For a reverse, the run of the source's former copy.
     pub(super) reverses: Option<String>,
-}
-
-async fn settings_of(cluster: &Admin, topic: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
-    let entries = cluster
-        .describe_each_config(std::slice::from_ref(topic), false)
-        .await
-        .pop()
-        .transpose();
-    Ok(entries
-        .context_at(cluster, format_args!("read the settings of {}", topic.name))?
-        .unwrap_or_default())
+    /// Whether its own records and its longer retention are given up.
+    pub(super) is_given_up: bool,
 }
 
 impl Tool<'_> {
@@ -81,123 +70,6 @@ impl Tool<'_> {
             .collect())
     }
 
-    async fn first_saved(
-        &self,
-        origin: &Origin<'_>,
-        topic: &Replaced<'_>,
-    ) -> Result<Vec<i64>, Failure> {
-        self.confirm_shared(
-            origin.source,
-            topic.name,
-            topic.shared.clone(),
-            origin.settings.follows_start,
-        )
-        .await
-    }
-
-    /// Shows what the replacements involve, and returns their obstacles.
-    pub(super) async fn plan_replacements(
-        &self,
-        origin: &Origin<'_>,
-        topics: &[Replaced<'_>],
-        options: &Switch,
-    ) -> Result<Vec<String>, Failure> {
-        let mut obstacles = Vec::new();
-        if !origin.settings.principals.items.is_empty() {
-            obstacles.extend(
-                acls::list_both(origin.source, &self.target)
-                    .await
-                    .err()
-                    .map(|it| it.to_string()),
-            );
-        }
-        for topic in topics {
-            // The controller checks nothing else of a topic whose name is taken.
-            let (copy, _) = self
-                .successor(origin, topic, &saved_name(topic.name, topic.here))
-                .await?;
-            let refusal = self
-                .target
-                .validate_topic(&copy)
-                .await
-                .err()
-                .filter(|it| it.code() != Some(ErrorCode::TOPIC_ALREADY_EXISTS));
-            obstacles.extend(refusal.map(|it| {
-                format!(
-                    "A topic like the new copy of {} cannot be created: {it}",
-                    topic.name
-                )
-            }));
-
-            // A run compares the records later, when the topic stands still.
-            let from = match options.executes {
-                true => topic.shared.clone(),
-                false => self.first_saved(origin, topic).await?,
-            };
-            let (name, ends) = (topic.name, self.ends(topic.name, topic.here).await?);
-            let starts = from.into_iter().chain(std::iter::repeat(0));
-            let count: i64 = ends
-                .iter()
-                .zip(starts)
-                .map(|(end, start)| end.saturating_sub(start).max(0))
-                .sum();
-            if count > 0 {
-                obstacles.extend(
-                    self.check_saving(name, topic.here)
-                        .await
-                        .err()
-                        .map(|it| it.to_string()),
-                );
-            }
-            match count {
-                _ if options.executes => {}
-                0 => self.say(format_args!("{name}: is deleted here, and copied anew.")),
-                _ => self.say(format_args!(
-                    "{name}: up to {count} offset(s) that the source may lack are saved in {}. Then it is deleted here, and copied anew.",
-                    saved_name(name, topic.here)
-                )),
-            }
-        }
-        if !topics.is_empty() {
-            self.show_own_groups(origin, topics).await?;
-        }
-        Ok(obstacles)
-    }
-
-    /// Shows the offsets that are deleted with the topics, and that the link will not copy again.
-    async fn show_own_groups(
-        &self,
-        origin: &Origin<'_>,
-        topics: &[Replaced<'_>],
-    ) -> Result<(), Failure> {
-        let topics = BTreeMap::from_iter(topics.iter().map(|it| (Arc::from(it.name), ())));
-        let all = groups::list_own(&self.target).await?;
-        let ids = Vec::from_iter(
-            all.into_iter()
-                .filter(|it| it.kind != GroupKind::Share)
-                .map(|it| it.id),
-        );
-        for ids in ids.chunks(100) {
-            let theirs = groups::read(origin.source, ids, &topics, false).await;
-            for (id, ours) in groups::read(&self.target, ids, &topics, false).await {
-                let mut own = ours.context_at(
-                    &self.target,
-                    format_args!("read the offsets of the group {id}"),
-                )?;
-                if let Some(Ok(copied)) = theirs
-                    .get(&id)
-                    .filter(|_| origin.settings.groups.accepts(&id))
-                {
-                    own.retain(|partition, _| !copied.contains_key(partition));
-                }
-                for (partition, it) in own {
-                    self.say(format_args!("{partition}: the group {id} loses its offset {}, which the source does not have.", it.offset));
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Saves the own records of a topic that is sealed or paused, deletes it, and creates its new copy.
     pub(super) async fn replace(
         &self,
@@ -206,7 +78,7 @@ impl Tool<'_> {
         claimed: Claimed,
     ) -> Result<(), Failure> {
         let name = topic.name;
-        let prepared = self.prepare_deletion(origin, topic, claimed).await;
+        let prepared = Box::pin(self.prepare_deletion(origin, topic, claimed)).await;
         let copy = prepared.map_err(|it| it.reworded(format!("{name} is kept. {it}")))?;
         let action = format!("delete {name}");
         for deleted in self
@@ -244,17 +116,19 @@ impl Tool<'_> {
     /// The new copy under `name`, and the properties that it inherits.
     async fn successor(
         &self,
-        origin: &Origin<'_>,
-        topic: &Replaced<'_>,
+        (origin, topic): (&Origin<'_>, &Replaced<'_>),
+        history: &History,
         name: &str,
     ) -> Result<(NewTopic, Replacement), Failure> {
         let resource = ConfigResource::topic(topic.name);
-        let (ours, theirs) = tokio::try_join!(
-            settings_of(&self.target, &resource),
-            settings_of(origin.source, &resource)
-        )?;
+        let theirs = settings_of(origin.source, &[topic.name]).await?.concat();
+        let keeps_history = self.is_protected(topic) && history.longer().next().is_some();
+        let mut settings = not_followed(origin.settings, &resource, history.settings.clone());
+        let longer = history.longer().filter(|_| keeps_history);
+        settings.extend(longer.map(|it| (it.key.clone(), it.from.clone())));
         let own = Replacement {
-            settings: not_followed(origin.settings, &resource, ours),
+            settings,
+            keeps_history,
             replication_factor: replication_factor(topic.here),
             reverses: (topic.reverses.clone())
                 .or_else(|| self.store.read().binding(topic.name)?.reverses.clone()),
@@ -264,7 +138,7 @@ impl Tool<'_> {
             &self.name,
             cluster,
             topic.there.partitions.len().saturate(),
-            origin.settings.follows_start,
+            origin.settings.follows_start && !keeps_history,
         );
         Ok((
             new_copy(origin.settings, (name, &copy_of), &theirs, &own),
@@ -281,9 +155,12 @@ impl Tool<'_> {
     ) -> Result<NewTopic, Failure> {
         let name = topic.name;
         let ends = self.ends(name, topic.here).await?;
-        self.save((name, topic.here), &self.first_saved(origin, topic).await?)
-            .await?;
-        let (copy, own) = self.successor(origin, topic, name).await?;
+        let history = self.history_of(origin, topic).await?;
+        if !topic.is_given_up {
+            let from = self.first_own((origin, topic), &history, true).await?;
+            self.save((name, topic.here), &from).await?;
+        }
+        let (copy, own) = self.successor((origin, topic), &history, name).await?;
         let (here, there) = (
             self.present(&self.target, name).await?,
             self.present(origin.source, name).await?,

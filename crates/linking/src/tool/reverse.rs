@@ -1,5 +1,7 @@
 //! `--reverse`: turns former sources into copies of the cluster that has taken over from them.
 
+mod plan;
+
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{ClusterMetadata, TopicMetadata};
@@ -9,7 +11,9 @@ use ottla_types::{
 };
 
 use super::{
-    Switch, Tool, alter, load, refuse,
+    Switch, Tool, alter,
+    history::{History, Pair},
+    listed, load, refuse,
     replace::{Origin, Replaced},
     start::as_copy,
     states_of,
@@ -30,18 +34,30 @@ struct Former<'a> {
 }
 
 impl Former<'_> {
-    /// Whether the topic has exactly the records that both sides share, if it has these ends.
-    fn is_at_fork(&self, ends: &[i64]) -> bool {
-        self.fork.ends == ends && self.fork.shared == ends
+    fn pair(&self) -> Pair<'_> {
+        (self.name, self.here, self.there)
     }
 
-    fn replaced(&self) -> Replaced<'_> {
+    /// Whether the topic continues in place, if it has these ends. That takes exactly the last records that both sides share.
+    fn stays(
+        &self,
+        ends: &[i64],
+        history: &History,
+        (origin, options): (&Origin<'_>, &Switch),
+    ) -> bool {
+        self.fork.ends == ends
+            && self.fork.shared == ends
+            && (options.accepts_loss || history.can_stay(origin.settings))
+    }
+
+    fn replaced(&self, options: &Switch) -> Replaced<'_> {
         Replaced {
             name: self.name,
             here: self.here,
             there: self.there,
             shared: self.fork.shared.clone(),
             reverses: Some(self.run.clone()),
+            is_given_up: options.accepts_loss,
         }
     }
 }
@@ -63,6 +79,7 @@ impl Tool<'_> {
             store::Shared::default(),
         );
         load(&source, &theirs).await?;
+        theirs.read().check_all_readable()?;
         let status = crate::describe(&source).await?;
         let stopped = status
             .links
@@ -105,38 +122,39 @@ impl Tool<'_> {
         if options.executes {
             self.finish_claims(&sealed, options).await?;
         }
+        let known = BTreeSet::from_iter(topics.iter().map(|it| &**it.name));
+        let strangers = Vec::from_iter(sealed.iter().map(String::as_str).filter(|it| {
+            options.selects(it)
+                && there.topics.contains_key(*it)
+                && !known.contains(it)
+                && !closed.contains(it)
+        }));
+        if !strangers.is_empty() {
+            self.say(format_args!(
+                "The source has no record of having copied these sealed topics, so they stay as they are: {}. To give up their \
+                 records and copy the source's, delete them here.",
+                listed(&strangers)
+            ));
+        }
         if topics.is_empty() {
             self.say("No selected topic needs a reverse. That applies to a topic whose copy at the source was promoted or stopped last.");
             return Ok(());
         }
-        let (origin, mut forked) = (
-            Origin {
-                link: &link,
-                settings: &settings,
-                source: &source,
-            },
-            Vec::new(),
-        );
-        for topic in &topics {
-            if !topic.is_at_fork(&self.ends(topic.name, topic.here).await?) {
-                forked.push(topic.replaced());
-            } else if !options.executes {
-                self.say(format_args!(
-                    "{}: ends at the fork, and continues as a copy.",
-                    topic.name
-                ));
-            }
-        }
+        let origin = Origin {
+            link: &link,
+            settings: &settings,
+            source: &source,
+        };
         refuse(
             "reversed",
-            &self.plan_replacements(&origin, &forked, options).await?,
+            &self.plan_reverse(&origin, &topics, options).await?,
         )?;
         if !options.executes {
             self.say("These topics refuse producers from then on.");
             self.proceeds(options);
             return Ok(());
         }
-        self.turn(&origin, &topics, options).await
+        Box::pin(self.turn(&origin, &topics, options)).await
     }
 
     /// Waits for the copies of an earlier run that was interrupted after it had replaced or bound their topics.
@@ -191,8 +209,13 @@ impl Tool<'_> {
                 "Nothing was reversed, and the topics may be sealed. Repeat the command. {it}"
             ))
         })?;
-        let mut kept = Vec::new();
-        for topic in topics {
+        let pairs = Vec::from_iter(topics.iter().map(Former::pair));
+        let histories = Box::pin(self.histories(origin.source, &pairs)).await?;
+        if !options.accepts_loss && histories.iter().any(History::is_longer) {
+            self.check_keeping().await?;
+        }
+        let (mut kept, mut replaced, mut lost) = (Vec::new(), Vec::new(), Vec::new());
+        for (topic, history) in topics.iter().zip(histories) {
             let ends = Vec::from_iter(
                 sealed
                     .get(&**topic.name)
@@ -200,15 +223,33 @@ impl Tool<'_> {
                     .flatten()
                     .map(|it| it.end),
             );
-            match topic.is_at_fork(&ends) {
-                true => kept.push(topic),
-                false => self.replace(origin, &topic.replaced(), claimed).await?,
+            if topic.stays(&ends, &history, (origin, options)) {
+                kept.push((topic, history.is_longer() && !options.accepts_loss));
+                if options.accepts_loss && origin.settings.follows_start {
+                    lost.extend(history.older);
+                }
+            } else {
+                replaced.push(topic.replaced(options));
             }
         }
-        self.confirm(claimed, &Vec::from_iter(kept.iter().map(|it| &**it.name)))
-            .await?;
+        // These come first, since the source may delete more while the records of the others are saved.
+        self.confirm(claimed, &names).await?;
+        self.record_losses(&lost).await?;
         self.adopt(&kept, origin.link, origin.settings.follows_start)
             .await?;
+        for topic in &replaced {
+            let lost = match topic.is_given_up {
+                true => self.given_up(origin, topic).await?,
+                false => Vec::new(),
+            };
+            self.show_deleted(&lost, "that the source may lack");
+            self.replace(origin, topic, claimed).await?;
+            if !lost.is_empty() {
+                // A loss is recorded for a topic id, so it needs the new topic.
+                self.await_copies(&[topic.name], options).await?;
+                self.record_losses(&lost).await?;
+            }
+        }
         self.await_copies(&names, options).await?;
         self.say(format_args!(
             "Reversed {} topic(s): {} continue in place, and {} are copied anew.",
@@ -219,16 +260,16 @@ impl Tool<'_> {
         Ok(())
     }
 
-    /// Binds sealed topics that end at their fork.
+    /// Binds sealed topics that end at their fork, each with its value of [`Binding::keeps_history`].
     async fn adopt(
         &self,
-        topics: &[&Former<'_>],
+        topics: &[(&Former<'_>, bool)],
         link: &Link,
         follows_start: bool,
     ) -> Result<(), Failure> {
         let (cluster, now) = (link.cluster.clone().unwrap_or_default(), (self.clock)());
         let (mut changes, mut settings) = (Vec::new(), Vec::new());
-        for topic in topics {
+        for &(topic, keeps_history) in topics {
             let binding = Binding {
                 link: self.name.clone(),
                 cluster: cluster.clone(),
@@ -236,6 +277,7 @@ impl Tool<'_> {
                 id: topic.here.id.to_string(),
                 run: format!("{:016x}", getrandom::u64().context("read random numbers")?),
                 reverses: Some(topic.run.clone()),
+                keeps_history,
             };
             changes.push((
                 Key::Binding(topic.name.to_string()),
@@ -253,7 +295,7 @@ impl Tool<'_> {
                 &self.name,
                 &cluster,
                 topic.fork.ends.len().saturate(),
-                follows_start,
+                follows_start && !keeps_history,
             );
             settings.push((&**topic.name, as_copy(&copy_of)));
         }
@@ -276,12 +318,15 @@ fn formers<'a>(
     let former = |(name, topic): (&'a Arc<str>, &'a TopicMetadata)| {
         let (binding, copy) = (records.binding(name)?, there.topics.get(name)?);
         let is_pair = Some(&binding.cluster) == here.cluster_id.as_ref()
-            && binding.source_id == topic.id.to_string()
-            && binding.id == copy.id.to_string();
-        let fork = records
+            && binding.source_id == topic.id.to_string();
+        let mut fork = records
             .fork(&binding.run)
             .filter(|_| is_pair && options.selects(name))?
             .clone();
+        if binding.id != copy.id.to_string() {
+            // The source has deleted its former copy, and created another topic of that name.
+            fork.shared.clear();
+        }
         Some(Former {
             name,
             here: topic,

@@ -1,12 +1,12 @@
 //! Starts the copies that a link does not create itself.
 
-use ottla_client::{AlterConfig, Isolation, OffsetSpec, TopicPartition};
+use ottla_client::{Admin, AlterConfig, ConfigResource, Isolation, OffsetSpec, TopicPartition};
 use ottla_types::{
     Saturate,
     cluster_mirror::{CopyOf, LINK, MirrorState, STATE},
 };
 
-use super::{Switch, Tool, alter, refuse, set_state};
+use super::{Switch, Tool, alter, history::Pair, refuse, require_execute, set_state};
 use crate::{Context as _, Failure, Settings, Subject, store::Link};
 
 impl Tool<'_> {
@@ -14,10 +14,10 @@ impl Tool<'_> {
     /// were deleted since.
     ///
     /// # Errors
-    /// When no such topic is selected, or one has records.
+    /// When no such topic is selected, one has records, or one would lose a guarantee and `--execute` is missing.
     pub async fn start(&self, options: &Switch) -> Result<(), Failure> {
         let (link, settings) = self.link().await?;
-        let (_, at_source) = self.source(options).await?;
+        let (source, at_source) = self.source(options).await?;
         let here = self
             .target
             .describe_all_partitions()
@@ -54,6 +54,11 @@ impl Tool<'_> {
                 "No topic of the source matches --topics and needs --start. The link copies new topics by itself.",
             ));
         }
+        let pairs = Vec::from_iter(empty.iter().filter_map(|&(name, _)| {
+            Some((name, here.topics.get(name)?, at_source.topics.get(name)?))
+        }));
+        self.plan_start((&source, &settings), &pairs, options)
+            .await?;
         self.take_over(&empty, &started, (&link, &settings)).await?;
         self.say(format_args!("Started {} topic(s).", started.len()));
         if !link.is_paused {
@@ -66,6 +71,33 @@ impl Tool<'_> {
         self.load().await?;
         started.retain(|it| self.store.read().binding(it).is_some());
         self.await_visible(&started).await
+    }
+
+    /// Shows the settings that were set on `topics` and that the link lowers. With any, fails unless it is to be executed.
+    async fn plan_start(
+        &self,
+        (source, settings): (&Admin, &Settings),
+        topics: &[Pair<'_>],
+        options: &Switch,
+    ) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        for ((name, ..), history) in topics
+            .iter()
+            .zip(Box::pin(self.histories(source, topics)).await?)
+        {
+            let topic = ConfigResource::topic(*name);
+            for lowered in history.lowered_by(settings) {
+                if history
+                    .settings
+                    .iter()
+                    .any(|it| it.name == lowered.key && it.is_set_on(&topic))
+                {
+                    self.say(format_args!("{name}: {lowered}, as at the source."));
+                    outcome = require_execute(options);
+                }
+            }
+        }
+        outcome
     }
 
     /// Turns topics without records, with their numbers of partitions, into copies, and deletes the bindings of `unbound`.

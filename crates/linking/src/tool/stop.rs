@@ -1,28 +1,39 @@
 //! `--stop`: opens copies without their source.
 
-use std::collections::BTreeMap;
+mod report;
 
-use ottla_client::AlterConfig;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_client::{AlterConfig, OffsetSpec};
 use ottla_types::cluster_mirror::{FAILOVER, LINK, MirrorState, STATE};
 
+pub use self::report::Stopped;
 use super::{
-    Switch, Tool, alter, listed, names_of, set_state,
+    Switch, Tool, alter, glance,
+    history::{offsets, partitions_of, settings_of},
+    listed, names_of, set_state,
     wait::{Pending, Settled, all_reports, settled},
 };
 use crate::{
-    Cause, Failure, PartitionStatus, State, TopicStatus,
+    Cause, Failure, PartitionStatus, Problem, State, TopicStatus, guarantees,
+    report::PartitionReport,
     status::merge,
     store::{Action, Fact, Fork, Value},
 };
 
 impl Tool<'_> {
-    /// Opens the selected copies as they are, and says what they may lack.
+    /// Opens the selected copies as they are, and says what they may lack. `report` gets their forks, also if others fail.
     ///
     /// # Errors
     /// When a topic cannot be opened in time. The others are opened all the same.
-    pub async fn stop(&self, options: &Switch) -> Result<(), Failure> {
+    pub async fn stop(&self, options: &Switch, report: &mut Stopped) -> Result<(), Failure> {
         let mut topics = self.select(options).await?;
-        topics.retain(|it| it.state != State::Stopped);
+        // The output of an earlier run may be gone.
+        for topic in topics.extract_if(.., |it| it.state == State::Stopped) {
+            if !self.is_promoted(&topic.name) {
+                self.report_fork(&topic, report);
+            }
+        }
         let is_deleted = |it: &mut TopicStatus| {
             it.problem
                 .as_ref()
@@ -35,17 +46,27 @@ impl Tool<'_> {
             ));
         }
         // Topics, groups or users may be missing as a whole.
-        self.show_of(self.present_round().await?, options);
+        let round = self.present_round().await?;
+        let lockout = round.lockout(|it| options.selects(it));
+        self.show_of(round, options);
+        lockout
+            .iter()
+            .for_each(|it| self.say(format_args!("Note: {it}")));
         if topics.is_empty() {
+            report.executed = options.executes;
+            self.show_readers(report);
             self.say("No selected topic is left to stop.");
             return Ok(());
         }
+        self.say(self.status().await?.groups_summary());
         if !options.executes {
             self.say(format_args!(
                 "--stop would open {} topic(s) for producers, without asking the source.",
                 topics.len()
             ));
-            topics.iter().for_each(|it| self.show_risks(it));
+            topics.iter().for_each(|it| self.show_risks(it, report));
+            self.show_readers(report);
+            self.show_expiring(&Vec::from_iter(&topics)).await;
             self.proceeds(options);
             return Ok(());
         }
@@ -66,11 +87,13 @@ impl Tool<'_> {
         // The ends stand still now, so these figures are final.
         let last = self.select(options).await?;
         self.confirm(claimed, &bound).await?;
-        self.store_forks(&paused, false).await?;
+        self.store_forks(&paused, |_| false).await?;
         last.iter()
             .filter(|it| ready.contains(&&*it.name))
-            .for_each(|it| self.show_risks(it));
+            .for_each(|it| self.show_risks(it, report));
+        self.show_readers(report);
         self.finish(&ready).await?;
+        report.executed = true;
         self.await_visible(&[]).await?;
         self.say(format_args!(
             "Stopped {} topic(s). Restart their clients on this cluster.",
@@ -109,7 +132,7 @@ impl Tool<'_> {
     }
 
     /// Says what a copy lacks, or may lack.
-    fn show_risks(&self, topic: &TopicStatus) {
+    fn show_risks(&self, topic: &TopicStatus, report: &mut Stopped) {
         let name = &topic.name;
         let behind = |it: &PartitionStatus| {
             Some((
@@ -134,6 +157,7 @@ impl Tool<'_> {
             .iter()
             .filter(|it| it.is_failure())
             .for_each(|it| self.say(format_args!("{name}: {}", it.text)));
+        self.report_fork(topic, report);
         for partition in &topic.partitions {
             let index = partition.index;
             if !partition.open_transactions.is_empty() {
@@ -157,27 +181,60 @@ impl Tool<'_> {
         }
     }
 
+    /// Shows the copies whose own retention can delete records as soon as they are open.
+    pub(super) async fn show_expiring(&self, topics: &[&TopicStatus]) {
+        let find = async {
+            let names = names_of(topics.iter().copied());
+            let settings = settings_of(&self.target, &names).await?;
+            let partitions = Vec::from_iter(
+                topics
+                    .iter()
+                    .flat_map(|it| partitions_of(&it.name, it.partitions.len())),
+            );
+            let starts = offsets(&self.target, &partitions, OffsetSpec::Earliest).await?;
+            let ends = offsets(&self.target, &partitions, OffsetSpec::Latest).await?;
+            let mut retained = self
+                .first_retained(partitions.iter(), (&names, &settings))
+                .await?;
+            retained.retain(|it, first| starts.get(it) < ends.get(it).min(Some(&*first)));
+            let by_size = names
+                .iter()
+                .zip(&settings)
+                .filter(|it| guarantees::retention(it.1, "retention.bytes").is_some());
+            let all = retained
+                .keys()
+                .map(|it| &*it.topic)
+                .chain(by_size.map(|it| *it.0));
+            Ok(BTreeSet::from_iter(all.map(str::to_owned)))
+        };
+        match glance(Box::pin(find)).await.map(Vec::from_iter) {
+            Ok(names) if names.is_empty() => {}
+            Ok(names) => self.say(format_args!(
+                "Once they are open, these topics delete the records beyond their own retention.ms or retention.bytes: {}.",
+                listed(&names)
+            )),
+            Err(failure) => self.say(format_args!("It is unknown whether retention deletes records once the topics are open. {failure}")),
+        }
+    }
+
+    fn is_promoted(&self, topic: &str) -> bool {
+        self.store
+            .read()
+            .fork_of(topic)
+            .is_some_and(|it| it.is_promoted)
+    }
+
     /// Passes the point of no return (L4).
     pub(super) async fn store_forks(
         &self,
         topics: &Settled,
-        is_promoted: bool,
+        is_promoted: impl Fn(&str) -> bool,
     ) -> Result<(), Failure> {
-        let shared =
-            |it: &crate::report::PartitionReport| match it.problem.as_ref().map(|it| it.0.cause) {
-                Some(Cause::Diverged(offset)) => offset.min(it.stable),
-                // The source has records or deletions that the copy has missed, anywhere.
-                Some(Cause::MissedDeletions) => 0,
-                _ => it
-                    .open
-                    .first()
-                    .map_or(it.stable, |first| it.stable.min(*first)),
-            };
         let mut changes = Vec::from_iter(topics.iter().filter_map(|(name, partitions)| {
             let fork = Fork {
                 ends: partitions.iter().map(|it| it.end).collect(),
-                shared: partitions.iter().map(shared).collect(),
-                is_promoted,
+                shared: partitions.iter().map(shared_of).collect(),
+                is_promoted: is_promoted(name),
                 time_ms: (self.clock)(),
             };
             Some(
@@ -193,30 +250,23 @@ impl Tool<'_> {
 
     /// Aborts the open transactions of topics that have their fork, and opens them.
     pub(super) async fn finish(&self, topics: &[&str]) -> Result<(), Failure> {
-        let is_promoted = |name: &&str| {
-            self.store
-                .read()
-                .fork_of(name)
-                .is_some_and(|it| it.is_promoted)
-        };
-        let stopped = Vec::from_iter(topics.iter().copied().filter(|it| !is_promoted(it)));
+        let stopped = Vec::from_iter(topics.iter().copied().filter(|it| !self.is_promoted(it)));
         if !stopped.is_empty() {
             set_state(&self.target, &stopped, MirrorState::Stopping).await?;
-            let is_aborted =
-                |name: &str, it: &crate::report::PartitionReport| match it.open.is_empty() {
-                    true => Ok(()),
-                    false => Err(Pending::retry(format!(
-                        "{name}-{} still has open transactions.",
-                        it.index
-                    ))),
-                };
+            let is_aborted = |name: &str, it: &PartitionReport| match it.open.is_empty() {
+                true => Ok(()),
+                false => Err(Pending::retry(format!(
+                    "{name}-{} still has open transactions.",
+                    it.index
+                ))),
+            };
             self.settle(&self.target, (&stopped, MirrorState::Stopping), is_aborted)
                 .await?;
         }
         // A registry on a topic with this note skips the ids that the source may have given out since.
         let note = AlterConfig::set(LINK, format!("{FAILOVER}{}", (self.clock)()));
         let changes = BTreeMap::from_iter(topics.iter().map(|name| {
-            let link = if is_promoted(name) {
+            let link = if self.is_promoted(name) {
                 AlterConfig::delete(LINK)
             } else {
                 note.clone()
@@ -226,4 +276,24 @@ impl Tool<'_> {
         alter(&self.target, changes).await?;
         self.applied(&self.target, topics, MirrorState::Open).await
     }
+}
+
+/// The offset up to which a copy has the source's records with the same outcome. `open` has its open transactions.
+fn shared(end: i64, open: &[i64], problem: Option<&Problem>) -> i64 {
+    let stable = open.first().map_or(end, |first| end.min(*first));
+    match problem.map(|it| it.cause) {
+        Some(Cause::Diverged(offset)) => offset.min(stable),
+        // The source has records or deletions that the copy has missed, or is another topic.
+        Some(Cause::MissedDeletions | Cause::Recreated) => 0,
+        _ => stable,
+    }
+}
+
+/// [`shared`] of a settled partition.
+pub(super) fn shared_of(partition: &PartitionReport) -> i64 {
+    shared(
+        partition.stable,
+        &partition.open,
+        partition.problem.as_ref().map(|it| &it.0),
+    )
 }

@@ -9,6 +9,7 @@ use ottla_client::{
 use ottla_test_wait as wait;
 
 use super::{
+    commands::Planned,
     history::{EVENTS, History, TABLE},
     ledger::{Log, Outcome, by_offset},
 };
@@ -53,6 +54,7 @@ impl History<'_> {
             let mut causes = Vec::new();
             causes.extend(self.shortened.remove(topic).then_some("NoRoom"));
             causes.extend((topic == TABLE && self.expires_tombstones).then_some("MissedDeletions"));
+            let mut recoveries = Vec::new();
             wait::retry(|| {
                 let status = target.status(topic);
                 if status["state"] == "FAILED" {
@@ -60,7 +62,11 @@ impl History<'_> {
                     assert!(causes.contains(&cause), "{status}");
                     self.steps.push(format!("recover {topic} from {cause}"));
                     source.kafka.clear_faults();
-                    target.mirrors(&format!("--recover --topics {topic} --execute"));
+                    let options = format!("--recover --topics {topic}");
+                    match topic {
+                        EVENTS => recoveries.push(Planned::execute((source, target), &options)),
+                        _ => drop(target.mirrors(&format!("{options} --execute"))),
+                    }
                 }
                 let partitions = status["partitions"].as_array().into_iter().flatten();
                 let ends = Vec::from_iter(partitions.map(|it| it["end"].as_i64().unwrap_or(-1)));
@@ -69,18 +75,12 @@ impl History<'_> {
                 let is_complete = status["lag"] == 0 && ends == wanted;
                 (is_complete.then_some(())).ok_or_else(|| format!("{status} is not at {wanted:?}"))
             });
+            recoveries.iter().for_each(|it| it.check(target));
         }
     }
 
     pub(super) fn check_link(&mut self) {
-        self.catch_up();
-        self.source.side.kafka.clear_faults();
-        for partition in self.logs.keys().filter(|_| self.follows_start) {
-            let start = |side: &Side| side.offset(partition, OffsetSpec::Earliest, ReadUncommitted);
-            wait::until("the copy has followed the log start", || {
-                start(&self.target.side) >= start(&self.source.side)
-            });
-        }
+        self.await_starts();
         self.check_copies();
     }
 

@@ -12,38 +12,17 @@ use ottla_client::{
 };
 use ottla_test_wait as wait;
 
-use super::ledger::{Entry, Log, Outcome};
+use super::{
+    commands::Planned,
+    ledger::{Entry, Log, Outcome},
+    random::Random,
+};
 use crate::side::{Side, builder, details};
 
 pub(super) const EVENTS: &str = "events";
 /// The compacted topic.
 pub(super) const TABLE: &str = "table";
 const TRANSACTIONAL_PRODUCERS: usize = 3;
-
-/// SplitMix64.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
-        usize::try_from((mixed ^ mixed >> 31) % bound as u64).unwrap()
-    }
-
-    fn up_to(&mut self, last: i64) -> i64 {
-        let bound = usize::try_from(last).unwrap() + 1;
-        self.below(bound).try_into().unwrap()
-    }
-
-    fn one_in(&mut self, count: usize) -> bool {
-        self.below(count) == 0
-    }
-
-    fn pick<T: Clone>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())].clone()
-    }
-}
 
 /// A cluster, and its nodes that do not run.
 pub(super) struct Site {
@@ -54,7 +33,8 @@ pub(super) struct Site {
 
 impl Site {
     fn new(nodes: i32, topics: Vec<Topic>) -> Self {
-        let builder = builder().nodes(nodes);
+        // A short window lets the few records of a history exceed a quota.
+        let builder = builder().nodes(nodes).set("quota.window.num", 2);
         Self {
             side: Side::of(
                 topics
@@ -91,9 +71,10 @@ impl Site {
     }
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct History<'a> {
     seed: u64,
-    random: Random,
+    pub(super) random: Random,
     pub(super) steps: &'a mut Vec<String>,
     /// The transactional producers of the source, and whether each has an open transaction.
     producers: BTreeMap<usize, (Producer, bool)>,
@@ -105,6 +86,8 @@ pub(super) struct History<'a> {
     /// The options with which the link was paused.
     pub(super) paused: Option<&'static str>,
     pub(super) follows_start: bool,
+    pub(super) is_throttled: bool,
+    pub(super) is_reversed: bool,
     /// Whether `delete.retention.ms` is 0.
     pub(super) expires_tombstones: bool,
     /// The topics with a DeleteRecords since the copy was last complete.
@@ -115,7 +98,7 @@ impl<'a> History<'a> {
     pub(super) fn new(seed: u64, steps: &'a mut Vec<String>) -> Self {
         let mut random = Random(seed);
         let nodes = random.pick(&[(1, 1), (1, 3), (3, 1), (3, 3)]);
-        let (follows_start, expires_tombstones) = (!random.one_in(5), random.one_in(4));
+        let (follows_start, expires_tombstones) = (!random.one_in(3), random.one_in(4));
         steps.push(format!(
             "nodes {nodes:?}, follows start {follows_start}, expires tombstones {expires_tombstones}"
         ));
@@ -138,6 +121,8 @@ impl<'a> History<'a> {
             group: "g".to_owned(),
             paused: None,
             follows_start,
+            is_throttled: false,
+            is_reversed: false,
             expires_tombstones,
             shortened: BTreeSet::new(),
         }
@@ -149,7 +134,12 @@ impl<'a> History<'a> {
         }
         self.link();
         self.await_copies();
-        self.wander(40);
+        self.wander(20);
+        self.shorten(TopicPartition::new(EVENTS, 0));
+        self.alter_link();
+        self.set_quota(true);
+        self.wander(20);
+        self.set_quota(false);
         match self.seed % 4 {
             0 => self.check_link(),
             1 => self.promote(),
@@ -164,22 +154,21 @@ impl<'a> History<'a> {
     }
 
     fn link(&mut self) {
-        let settings = format!(
-            "topics.include={EVENTS},{TABLE}\nfollow.log.start={}",
-            self.follows_start
-        );
+        let settings = self.link_settings();
         self.steps.push("link".to_owned());
         self.target.whole().link(self.source.whole(), &settings);
     }
 
     fn wander(&mut self, steps: usize) {
         for _ in 0..steps {
-            match self.random.below(20) {
+            match self.random.below(22) {
                 0..12 => self.source_step(),
                 12..14 => self.move_leader(),
                 14..16 => self.end_node(),
                 16 => self.compact_copy(),
                 17 => self.inject(),
+                20 => self.change_retention(),
+                21 => self.alter_link(),
                 _ if self.paused.is_some() => self.resume(),
                 18 => self.pause(),
                 _ => self.catch_up(),
@@ -197,7 +186,10 @@ impl<'a> History<'a> {
                     self.source.whole().kafka.run_compaction(TABLE).unwrap();
                 }
             }
-            13 => self.delete_records(),
+            13 => {
+                let partition = self.partition();
+                self.shorten(partition);
+            }
             14 if self.logs.len() < 4 => self.add_partition(),
             _ => self.commit_offset(),
         }
@@ -331,8 +323,8 @@ impl<'a> History<'a> {
         }
     }
 
-    fn delete_records(&mut self) {
-        let (partition, side) = (self.partition(), self.source.serving());
+    fn shorten(&mut self, partition: TopicPartition) {
+        let side = self.source.serving();
         let (log, end) = (self.logs.get_mut(&partition).unwrap(), side.end(&partition));
         log.start = end.min(log.start + self.random.up_to((end - log.start) * 3 / 2));
         (self.steps).push(format!("delete {partition} before {}", log.start));
@@ -456,7 +448,11 @@ impl<'a> History<'a> {
         }
         self.steps.push("promote".to_owned());
         self.source.whole().kafka.clear_faults();
-        self.target.whole().mirrors("--promote --execute");
+        let (source, target) = (&self.source.side, self.target.whole());
+        // The ledger has all records of a copy that follows the log start.
+        let planned = (!self.follows_start).then(|| Planned::nothing((source, target)));
+        target.mirrors("--promote --execute");
+        planned.inspect(|it| it.check(target));
         self.check_copies();
         self.switch();
     }
@@ -502,9 +498,10 @@ impl<'a> History<'a> {
     }
 
     fn reverse(&mut self) {
+        self.change_retention();
+        self.shorten(TopicPartition::new(EVENTS, 0));
         self.link();
-        self.steps.push("reverse".to_owned());
-        self.target.side.mirrors("--reverse --execute");
-        self.await_copies();
+        self.is_reversed = true;
+        self.command("--reverse");
     }
 }

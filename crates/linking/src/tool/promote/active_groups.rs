@@ -31,7 +31,7 @@ pub(super) async fn obstacles(
 }
 
 fn has_members(group: &&GroupListing) -> bool {
-    !group.state.is_inactive() && group.kind != GroupKind::Share
+    !group.state.is_inactive()
 }
 
 /// A sentence for each of the source's `groups` that is behind on the target, and has members there that refuse its offsets.
@@ -44,14 +44,8 @@ async fn held_back_groups(
     let here = target.list_groups(&GroupFilter::default()).await;
     let here = here.context_at(target, "list the groups")?;
     let here = BTreeSet::from_iter(here.iter().filter(has_members).map(|it| &it.id));
-    let ids = Vec::from_iter(
-        groups
-            .iter()
-            .map(|it| &it.id)
-            .filter(|it| here.contains(it))
-            .cloned(),
-    );
-    let read = |side| groups::read(side, &ids, &promotion.topics, false);
+    let used = Vec::from_iter(groups.iter().filter(|it| here.contains(&it.id)).cloned());
+    let read = |side| groups::read_listed(side, &used, &promotion.topics, false);
     let (theirs, ours) = tokio::join!(read(&promotion.source), read(target));
     let mut behind = Vec::new();
     for ((id, theirs), ours) in theirs.into_iter().zip(ours.into_values()) {
@@ -95,18 +89,20 @@ async fn active_groups(
 ) -> Result<Vec<String>, Failure> {
     let mut active = Vec::new();
     let kind_of = |it: &GroupListing| {
-        if it.kind == GroupKind::Streams {
+        if matches!(it.kind, GroupKind::Streams | GroupKind::Share) {
             it.kind
         } else {
             GroupKind::Consumer
         }
     };
-    for kind in [GroupKind::Consumer, GroupKind::Streams] {
+    for kind in [GroupKind::Consumer, GroupKind::Streams, GroupKind::Share] {
         let of_kind = groups.iter().filter(has_members).filter(|it| {
-            kind_of(it) == kind && (kind == GroupKind::Streams || it.protocol_type == "consumer")
+            kind_of(it) == kind && (kind != GroupKind::Consumer || it.protocol_type == "consumer")
         });
-        let ids = Vec::from_iter(of_kind.map(|it| it.id.clone()));
-        let mut offsets = groups::read(&promotion.source, &ids, &promotion.topics, false).await;
+        let of_kind = Vec::from_iter(of_kind.cloned());
+        let ids = Vec::from_iter(of_kind.iter().map(|it| it.id.clone()));
+        let mut offsets =
+            groups::read_listed(&promotion.source, &of_kind, &promotion.topics, false).await;
         for (id, group) in promotion.source.describe_groups(kind, &ids).await {
             let group = group.context_at(
                 &promotion.source,

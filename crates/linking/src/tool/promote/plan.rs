@@ -3,17 +3,22 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use ottla_client::{AlterConfig, ClusterMetadata, ConfigResource, admin::groups::GroupKind};
+use ottla_client::{AlterConfig, ClusterMetadata, ConfigResource};
 use ottla_types::{
     cluster_mirror::{MirrorState, STATE},
     system_topics::DEFAULT_REGISTRY_TOPIC,
 };
 
-use super::{Promotion, active_groups, states_of};
+use super::{Promotion, active_groups, none_of, states_of};
 use crate::{
-    Cause, Failure, State, Subject, Switch, Tool, TopicStatus, listed,
+    Cause, Context as _, Failure, State, Subject, Switch, Tool, TopicStatus, guarantees, listed,
     report::Round,
     sync::{explain, groups},
+    tool::{
+        history::{older_than, settings_of},
+        losses::named,
+        save::replication_factor,
+    },
 };
 
 /// The number of topics or groups that are asked about at a time.
@@ -41,11 +46,22 @@ impl Tool<'_> {
                 .iter()
                 .for_each(|it| self.show_lost(&topic.name, it));
         }
-        let mut obstacles = self.unfit(promotion, topics, source).await?;
+        let mut unfit = self.unfit(promotion, topics, source).await?;
+        let mut obstacles = Vec::from_iter(topics.iter().filter_map(|topic| {
+            let problem = topic.problem.as_ref().filter(|it| it.is_failure())?;
+            Some(format!("{}: {}", topic.name, problem.text))
+        }));
+        if unfit.is_empty() {
+            let shown = Box::pin(self.show_lowered(promotion, source)).await;
+            obstacles.extend(shown.err().map(|it| it.to_string()));
+        }
+        let or_reason = |found: Result<_, Failure>| found.unwrap_or_else(|it| vec![it.to_string()]);
         obstacles.extend(self.left_out(promotion, source, options).await?);
-        obstacles.extend(self.unreadable_groups(promotion).await?);
-        if obstacles.is_empty() {
-            obstacles.extend(active_groups::obstacles(promotion, self, options).await?);
+        obstacles.extend(or_reason(self.unreadable_groups(promotion).await));
+        if unfit.is_empty() && (obstacles.is_empty() || options.accepts_loss) {
+            obstacles.extend(or_reason(
+                active_groups::obstacles(promotion, self, options).await,
+            ));
             obstacles.extend(unsealable(promotion).await);
         }
         if promotion
@@ -60,17 +76,74 @@ impl Tool<'_> {
         }
         if !options.executes {
             obstacles.extend(self.problems_of(promotion, self.present_round().await?, true));
+            if unfit.is_empty() {
+                self.show_expiring(topics).await;
+            }
         }
         self.say(match &promotion.reports {
             Ok(_) => "The source seals these topics, and refuses their producers from then on. The copies open when they are equal.",
             Err(_) => "This source cannot be sealed, so its producers must be stopped, and stay stopped. The copies open when they are equal.",
         });
-        if !obstacles.is_empty() && promotion.names.iter().any(|it| self.has_sealed(it)) {
-            obstacles.push(
+        if options.accepts_loss {
+            self.say("With --accept-loss, they also open if they are not equal after --timeout. Open transactions are then aborted, and the missing offsets are recorded as lost.");
+        }
+        match unfit.is_empty() {
+            true => unfit.extend(
+                self.guard(promotion, none_of(&obstacles))
+                    .err()
+                    .map(|it| it.to_string()),
+            ),
+            false => unfit.extend(obstacles),
+        }
+        if !unfit.is_empty() && promotion.names.iter().any(|it| self.has_sealed(it)) {
+            unfit.push(
                 "An earlier promote may have sealed the source. --resume undoes that.".to_owned(),
             );
         }
-        Ok(obstacles)
+        Ok(unfit)
+    }
+
+    /// Shows the guarantees and the older records that the topics have at the source, and lack here.
+    async fn show_lowered(
+        &self,
+        promotion: &Promotion<'_>,
+        there: &ClusterMetadata,
+    ) -> Result<(), Failure> {
+        let here = self.target.describe_all_partitions().await;
+        let here = here.context_at(&self.target, "list the topics")?;
+        let pairs = promotion.names.iter();
+        let pairs = Vec::from_iter(
+            pairs.filter_map(|&it| Some((it, here.topics.get(it)?, there.topics.get(it)?))),
+        );
+        let names = Vec::from_iter(pairs.iter().map(|it| it.0));
+        let (ours, theirs) = tokio::try_join!(
+            settings_of(&self.target, &names),
+            settings_of(&promotion.source, &names)
+        )?;
+        let mut changes = BTreeMap::<String, Vec<&str>>::new();
+        for (&(name, here, there), (ours, theirs)) in pairs.iter().zip(ours.iter().zip(&theirs)) {
+            let (from, to) = (replication_factor(there), replication_factor(here));
+            let replicas =
+                (to < from).then(|| format!("the replication factor falls from {from} to {to}"));
+            let settings = guarantees::lowered(theirs, ours);
+            for change in settings.iter().map(ToString::to_string).chain(replicas) {
+                changes.entry(change).or_default().push(name);
+            }
+        }
+        for (change, names) in changes {
+            self.say(format_args!(
+                "Lower than at the source: {change} for {}.",
+                listed(&names)
+            ));
+        }
+        let older = older_than(&promotion.source, &self.target, &pairs).await?;
+        if !older.is_empty() {
+            self.say(format_args!(
+                "These older records stay only at the source: {}.",
+                listed(&named(&older))
+            ));
+        }
+        Ok(())
     }
 
     /// A sentence for each of the topics past their fork that a promote cannot finish.
@@ -91,6 +164,7 @@ impl Tool<'_> {
         mut round: Round,
         shows_groups: bool,
     ) -> Vec<String> {
+        let lockout = round.lockout(|it| promotion.topics.contains_key(it));
         round.remarks.retain(|it| match &it.subject {
             Subject::Topic(name) => promotion.topics.contains_key(&**name),
             Subject::Group(_) => shows_groups && !it.is_problem,
@@ -98,14 +172,15 @@ impl Tool<'_> {
         });
         let problems = round
             .remarks
-            .extract_if(.., |it| it.is_problem)
+            .extract_if(.., |it| it.is_problem && !it.is_blind_spot)
             .map(|it| it.text)
+            .chain(lockout)
             .collect();
         self.show(&round);
         problems
     }
 
-    /// A sentence for each copy that cannot become equal to its source.
+    /// A sentence for each topic that is no copy of an open source. Only `--stop` can open it.
     async fn unfit(
         &self,
         promotion: &Promotion<'_>,
@@ -118,7 +193,11 @@ impl Tool<'_> {
             let name = &*topic.name;
             let id = source.topics.get(name).map(|it| it.id.to_string());
             let reason = match (&topic.problem, promotion.topics.get(name), states.get(name)) {
-                (Some(problem), ..) if problem.is_failure() => &*problem.text,
+                (Some(problem), ..)
+                    if matches!(problem.cause, Cause::Deleted | Cause::Detached) =>
+                {
+                    "It is no longer a copy."
+                }
                 (_, None, _) => "The link has not begun to copy it.",
                 (_, Some(binding), _) if id.as_ref() != Some(&binding.source_id) => {
                     "The source does not have the topic that it is a copy of."
@@ -194,14 +273,11 @@ None => missing.push(&**name),
 
     /// Shows the groups that have offsets in the topics, and returns a sentence for each whose offsets cannot be read.
     async fn unreadable_groups(&self, promotion: &Promotion<'_>) -> Result<Vec<String>, Failure> {
-        let all = groups::list(&promotion.source, &promotion.settings.groups)
-            .await?
-            .into_iter();
-        let ids = Vec::from_iter(all.filter(|it| it.kind != GroupKind::Share).map(|it| it.id));
+        let all = groups::list(&promotion.source, &promotion.settings.groups).await?;
         let (mut readers, mut obstacles) = (Vec::new(), Vec::new());
-        for batch in ids.chunks(BATCH) {
+        for batch in all.chunks(BATCH) {
             for (id, offsets) in
-                groups::read(&promotion.source, batch, &promotion.topics, false).await
+                groups::read_listed(&promotion.source, batch, &promotion.topics, false).await
             {
                 match offsets {
                     Ok(offsets) => readers.extend((!offsets.is_empty()).then_some(id)),
