@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use futures_util::future::join_all;
 use ottla_client::Admin;
 use ottla_linking::{LinkStatus, Report, State, Status, TopicStatus};
-use ottla_types::cluster_mirror::MirrorState;
+use ottla_types::{cluster_mirror::MirrorState, text::abridged};
 use tokio::time::timeout;
 
 use crate::{
@@ -19,6 +19,8 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The most copies, remarks and sealed topics that a list shows.
 pub(crate) const SHOWN: usize = 50;
+/// The most names in one line.
+const SHOWN_NAMES: usize = 10;
 
 /// All links, as far as the visitor may see them.
 pub(crate) struct Links {
@@ -78,6 +80,7 @@ fn verdict(topic: &TopicStatus) -> (u8, Badge) {
         (State::Failed, _) => (0, "Failed", "bad"),
         (State::Stopping, _) => (1, "Stopping", "warn"),
         (State::Paused, _) => (3, "Paused", "warn"),
+        _ if topic.stall().is_some() && topic.lag.is_some() => (2, "Stalled", "warn"),
         (State::Mirroring, Some(0)) => (5, "Caught up", "ok"),
         (State::Mirroring, Some(_)) => (4, "Copying", "info"),
         (State::Stopped, _) => (6, "Stopped", ""),
@@ -120,6 +123,14 @@ impl Link {
         }
     }
 
+    pub(crate) fn groups_text(&self) -> String {
+        abridged(self.0.groups.iter().map(|it| &it.name), SHOWN_NAMES)
+    }
+
+    pub(crate) fn excluded_text(&self) -> String {
+        abridged(&self.0.excluded, SHOWN_NAMES)
+    }
+
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.0.topics.iter().take(SHOWN).map(|topic| Row {
             topic,
@@ -148,7 +159,12 @@ impl Row<'_> {
         let unreported = topic.partitions.len() - topic.reported().count();
         let age = topic.source_age().filter(|_| topic.lag.is_none());
         let notes = [
-            topic.problem.as_ref().map(|it| it.text.clone()),
+            topic
+                .problem
+                .as_ref()
+                .map(|it| it.text.clone())
+                .or_else(|| topic.stall()),
+            topic.throttle().map(|it| format!("It is {it}.")),
             (topic.state == State::Stopping)
                 .then(|| "It is not open yet. Repeat its --promote or --stop.".to_owned()),
             (unreported > 0).then(|| {
@@ -165,7 +181,7 @@ impl Row<'_> {
             }),
             (lost > 0).then(|| {
                 format!(
-                    "The source deleted {} before the link could copy them.",
+                    "The source deleted or lost {} before the link could copy them.",
                     format::plural(lost, "offset")
                 )
             }),

@@ -1,14 +1,20 @@
 //! One broker's report on its links, which DescribeLogDirs carries as JSON in a tagged field.
+//!
+//! Tools and brokers of different releases exchange it, so a new field needs a default, and no enum may get a new variant.
 
-use std::{fmt::Display, time::Duration};
+use std::{collections::BTreeMap, fmt::Display, time::Duration};
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode};
-use ottla_types::cluster_mirror::MirrorState;
+use ottla_types::{cluster_mirror::MirrorState, text::shell_word};
 use serde::{Deserialize, Serialize};
 
-use crate::{Context as _, Failure};
+use crate::{Context as _, Failure, ForkStatus, GroupStatus, listed};
 
+/// The value of [`Report::version`].
+pub(crate) const VERSION: u32 = 1;
+/// The text in the place of a setting that is not shown.
+pub(crate) const HIDDEN: &str = "(hidden)";
 /// The time in which a broker must answer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -85,6 +91,9 @@ pub struct Remark {
     pub subject: Subject,
     /// A sentence.
     pub text: String,
+    /// Whether it names something that the link cannot see, and so cannot know to be copied.
+    #[serde(default)]
+    pub is_blind_spot: bool,
 }
 
 impl Remark {
@@ -93,6 +102,14 @@ impl Remark {
             is_problem: true,
             subject,
             text: text.to_string(),
+            is_blind_spot: false,
+        }
+    }
+
+    pub(crate) fn blind_spot(subject: Subject, text: impl ToString) -> Self {
+        Self {
+            is_blind_spot: true,
+            ..Self::note(subject, text)
         }
     }
 
@@ -107,6 +124,12 @@ impl Remark {
 /// The report of one broker.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report {
+    /// 0 from the first release with links, which lacks the fields that have a default.
+    #[serde(default)]
+    pub(crate) version: u32,
+    /// `allow.everyone.if.no.acl.found`, for the links that copy from this cluster.
+    #[serde(default)]
+    pub(crate) allows_without_acls: Option<bool>,
     pub(crate) broker: i32,
     /// The offset up to which the broker has read the state of the links.
     pub(crate) offset: i64,
@@ -129,6 +152,12 @@ pub(crate) struct LinkReport {
     pub(crate) round: Option<Round>,
     /// The switches that have begun, from the same broker.
     pub(crate) unfinished: Vec<Remark>,
+    /// The groups that have offsets in its copies, from the same broker.
+    #[serde(default)]
+    pub(crate) groups: Option<Vec<GroupStatus>>,
+    /// The given settings, without the details of the login.
+    #[serde(default)]
+    pub(crate) settings: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -138,6 +167,29 @@ pub(crate) struct Round {
     /// The id of the cluster that has answered.
     pub(crate) cluster: Option<String>,
     pub(crate) remarks: Vec<Remark>,
+    /// The source's topics that the link does not select.
+    #[serde(default)]
+    pub(crate) excluded: Vec<String>,
+    /// The copies that are closed here, although clients may use them without an ACL at the source.
+    #[serde(default)]
+    pub(crate) locked: Vec<String>,
+    /// The topic, partition, first offset and end of the source's records beyond a fork; `None` if that is unknown.
+    #[serde(default)]
+    pub(crate) late: Option<Vec<(String, i32, i64, i64)>>,
+}
+
+impl Round {
+    /// The advice for the selected topics among [`Self::locked`], if there is any.
+    pub(crate) fn lockout(&self, selects: impl Fn(&str) -> bool) -> Option<String> {
+        let topics = Vec::from_iter(self.locked.iter().filter(|it| selects(it)));
+        let first = shell_word(topics.first()?);
+        Some(format!(
+            "Clients may be locked out of {}: the source may admit them without an ACL, but this cluster does not. Give each topic \
+             an ACL here, and check the rights on its groups. To open one to everybody: ottla acls --bootstrap-server HOST:PORT \
+             --add --allow-principal 'User:*' --operation All --topic {first}",
+            listed(&topics)
+        ))
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -147,6 +199,8 @@ pub(crate) struct TopicReport {
     /// `ottla.mirror.state` in the broker's metadata.
     setting: String,
     pub(crate) has_fork: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fork: Option<ForkStatus>,
     pub(crate) problem: Option<Problem>,
     /// The other cluster's run that this topic has been reversed from.
     pub(crate) reverses: Option<String>,
@@ -184,6 +238,14 @@ pub(crate) struct PartitionReport {
     pub(crate) is_checked: bool,
     /// The source's high watermark, and the milliseconds since it was read.
     pub(crate) source: Option<(i64, u64)>,
+    /// The milliseconds since the copy last got records, or was found to lack none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) progress_age: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_throttled: bool,
+    /// The offsets that the source has lost at its log start, and that the copy keeps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) kept: Option<(i64, i64)>,
     /// The first offsets of the source's open transactions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) open: Vec<i64>,
@@ -198,8 +260,30 @@ impl Report {
     /// The bytes of the tagged field, without the resources that the client may not describe.
     #[must_use]
     pub fn encode(mut self, may_describe: &dyn Fn(&Subject) -> bool) -> Vec<u8> {
-        (self.topics).retain(|it| may_describe(&Subject::Topic(it.name.clone())));
+        let shows_topic = |name: &String| may_describe(&Subject::Topic(name.clone()));
+        self.topics.retain(|it| shows_topic(&it.name));
         for link in &mut self.links {
+            if let Some(groups) = &mut link.groups {
+                groups.retain(|it| may_describe(&Subject::Group(it.name.clone())));
+            }
+            if let Some(round) = &mut link.round {
+                round.excluded.retain(shows_topic);
+                round.locked.retain(shows_topic);
+                if let Some(late) = &mut round.late {
+                    late.retain(|it| shows_topic(&it.0));
+                }
+            }
+            // The patterns name topics and groups too.
+            for (key, value) in &mut link.settings {
+                let all = match key.split_once('.') {
+                    Some(("topics", _)) => Subject::Topic("*".to_owned()),
+                    Some(("groups", _)) => Subject::Group("*".to_owned()),
+                    _ => continue,
+                };
+                if !may_describe(&all) {
+                    HIDDEN.clone_into(value);
+                }
+            }
             let of_round = link.round.as_mut().map(|it| &mut it.remarks);
             for remarks in of_round.into_iter().chain([&mut link.unfinished]) {
                 remarks.retain(|it| may_describe(&it.subject));

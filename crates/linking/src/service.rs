@@ -22,8 +22,9 @@ use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use crate::{
-    Cause, Host, LocalTopic, Problem, Remark, Report, Settings, Subject, View, copy,
-    report::{LinkReport, PartitionReport, Round, TopicReport},
+    Cause, ForkStatus, GroupStatus, Host, LocalTopic, Problem, Remark, Report, Settings, Subject,
+    View, copy,
+    report::{self, LinkReport, PartitionReport, Round, TopicReport},
     store::{self, Action, Binding, Link, Records, Store},
     sync,
 };
@@ -34,6 +35,8 @@ pub(crate) const TICK: Duration = Duration::from_millis(50);
 const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
 /// The time limit of a call to the own cluster.
 const LOCAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time for which a partition counts as throttled after a throttled response.
+const THROTTLED_TIME: Duration = Duration::from_secs(30);
 
 /// The links of a broker. Its state outlasts a call of [`Self::run`].
 #[derive(Debug)]
@@ -46,6 +49,8 @@ pub struct Service {
     pub(crate) progress: Mutex<BTreeMap<(Arc<str>, i32), copy::Progress>>,
     /// The last round of each link, if this broker has run it.
     pub(crate) rounds: Mutex<BTreeMap<String, Round>>,
+    /// By link and group, the last time at which this broker has found or made the offsets equal to the source's.
+    pub(crate) groups: Mutex<BTreeMap<String, BTreeMap<String, Instant>>>,
 }
 
 /// All that the tasks of one link share.
@@ -86,6 +91,7 @@ impl Service {
             problem: Mutex::default(),
             progress: Mutex::default(),
             rounds: Mutex::default(),
+            groups: Mutex::default(),
         }
     }
 
@@ -149,15 +155,11 @@ impl Service {
         let (mut tasks, mut revision) = (FuturesUnordered::new(), 0);
         loop {
             if std::mem::replace(&mut revision, store.read().revision) != revision {
-                let links = store
-                    .read()
-                    .links()
-                    .map(|it| (it.0.into(), it.1.clone()))
-                    .collect();
-                let links: BTreeMap<String, Link> = links;
+                let links = readable_links(&store.read());
                 let outdated = running.extract_if(.., |name, it| links.get(name) != Some(&it.0));
                 for (name, (_, task)) in outdated {
-                    if !links.contains_key(&name) {
+                    if store.read().link(&name).is_none() {
+                        self.groups.lock().remove(&name);
                         info!("The link {} is deleted.", Escaped(&name));
                     }
                     task.abort();
@@ -194,9 +196,41 @@ impl Service {
             link,
             settings,
         };
-        if !context.link.is_paused {
-            tokio::join!(Box::pin(sync::run(&context)), Box::pin(copy::run(&context)));
-        }
+        let guard = sync::acls::Guard::default();
+        let follow = async {
+            if !context.link.is_paused {
+                tokio::join!(
+                    Box::pin(sync::run(&context, &guard)),
+                    Box::pin(copy::run(&context))
+                );
+            }
+        };
+        tokio::join!(follow, Box::pin(guard.run(&context)));
+    }
+
+    /// Records that the groups `current` have the offsets that the source had at `time`.
+    pub(crate) fn note_groups(&self, link: &str, current: Vec<String>, time: Instant) {
+        let (records, mut all) = (self.records.read(), self.groups.lock());
+        let (times, copied) = (
+            all.entry(link.to_owned()).or_default(),
+            copied_groups(&records, link),
+        );
+        times.extend(current.into_iter().map(|it| (it, time)));
+        times.retain(|id, _| copied.contains(&**id));
+    }
+
+    fn group_ages(&self, records: &Records, link: &str) -> Vec<GroupStatus> {
+        let all = self.groups.lock();
+        let groups = copied_groups(records, link)
+            .into_iter()
+            .map(|id| GroupStatus {
+                name: id.to_owned(),
+                age_ms: all
+                    .get(link)
+                    .and_then(|it| it.get(id))
+                    .map(|it| it.elapsed().as_millis().saturate()),
+            });
+        groups.collect()
     }
 
     /// The present state. It waits for neither a disk nor the network.
@@ -204,6 +238,7 @@ impl Service {
     pub fn report(&self) -> Report {
         let Some(view) = self.host.view() else {
             return Report {
+                version: report::VERSION,
                 offset: -1,
                 problem: Some("It does not serve.".to_owned()),
                 ..Report::default()
@@ -217,6 +252,8 @@ impl Service {
             is_paused: link.is_paused,
             round: self.rounds.lock().get(name).cloned(),
             unfinished: unfinished(&view, &records, name),
+            groups: view.is_first.then(|| self.group_ages(&records, name)),
+            settings: shown_settings(link),
         });
         let bound = records.bindings().map(|it| it.0);
         let names = BTreeSet::from_iter(bound.chain(view.closed.keys().map(|it| &**it)));
@@ -224,6 +261,8 @@ impl Service {
             .into_iter()
             .filter_map(|it| self.topic(&view, &records, it));
         Report {
+            version: report::VERSION,
+            allows_without_acls: Some(view.allows_without_acls),
             broker: view.broker,
             offset: records.offset,
             problem: self.lasting_problem(Duration::ZERO),
@@ -245,6 +284,13 @@ impl Service {
             .and_then(|it| it.copy_of.as_ref());
         let unfinished = stored.filter(|it| records.fork(&it.run).is_none());
         report.has_fork = binding.is_some() && unfinished.is_none();
+        report.fork = binding
+            .and_then(|it| records.fork(&it.run))
+            .map(|it| ForkStatus {
+                ends: it.ends.clone(),
+                is_promoted: it.is_promoted,
+                time_ms: it.time_ms,
+            });
         report.link = (binding.or(unfinished).map(|it| it.link.clone()))
             .or_else(|| Some(named?.link.clone()));
         report.reverses = binding.and_then(|it| it.reverses.clone());
@@ -312,8 +358,16 @@ impl Service {
                 is_settled: at.state == topic.state && !at.is_appending && at.committed == at.end,
                 is_checked: current.is_some_and(|it| it.is_checked),
                 source: progress
-                    .and_then(|it| it.source)
+                    .and_then(copy::Progress::source)
                     .map(|it| (it.0, age(it.1))),
+                progress_age: progress
+                    .filter(|it| it.epoch == at.epoch)
+                    .and_then(copy::Progress::advanced_at)
+                    .map(age),
+                is_throttled: current
+                    .and_then(copy::Progress::throttled_at)
+                    .is_some_and(|it| it.elapsed() < THROTTLED_TIME),
+                kept: progress.and_then(|it| it.kept),
                 open: open.iter().flatten().map(|it| it.first_offset).collect(),
                 lost: records.lost(&run, index),
                 problem: failure.or_else(|| passing.map(|it| (it.0.clone(), age(it.1)))),
@@ -323,7 +377,34 @@ impl Service {
     }
 }
 
-/// A problem for each closed topic that a switch has claimed.
+/// The links that no unreadable record of their own holds up.
+fn readable_links(records: &Records) -> BTreeMap<String, Link> {
+    let links = records
+        .links()
+        .filter(|it| records.check_readable(Some(it.0)).is_ok());
+    links.map(|it| (it.0.into(), it.1.clone())).collect()
+}
+
+/// The groups that have copied offsets in the topics of `link` that are not stopped.
+fn copied_groups<'a>(records: &'a Records, link: &str) -> BTreeSet<&'a str> {
+    let copies = records
+        .bindings()
+        .filter(|it| it.1.link == link && records.fork(&it.1.run).is_none());
+    copies.flat_map(|it| records.groups(&it.1.run)).collect()
+}
+
+/// The stored settings have no secrets, but those of the login name users and the places of secrets.
+fn shown_settings(link: &Link) -> BTreeMap<String, String> {
+    let mut settings = link.settings.clone();
+    for (key, value) in &mut settings {
+        if key.starts_with("ssl.") || key.starts_with("sasl.") && key != "sasl.mechanism" {
+            report::HIDDEN.clone_into(value);
+        }
+    }
+    settings
+}
+
+/// A problem for each closed topic that a switch has claimed, and for an unreadable record of the link.
 fn unfinished(view: &View, records: &Records, link: &str) -> Vec<Remark> {
     let claims = records
         .claims(link)
@@ -343,5 +424,11 @@ fn unfinished(view: &View, records: &Records, link: &str) -> Vec<Remark> {
         };
         Remark::problem(Subject::Topic(topic.to_owned()), text)
     });
-    remarks.collect()
+    let unreadable = records
+        .check_readable(Some(link))
+        .err()
+        .filter(|_| view.is_first);
+    remarks
+        .chain(unreadable.map(|it| Remark::problem(Subject::Link, it)))
+        .collect()
 }

@@ -1,5 +1,7 @@
 //! The state of all links, put together from the reports of the brokers.
 
+mod verdict;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -7,15 +9,22 @@ use std::{
 
 use ottla_client::Admin;
 use ottla_types::cluster_mirror::MirrorState;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+pub use self::verdict::{Verdict, age_text};
 use crate::{
-    Failure, Problem, Remark, Report,
-    report::{self, PartitionReport, TopicReport},
+    Failure, Problem, Remark, Report, Subject,
+    report::{self, LinkReport, PartitionReport, TopicReport},
 };
 
 /// The age above which the source's end says nothing about the present lag.
 const FRESH_MS: u64 = 10_000;
+/// The same while the source throttles the link.
+const THROTTLED_FRESH_MS: u64 = 30_000;
+/// A partition counts as stalled after one problem has lasted this long.
+const LASTING_PROBLEM_MS: u64 = 15_000;
+/// The same for the time without progress, if no cause is known.
+const STALL_MS: u64 = 300_000;
 
 /// The state of a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -85,6 +94,44 @@ pub struct LinkStatus {
     pub remarks: Vec<Remark>,
     /// Its copies, by name.
     pub topics: Vec<TopicStatus>,
+    /// Whether it can be switched, and what would be lost.
+    pub verdict: Verdict,
+    /// The settings that were given, without the details of the login.
+    pub settings: BTreeMap<String, String>,
+    /// The source's topics that it does not select.
+    pub excluded: Vec<String>,
+    /// The copies that are closed here, although clients may use them without an ACL at the source.
+    pub locked: Vec<String>,
+    /// The groups that have offsets in its copies, by name.
+    pub groups: Vec<GroupStatus>,
+    /// Whether a broker has reported a comparison of both clusters.
+    #[serde(skip)]
+    is_compared: bool,
+    /// Whether a broker has reported `groups`.
+    #[serde(skip)]
+    is_detailed: bool,
+}
+
+/// A group whose offsets are copied.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GroupStatus {
+    /// Its id.
+    pub name: String,
+    /// The milliseconds since its offsets were last copied, or found unchanged; `None` if the reporting broker has done neither.
+    pub age_ms: Option<u64>,
+}
+
+/// The place at which a copy has stopped following its source.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ForkStatus {
+    /// For each partition, the first offset that was not copied.
+    pub ends: Vec<i64>,
+    /// Whether `--promote` has ended the copy, and not `--stop`.
+    pub is_promoted: bool,
+    /// The time of the switch, in milliseconds since 1970.
+    pub time_ms: i64,
 }
 
 /// One copy.
@@ -103,6 +150,12 @@ pub struct TopicStatus {
     pub partitions: Vec<PartitionStatus>,
     /// The number of further partitions that the source has.
     pub missing_partitions: usize,
+    /// Its fork, after a switch.
+    pub fork: Option<ForkStatus>,
+    /// The partition, first offset and end of the records that the source has beyond the fork.
+    pub late: Vec<(i32, i64, i64)>,
+    /// Whether `max.bytes.per.second` applies to it.
+    pub is_rate_limited: bool,
 }
 
 /// One partition of a copy.
@@ -121,19 +174,30 @@ pub struct PartitionStatus {
     pub lag: Option<i64>,
     /// The first offsets of the source's transactions that have no marker yet.
     pub open_transactions: Vec<i64>,
-    /// The ranges of offsets that the source had deleted before they were copied, each without its end.
+    /// The ranges of offsets that could not be copied, each without its end.
     pub lost: Vec<(i64, i64)>,
     /// The reason why it does not advance.
     pub problem: Option<Problem>,
     /// The milliseconds for which that has lasted.
     pub problem_age_ms: Option<u64>,
+    /// The milliseconds since it last got records, or was found to lack none.
+    pub progress_age_ms: Option<u64>,
+    /// Whether a quota of the source has delayed it in the last 30 seconds.
+    pub is_throttled: bool,
+    /// The first offset and the end of records that the source has lost, and that the copy keeps.
+    pub kept: Option<(i64, i64)>,
 }
 
 impl PartitionStatus {
     fn of(report: &PartitionReport, state: MirrorState) -> Self {
         let is_current =
             state == MirrorState::Copy && report.is_checked && report.problem.is_none();
-        let fresh = report.source.filter(|it| is_current && it.1 <= FRESH_MS);
+        let limit = if report.is_throttled {
+            THROTTLED_FRESH_MS
+        } else {
+            FRESH_MS
+        };
+        let fresh = report.source.filter(|it| is_current && it.1 <= limit);
         Self {
             index: report.index,
             end: Some(report.end),
@@ -142,6 +206,9 @@ impl PartitionStatus {
             lag: fresh.map(|it| it.0.saturating_sub(report.end).max(0)),
             open_transactions: report.open.clone(),
             lost: report.lost.clone(),
+            progress_age_ms: report.progress_age,
+            is_throttled: report.is_throttled,
+            kept: report.kept,
             problem: report.problem.as_ref().map(|it| it.0.clone()),
             problem_age_ms: report.problem.as_ref().map(|it| it.1),
         }
@@ -188,7 +255,44 @@ fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
     lags.reduce(|sum, lag| Some(sum?.saturating_add(lag?)))?
 }
 
+/// The highest of `ages`; `None` if any is unknown, or there is none.
+fn oldest(ages: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+    ages.reduce(|oldest, age| Some(oldest?.max(age?)))?
+}
+
 impl LinkStatus {
+    /// The link without its topics. `all` has the reports of all brokers on it.
+    fn of(link: &LinkReport, all: &[&LinkReport]) -> Self {
+        let remarks = all
+            .iter()
+            .flat_map(|it| (it.round.iter().flat_map(|it| &it.remarks)).chain(&it.unfinished));
+        let mut remarks = BTreeSet::from_iter(remarks.cloned());
+        let round = all
+            .iter()
+            .filter_map(|it| it.round.as_ref())
+            .max_by_key(|it| it.offset);
+        remarks.extend(
+            round
+                .and_then(|it| it.lockout(|_| true))
+                .map(|it| Remark::note(Subject::Link, it)),
+        );
+        let groups = all.iter().find_map(|it| it.groups.clone());
+        Self {
+            name: link.name.clone(),
+            source: Some(link.source.clone()),
+            cluster_id: link.cluster.clone(),
+            is_paused: link.is_paused,
+            remarks: remarks.into_iter().collect(),
+            settings: link.settings.clone(),
+            excluded: round.map(|it| it.excluded.clone()).unwrap_or_default(),
+            locked: round.map(|it| it.locked.clone()).unwrap_or_default(),
+            is_compared: round.is_some(),
+            is_detailed: groups.is_some(),
+            groups: groups.unwrap_or_default(),
+            ..Self::default()
+        }
+    }
+
     /// The offsets that all copies lack, apart from stopped ones; `None` if that is unknown for any, or there is none.
     #[must_use]
     pub fn lag(&self) -> Option<i64> {
@@ -224,12 +328,55 @@ impl TopicStatus {
     /// The longest time since the source has answered for a [reported](Self::reported) partition; `None` if one has had no answer.
     #[must_use]
     pub fn source_age(&self) -> Option<Duration> {
-        let ages = self.reported().map(|it| it.source_end_age_ms);
-        let oldest = ages.reduce(|oldest, age| Some(oldest?.max(age?)))?;
-        oldest.map(Duration::from_millis)
+        oldest(self.reported().map(|it| it.source_end_age_ms)).map(Duration::from_millis)
     }
 
-    /// The number of offsets that the source had deleted before they were copied.
+    /// The longest time since a [reported](Self::reported) partition got records, or was found to lack none.
+    #[must_use]
+    pub fn progress_age_ms(&self) -> Option<u64> {
+        oldest(self.reported().map(|it| it.progress_age_ms))
+    }
+
+    /// The limit that slows the copy down now, if there is one.
+    #[must_use]
+    pub fn throttle(&self) -> Option<&'static str> {
+        let is_behind = || {
+            self.reported()
+                .any(|it| it.problem.is_none() && it.source_end > it.end)
+        };
+        match self.state {
+            State::Mirroring if self.reported().any(|it| it.is_throttled) => {
+                Some("throttled by the source's quota")
+            }
+            State::Mirroring if self.is_rate_limited && is_behind() => {
+                Some("limited by max.bytes.per.second")
+            }
+            _ => None,
+        }
+    }
+
+    /// The reason why a copy that should advance does not. An idle or merely throttled copy has none.
+    #[must_use]
+    pub fn stall(&self) -> Option<String> {
+        let mut partitions = self.reported().filter(|_| self.state == State::Mirroring);
+        partitions.find_map(|it| {
+            let age = it.progress_age_ms.unwrap_or(0);
+            match &it.problem {
+                Some(problem) => {
+                    (it.problem_age_ms >= Some(LASTING_PROBLEM_MS)).then(|| problem.text.clone())
+                }
+                None => (age >= STALL_MS && !it.is_throttled && !self.is_rate_limited).then(|| {
+                    format!(
+                        "Partition {} has not advanced for {}.",
+                        it.index,
+                        age_text(age)
+                    )
+                }),
+            }
+        })
+    }
+
+    /// The number of offsets that could not be copied.
     #[must_use]
     pub fn lost_offsets(&self) -> i64 {
         let ranges = self.partitions.iter().flat_map(|it| &it.lost);
@@ -265,6 +412,9 @@ impl TopicStatus {
             name: topic.name.clone(),
             lag: lag.filter(|_| state == State::Mirroring && topic.missing == 0),
             missing_partitions: topic.missing,
+            fork: topic.fork.clone(),
+            late: Vec::new(),
+            is_rate_limited: false,
             partitions: if state == State::Stopped {
                 Vec::new()
             } else {
@@ -284,25 +434,24 @@ impl Status {
         let newest = reports.iter().max_by_key(|it| it.offset);
         for link in newest.iter().flat_map(|it| &it.links) {
             let all = reports.iter().flat_map(|it| &it.links);
-            let remarks = all
-                .filter(|it| it.name == link.name)
-                .flat_map(|it| (it.round.iter().flat_map(|it| &it.remarks)).chain(&it.unfinished));
-            let remarks = BTreeSet::from_iter(remarks);
-            let status = LinkStatus {
-                name: link.name.clone(),
-                source: Some(link.source.clone()),
-                cluster_id: link.cluster.clone(),
-                is_paused: link.is_paused,
-                remarks: remarks.into_iter().cloned().collect(),
-                topics: Vec::new(),
-            };
-            links.insert(&*link.name, status);
+            let all = Vec::from_iter(all.filter(|it| it.name == link.name));
+            links.insert(&*link.name, LinkStatus::of(link, &all));
+        }
+        let mut late = BTreeMap::<&str, BTreeSet<_>>::new();
+        let rounds = reports
+            .iter()
+            .flat_map(|it| &it.links)
+            .flat_map(|it| &it.round);
+        for (topic, index, start, end) in rounds.flat_map(|it| &it.late).flatten() {
+            late.entry(topic)
+                .or_default()
+                .insert((*index, *start, *end));
         }
         for (name, merged) in merge(reports) {
             if merged.topic.state() == MirrorState::Sealed {
                 status.sealed.push(name.to_owned());
             }
-            let (topic, link) = (TopicStatus::of(&merged), merged.topic.link.as_deref());
+            let (mut topic, link) = (TopicStatus::of(&merged), merged.topic.link.as_deref());
             // The fork of a deleted link is kept only for a reverse.
             let is_shown = |link: &&str| topic.state != State::Stopped || links.contains_key(link);
             if let Some(link) = link.filter(is_shown) {
@@ -310,10 +459,15 @@ impl Status {
                     name: link.to_owned(),
                     ..LinkStatus::default()
                 });
+                topic.late.extend(late.remove(name).unwrap_or_default());
+                topic.is_rate_limited = link.settings.contains_key("max.bytes.per.second");
                 link.topics.push(topic);
             }
         }
         status.links = links.into_values().collect();
+        for link in &mut status.links {
+            link.verdict = link.judge();
+        }
         for report in reports {
             let problem = report.problem.iter();
             (status.omissions).extend(problem.map(|it| format!("Broker {}: {it}", report.broker)));
@@ -349,6 +503,10 @@ mod tests {
     use super::*;
 
     fn lag(state: MirrorState, change: impl Fn(&mut PartitionReport)) -> Option<i64> {
+        topic(state, change).lag
+    }
+
+    fn topic(state: MirrorState, change: impl Fn(&mut PartitionReport)) -> TopicStatus {
         let mut topic = TopicReport::new("t", state);
         let known = |index| PartitionReport {
             index,
@@ -364,7 +522,24 @@ mod tests {
             topics: vec![topic],
             ..Report::default()
         };
-        Status::of(&[report]).links[0].topics[0].lag
+        Status::of(&[report]).links[0].topics[0].clone()
+    }
+
+    #[test]
+    fn a_stall_is_judged_by_progress_and_a_quota_is_none() {
+        for (age, is_throttled, has_problem, stalls) in [
+            (5000, false, false, false),
+            (5000, false, true, false),
+            (LASTING_PROBLEM_MS, false, true, true),
+            (STALL_MS, false, false, true),
+            (STALL_MS, true, false, false),
+        ] {
+            let status = topic(MirrorState::Copy, |it| {
+                (it.progress_age, it.is_throttled) = (Some(age), is_throttled);
+                it.problem = has_problem.then(|| (Problem::passing("down"), age));
+            });
+            assert_eq!(status.stall().is_some(), stalls, "{status:?}");
+        }
     }
 
     #[test]

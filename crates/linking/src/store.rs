@@ -1,6 +1,7 @@
 //! The state of all links, in the compacted topic `__ottla_mirrors`.
 
 mod records;
+mod unreadable;
 
 use std::{ops::ControlFlow, sync::Arc, time::Duration};
 
@@ -68,7 +69,8 @@ impl Store {
     pub(crate) async fn refresh(&self) -> Result<(), Failure> {
         let _turn = self.reading.lock().await;
         let outcome = self.retry(async || self.read_to_end().await).await;
-        outcome.context(format_args!("read {STATE_TOPIC}"))
+        outcome.context(format_args!("read {STATE_TOPIC}"))?;
+        self.read().check_readable(None)
     }
 
     /// Writes the changes in order, and reads them back.
@@ -156,22 +158,20 @@ impl Store {
     }
 
     fn apply(&self, batches: &PartitionBatches, next_offset: i64) -> Result<(), ClientError> {
-        let (mut changes, mut unknown) = (Vec::new(), None);
+        let mut changes = Vec::new();
         batches.for_each(&mut Decompressor::new(), |consumed| {
-            let record = consumed.record;
-            match records::decode(record.key.unwrap_or_default(), record.value) {
-                Some(change) => changes.push((record.offset.0, change)),
-                None => unknown = unknown.or(Some(record.offset.0)),
-            }
+            let (record, key) = (&consumed.record, consumed.record.key.unwrap_or_default());
+            let change = records::decode(key, record.value);
+            let is_readable = change.is_some() || record.value.is_none();
+            changes.push((record.offset.0, key.to_vec(), is_readable, change));
             ControlFlow::Continue(())
         })?;
-        if let Some(offset) = unknown {
-            let text = format!("The record at offset {offset} is not one that this release knows.");
-            return Err(ClientError::Records(text.into()));
-        }
         let mut records = self.read();
-        for (offset, change) in changes {
-            records.apply(offset, change);
+        for (offset, key, is_readable, change) in changes {
+            records.note_record(offset, key, is_readable);
+            if let Some(change) = change {
+                records.apply(offset, change);
+            }
         }
         records.offset = next_offset;
         Ok(())
@@ -179,6 +179,9 @@ impl Store {
 }
 
 pub(crate) fn fuzz(bytes: &[u8]) {
+    let mut records = Records::default();
+    records.note_record(0, bytes.to_vec(), false);
+    drop(records.check_readable(None));
     let mut lines = bytes.splitn(2, |it| *it == b'\n');
     if let Some(change) = records::decode(lines.next().unwrap_or_default(), lines.next()) {
         let encoded = records::encode(&change).ok();

@@ -79,7 +79,7 @@ fn a_protected_topic_is_not_copied_into_a_cluster_without_acls_unasked() {
     assert!(target.link(&source, "").contains("everybody could read it"));
     assert!(target.status(TOPIC).is_null());
     target.mirrors(&format!(
-        "--alter --mirror-config {}",
+        "--alter --execute --mirror-config {}",
         source.link_file("acls.include=")
     ));
     target.catch_up(&source, TOPIC);
@@ -111,7 +111,8 @@ fn a_link_logs_in_with_a_secret_that_the_cluster_does_not_store() {
         );
     }
     target.link(&source, &reference("file", "password"));
-    target.wait_for_text("MIRRORING  0");
+    let shown = target.wait_for_text("MIRRORING  0");
+    assert!(shown.contains("SCRAM-SHA-512") && !shown.contains("password"));
     assert!(!target.read("__ottla_mirrors").contains("marked-secret"));
     target.refuses("--verify", "--source-config");
     let own = file(&format!(
@@ -185,6 +186,24 @@ fn a_state_of_a_later_release_is_refused_and_kept() {
     target.try_write("__ottla_mirrors", "[2,{}]=x").unwrap();
     target.refuses("--pause", "not one that this release knows");
     target.wait_for_text("not one that this release knows");
+    target.try_write("__ottla_mirrors", "[2,{}]=").unwrap();
+    target.mirrors("--pause");
+}
+
+#[test]
+fn an_unreadable_record_holds_up_only_its_own_link() {
+    let (source, target) = pair();
+    target.link(&source, "");
+    let file = source.link_file("topics.include=u");
+    let other = "cluster-mirrors --mirror other";
+    target.tool(&format!("{other} --create --mirror-config {file}"));
+    let records = r#"stray=x [1,{"Link":"other"}]=x"#;
+    target.try_write("__ottla_mirrors", records).unwrap();
+    target.wait_for_text("not one that this release knows");
+    assert_eq!(target.try_tool(&format!("{other} --pause")).0, 1);
+    source.write("a=1");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--promote --execute");
 }
 
 /// Registers a schema with one field. Returns the exit code, and the output.

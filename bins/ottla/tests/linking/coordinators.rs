@@ -124,3 +124,17 @@ fn a_transaction_that_the_acls_hide_is_not_reported_as_hanging() {
         "may not describe all transactional ids",
     );
 }
+
+#[test]
+fn rights_are_revoked_while_a_coordinator_of_the_target_is_offline() {
+    let (source, mut target) = (Side::of(with_acls().topic("u", 1)), unreplicated());
+    let right = "--allow-principal User:alice --operation Read --topic u --group *";
+    source.tool(&format!("acls --add {right}"));
+    commit(&target, "own", 0);
+    target.link(&source, "");
+    let has_right = |side: &Side| side.tool("acls --list").contains("alice");
+    wait::until("the right is copied", || has_right(&target));
+    stop_coordinator(&mut target, OFFSETS_TOPIC, "own");
+    source.tool("acls --remove --force --topic u");
+    wait::until("the right is revoked", || !has_right(&target));
+}

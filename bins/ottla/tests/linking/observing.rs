@@ -45,7 +45,7 @@ fn wait_for_series(side: &Side, state: &str, expected: &[(&str, Option<f64>)]) {
 }
 
 #[track_caller]
-fn wait_for_health(side: &Side, texts: &[&str]) {
+pub(crate) fn wait_for_health(side: &Side, texts: &[&str]) {
     wait::retry(|| {
         let (_, output) = side.try_tool("health");
         texts
@@ -108,6 +108,7 @@ fn metrics_and_health_show_the_state_and_never_an_unknown_lag() {
     let more = [
         "ottla_link_partition_lag",
         "ottla_link_source_age_seconds",
+        "ottla_link_progress_age_seconds",
         "ottla_link_problems",
     ];
     for name in words.filter(|it| it.starts_with("ottla_link_")).chain(more) {

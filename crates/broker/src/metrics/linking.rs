@@ -1,5 +1,7 @@
 //! The state and the lag of the copies of other clusters' topics.
 
+use std::time::Duration;
+
 use ottla_linking::{Service, State, Status, TopicStatus};
 use ottla_metrics::{Scrape, catalog::linking};
 
@@ -12,6 +14,9 @@ pub(super) fn collect(scrape: &mut Scrape, service: &Service) {
         if is_first {
             let problems = link.remarks.iter().filter(|it| it.is_problem);
             scrape.add(&linking::PROBLEMS, &[&link.name], problems.count());
+            if let Some(age) = link.groups_age_ms().map(Duration::from_millis) {
+                scrape.add(&linking::GROUP_AGE, &[&link.name], age.as_secs_f64());
+            }
         }
         for topic in &link.topics {
             if is_first || topic.reported().next().is_some() {
@@ -40,6 +45,9 @@ fn collect_copy(scrape: &mut Scrape, link: &str, topic: &TopicStatus) {
     scrape.add(&linking::LOST, &labels, topic.lost_offsets());
     if let Some(lag) = topic.reported_lag() {
         scrape.add(&linking::LAG, &labels, lag);
+    }
+    if let Some(age) = topic.progress_age_ms().map(Duration::from_millis) {
+        scrape.add(&linking::PROGRESS_AGE, &labels, age.as_secs_f64());
     }
     if let Some(age) = topic.source_age() {
         scrape.add(&linking::SOURCE_AGE, &labels, age.as_secs_f64());

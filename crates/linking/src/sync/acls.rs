@@ -1,27 +1,50 @@
 //! Copies the ACLs of the link's topics, and those of their users on groups and transactional ids.
 
+mod guard;
+mod open;
 mod plan;
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::{
     Admin,
-    admin::acls::{Acl, AclFilter, Permission, ResourceType, exact_filter, per_request},
+    admin::{
+        acls::{Acl, AclFilter, Permission, ResourceType, exact_filter, per_request},
+        groups::GroupListing,
+    },
 };
 use ottla_types::{
-    system_topics::SystemTopic,
-    text::{Escaped, joined},
+    system_topics::{OFFSETS_TOPIC, SystemTopic},
+    text::{Escaped, counted, joined},
 };
+use tokio::time::Instant;
 use tracing::info;
 
-use self::plan::{Facts, Resources};
-use super::{explain, groups, topics::Topics};
+pub(crate) use self::guard::Guard;
+use self::{
+    guard::Known,
+    open::Users,
+    plan::{Facts, Names, Plan, Resources},
+};
+use super::{explain, source::Rights, topics::Topics};
 use crate::{
-    Context as _, Failure, Remark, Subject,
+    Context as _, Failure, Remark, Subject, View,
+    report::Round,
     service::Context,
     settings::original_of_saved,
     store::{AclOwner, Key, Value},
 };
+
+const NO_AUTHORIZER: &str = "The source has an authorizer and this cluster has none, so no new topic is copied: everybody could \
+                             read it. An empty acls.include copies topics without ACLs.";
+
+/// The source in one round.
+pub(super) struct Source<'a> {
+    pub(super) admin: &'a Admin,
+    pub(super) rights: Rights,
+    /// The selected groups, unless they could not be listed.
+    pub(super) groups: Option<&'a [GroupListing]>,
+}
 
 /// All ACLs; `None` if the cluster has no authorizer.
 async fn list(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
@@ -42,59 +65,134 @@ pub(crate) async fn list_both(
     let Some(theirs) = list(source, "source").await? else {
         return Ok(None);
     };
-    let text = "The source has an authorizer and this cluster has none, so no new topic is copied: everybody could read it. \
-                An empty acls.include copies topics without ACLs.";
     let ours = list(target, "target")
         .await?
-        .ok_or_else(|| Failure::new(text))?;
+        .ok_or_else(|| Failure::new(NO_AUTHORIZER))?;
     Ok(Some((theirs, ours)))
 }
 
-/// The groups that the link copies, and those that only the target has.
-async fn list_groups(context: &Context<'_>, source: &Admin) -> Result<Resources, Failure> {
-    // An offline coordinator at the source must not delay the revocation of rights.
-    let selected = groups::list_available(source, &context.settings.groups).await?;
-    let active = BTreeSet::from_iter(selected.into_iter().map(|it| Arc::from(it.id)));
-    let here = groups::list_own(context.target).await?;
-    let records = context.store.read();
-    let bindings = records.bindings().filter(|it| it.1.link == context.name);
-    let copied = BTreeSet::from_iter(bindings.flat_map(|it| records.groups(&it.1.run)));
-    let own = here
-        .into_iter()
-        .filter(|it| !active.contains(&*it.id) && !copied.contains(&*it.id));
-    let foreign = own.map(|it| it.id.into()).collect();
-    Ok(Resources { active, foreign })
+fn is_group_prefix(acl: &Acl) -> bool {
+    acl.resource_type == ResourceType::GROUP && plan::prefix(acl).is_some()
+}
+
+/// The principal of the DENY that closes a copy without other ACLs.
+fn closer(link: &str) -> String {
+    format!("User:ottla-link-{link}")
+}
+
+/// The topics that have that DENY.
+pub(super) fn closed_by_link(context: &Context<'_>) -> Vec<String> {
+    let (records, principal) = (context.store.read(), closer(&context.name));
+    let closing = records
+        .acls()
+        .map(|it| it.1)
+        .filter(|it| it.principal == principal && it.permission == Permission::DENY);
+    let names = closing.map(|it| it.resource_name);
+    names.filter(|it| records.fork_of(it).is_none()).collect()
+}
+
+/// Gives `guard` this cluster's groups. Fails if an offline coordinator may have more.
+async fn list_own_groups(target: &Admin, guard: &Guard) -> Result<(), Failure> {
+    guard.list_own_groups(target).await?;
+    let metadata = target.describe_partitions(&[OFFSETS_TOPIC.into()]).await;
+    metadata
+        .and_then(|it| it.check_group_coordinators())
+        .context_at(target, "list the groups")
 }
 
 /// An error means that a new topic might lack its ACLs.
 pub(super) async fn sync(
     context: &Context<'_>,
-    admin: &Admin,
+    guard: &Guard,
+    source: &Source<'_>,
     topics: &Topics<'_>,
-    remarks: &mut Vec<Remark>,
+    round: &mut Round,
 ) -> Result<(), Failure> {
-    if context.settings.principals.items.is_empty() || topics.are_none_copied() {
+    if context.settings.principals.items.is_empty() {
         return Ok(());
     }
-    let Some((source, present)) = list_both(admin, context.target).await? else {
-        return Ok(());
+    let active = {
+        let mut known = guard.known.lock();
+        known.new.clone_from(&topics.new);
+        known.orphaned.clone_from(&topics.orphaned);
+        if let Some(groups) = source.groups {
+            known.source_groups = groups.iter().map(|it| it.id.as_str().into()).collect();
+        }
+        facts(context, topics.view, &known, true).topics.active
+    };
+    let asked_at = Instant::now();
+    let listed = list(source.admin, "source").await?;
+    guard.note_source(listed.clone(), asked_at);
+    let users = match &listed {
+        None => Users::Everybody,
+        Some(acls) if open::without_acl(&active, acls).is_empty() => Users::Unknown,
+        Some(_) => Users::of(source.admin, source.rights).await,
+    };
+    let mut has_all_groups = source.groups.is_some();
+    if listed.iter().flatten().any(is_group_prefix)
+        && let Err(failure) = list_own_groups(context.target, guard).await
+    {
+        has_all_groups = false;
+        let text = format!(
+            "New prefixes on groups are copied only for the link's present groups. {failure}"
+        );
+        round.remarks.push(Remark::note(Subject::Link, text));
+    }
+    let turn = guard.turn.lock().await;
+    let newest = guard
+        .known
+        .lock()
+        .source
+        .clone()
+        .filter(|_| listed.is_some())
+        .or(listed);
+    let Some(present) = list(context.target, "target").await? else {
+        return newest.map_or(Ok(()), |_| Err(Failure::new(NO_AUTHORIZER)));
     };
     // A change at the source that follows a switch must not reach the opened topics.
     context.store.refresh().await?;
-    let mut facts = Facts {
-        source,
-        present,
-        ..facts(context, topics)
-    };
-    if facts
-        .source
-        .iter()
-        .any(|it| it.resource_type == ResourceType::GROUP && plan::prefix(it).is_some())
-    {
-        facts.groups = list_groups(context, admin).await?;
+    let view = context.service.host.view();
+    let view = view.as_deref().unwrap_or(topics.view);
+    let mut facts = facts(context, view, &guard.known.lock(), has_all_groups);
+    facts.present = present;
+    let plan = newest.map_or_else(Plan::default, |acls| {
+        facts.source = acls;
+        facts.open = open::to_leave_open(&facts, users, &topics.new);
+        facts.plan(&context.settings)
+    });
+    apply(context, &plan).await?;
+    drop(turn);
+    let mut closed = open::closed(&facts, &plan);
+    closed.remove(&*view.registry_topic);
+    report_closed(&closed, users, view, round);
+    round
+        .remarks
+        .extend(plan.notes.iter().map(|it| Remark::note(Subject::Link, it)));
+    round
+        .remarks
+        .extend(missing_users(source.admin, context.target, &plan.wanted).await);
+    Ok(())
+}
+
+/// Reports the copies that are closed here, and whose `users` at the source need no ACL.
+fn report_closed(closed: &Names, users: Users, view: &View, round: &mut Round) {
+    match users {
+        _ if closed.is_empty() => {}
+        Users::SuperUsers => {}
+        Users::Unknown | Users::Unanswered if !view.allows_without_acls => {
+            let text = format!(
+                "The source has no ACL on {} of the link, and does not reveal allow.everyone.if.no.acl.found. If that is true \
+                 there, their clients need ACLs here.",
+                counted(closed.len(), "topic")
+            );
+            round.remarks.push(Remark::blind_spot(Subject::Link, text));
+        }
+        _ => round.locked = closed.iter().map(ToString::to_string).collect(),
     }
-    let plan = facts.plan(&context.settings);
-    let store = async |owners: Vec<(Acl, Option<AclOwner>)>| {
+}
+
+async fn apply(context: &Context<'_>, plan: &Plan) -> Result<(), Failure> {
+    let store = async |owners: &[(Acl, Option<AclOwner>)]| {
         let changes = owners.iter().map(|(acl, owner)| {
             (
                 Key::Acl(context.name.clone(), acl.into()),
@@ -115,23 +213,47 @@ pub(super) async fn sync(
             );
         }
     };
-    store(plan.stored_before).await?;
+    store(&plan.stored_before).await?;
     create(context.target, plan.creations.iter().cloned().collect()).await?;
     log("created", &plan.creations);
     delete(context.target, plan.deletions.iter().collect()).await?;
     log("deleted", &plan.deletions);
-    store(plan.stored_after).await?;
-    remarks.extend(
-        plan.notes
-            .into_iter()
-            .map(|it| Remark::note(Subject::Link, it)),
+    store(&plan.stored_after).await
+}
+
+/// The groups that the link copies, and those that only the target has.
+fn groups(context: &Context<'_>, known: &Known, are_complete: bool) -> Resources {
+    let records = context.store.read();
+    let bindings = records.bindings().filter(|it| it.1.link == context.name);
+    let copied = Names::from_iter(
+        bindings
+            .flat_map(|it| records.groups(&it.1.run))
+            .map(Arc::from),
     );
-    remarks.extend(missing_users(admin, context.target, &plan.wanted).await);
-    Ok(())
+    let (mut active, foreign) = (
+        known.source_groups.clone(),
+        &(&known.own_groups - &known.source_groups) - &copied,
+    );
+    if !are_complete {
+        // A group keeps its narrowed ACLs while it cannot be listed.
+        let literal = records.acls().filter(|(link, acl, _)| {
+            *link == context.name
+                && acl.resource_type == ResourceType::GROUP
+                && !is_group_prefix(acl)
+        });
+        let earlier = copied
+            .into_iter()
+            .chain(literal.map(|it| it.1.resource_name.into()));
+        active.extend(
+            earlier.filter(|it| context.settings.groups.accepts(it) && !foreign.contains(it)),
+        );
+    }
+    Resources { active, foreign }
 }
 
 /// The facts from this cluster's metadata and the state of its links.
-fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
+fn facts(context: &Context<'_>, view: &View, known: &Known, has_all_groups: bool) -> Facts {
+    let groups = groups(context, known, has_all_groups);
     let (records, mut facts) = (context.store.read(), Facts::default());
     for (link, acl, owner) in records.acls() {
         if link == context.name {
@@ -140,9 +262,25 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
             facts.of_other_links.insert(acl);
         }
     }
-    facts.topics.active.clone_from(&topics.new);
+    (facts.groups, facts.may_lack_groups) = (groups, !has_all_groups);
+    let created = view.closed.iter().filter(|(_, it)| {
+        it.state.is_copy()
+            && it
+                .copy_of
+                .as_ref()
+                .is_some_and(|it| it.link == context.name)
+    });
+    let created = created
+        .map(|it| it.0)
+        .filter(|it| records.binding(it).is_none());
+    let planned = known
+        .new
+        .iter()
+        .filter(|it| !view.ids.contains_key(*it) || view.closed.contains_key(*it));
+    facts.topics.active = created.chain(planned).cloned().collect();
     for (name, binding) in records.bindings().filter(|it| it.1.link == context.name) {
         if records.fork(&binding.run).is_some() {
+            facts.topics.active.remove(name);
             facts.stopped.insert(name.into());
         } else {
             facts.topics.active.insert(name.into());
@@ -151,7 +289,7 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
                 .extend(binding.reverses.as_ref().map(|_| name.into()));
         }
     }
-    for name in topics.view.ids.keys() {
+    for name in view.ids.keys() {
         if facts.topics.active.contains(name) || facts.stopped.contains(name) {
             continue;
         }
@@ -166,11 +304,8 @@ fn facts(context: &Context<'_>, topics: &Topics<'_>) -> Facts {
             facts.topics.foreign.insert(Arc::clone(name));
         }
     }
-    facts.orphaned.extend(topics.orphaned.iter().cloned());
-    facts.closer = topics
-        .view
-        .allows_without_acls
-        .then(|| format!("User:ottla-link-{}", context.name));
+    facts.orphaned.extend(known.orphaned.iter().cloned());
+    facts.closer = view.allows_without_acls.then(|| closer(&context.name));
     facts
 }
 

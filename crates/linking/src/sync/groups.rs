@@ -1,10 +1,14 @@
-//! Copies the committed offsets of groups.
+//! Copies the committed offsets of groups, and the start offsets of share groups.
 //!
 //! G1  an offset is committed within the copy's range, and without a leader epoch
 //! G2  each value of the source is committed once, also if it is a rewind; so a group that has moved to the target keeps its
 //!     own progress until it commits at the source again
 //! G3  a value that is refused because the group has members here is committed once they have left, unless they have reached it
 //! G4  no offset is deleted, since a group that has moved may have committed it too; one that the source lacks is left to expire
+//! G5  in a failed partition, a group keeps the last copied offset, since later ones may mean other records
+
+mod offsets;
+pub(super) mod settings;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +24,10 @@ use ottla_client::{
     },
 };
 use ottla_config::patterns::Filter;
+use ottla_types::text::counted;
 
+pub(crate) use self::offsets::read_listed;
+use self::offsets::{Offsets, read_counted};
 use super::explain;
 use crate::{
     Context as _, Failure, Remark, Subject,
@@ -28,7 +35,7 @@ use crate::{
 };
 
 /// The number of groups whose offsets are in memory at a time.
-const GROUPS_PER_STEP: usize = 100;
+const GROUPS_PER_STEP: usize = 500;
 const LISTING: &str = "list the source's groups";
 
 /// The clusters between which offsets are copied.
@@ -75,12 +82,29 @@ fn decide(source: i64, own: Option<i64>, copied: Option<CopiedOffset>, pass: Pas
 /// The work for one group.
 struct Plan {
     commits: Offsets,
-
     copied: Copied,
 }
 
+/// A group that the source has, or once had.
+#[derive(Default)]
+struct Group {
+    is_share: bool,
+    /// The topics in which it has copied offsets.
+    known: Vec<Arc<str>>,
+}
+
+/// The result of [`copy`].
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) remarks: Vec<Remark>,
+    /// The groups that have the source's offsets now, as far as the copies reach.
+    pub(super) current: Vec<String>,
+    /// The number of offsets that the source has sent.
+    pub(super) received: usize,
+    pub(super) has_changed: bool,
+}
+
 type Copied = BTreeMap<TopicPartition, CopiedOffset>;
-type Offsets = BTreeMap<TopicPartition, CommittedOffset>;
 type Topics = BTreeMap<Arc<str>, Binding>;
 
 /// The source's groups that the link selects. Fails if an offline coordinator may have more.
@@ -132,7 +156,7 @@ pub(super) async fn list_available(
     Ok(groups)
 }
 
-/// Copies the offsets in `topics`. A problem among the remarks means that a group may be behind.
+/// Copies the offsets in `topics`, and the groups' settings. A problem among the remarks means that a group may be behind.
 pub(crate) async fn sync(
     sides: &Sides<'_>,
     filter: &Filter,
@@ -145,32 +169,59 @@ pub(crate) async fn sync(
         Pass::Last => list(sides.source, filter).await?,
         Pass::Changes | Pass::Renewal => list_available(sides.source, filter).await?,
     };
-    let (shares, groups): (Vec<_>, Vec<_>) = groups
-        .into_iter()
-        .map(|it| (it.kind, it.id))
-        .partition(|it| it.0 == GroupKind::Share);
-    let mut remarks = Vec::from_iter(shares.into_iter().map(|(_, id)| {
-        let text = format!("The progress of the share group {id} is not copied.");
-        Remark::note(Subject::Group(id), text)
-    }));
-    let mut groups = BTreeMap::from_iter(groups.into_iter().map(|it| (it.1, Vec::new())));
-    {
-        // A group that the source no longer lists is deleted, or hidden from the link.
-        let records = sides.store.read();
-        for (topic, binding) in topics {
-            for id in records.groups(&binding.run).filter(|it| filter.accepts(it)) {
-                groups
-                    .entry(id.to_owned())
-                    .or_default()
-                    .push(Arc::clone(topic));
-            }
+    let mut remarks = copy(sides, &groups, filter, topics).await?.remarks;
+    let ids = groups.into_iter().map(|it| it.id).collect();
+    remarks.extend(settings::sync(sides, ids, topics, &mut settings::Seen::default()).await?);
+    Ok(remarks)
+}
+
+/// Copies the offsets of the source's groups `listed`, and of those that were copied before.
+pub(super) async fn copy(
+    sides: &Sides<'_>,
+    listed: &[GroupListing],
+    filter: &Filter,
+    topics: &Topics,
+) -> Result<Outcome, Failure> {
+    let (mut groups, mut outcome) = (BTreeMap::<String, Group>::new(), Outcome::default());
+    if topics.is_empty() {
+        return Ok(outcome);
+    }
+    for (topic, binding) in topics {
+        for id in sides
+            .store
+            .read()
+            .groups(&binding.run)
+            .filter(|it| filter.accepts(it))
+        {
+            groups
+                .entry(id.to_owned())
+                .or_default()
+                .known
+                .push(Arc::clone(topic));
         }
     }
-    let groups = Vec::from_iter(groups);
-    for groups in groups.chunks(GROUPS_PER_STEP) {
-        step(sides, groups, topics, &mut remarks).await?;
+    // A group that the source no longer lists is deleted, or hidden from the link. Its copy shows its kind.
+    if listed
+        .iter()
+        .filter(|it| groups.contains_key(&it.id))
+        .count()
+        < groups.len()
+    {
+        let shares = sides
+            .target
+            .list_groups(&GroupFilter::of_kind(GroupKind::Share))
+            .await;
+        for group in shares.context_at(sides.target, "list the groups")? {
+            groups.entry(group.id).and_modify(|it| it.is_share = true);
+        }
     }
-    Ok(remarks)
+    for group in listed {
+        groups.entry(group.id.clone()).or_default().is_share = group.kind == GroupKind::Share;
+    }
+    for groups in Vec::from_iter(groups).chunks(GROUPS_PER_STEP) {
+        step(sides, groups, topics, &mut outcome).await?;
+    }
+    Ok(outcome)
 }
 
 pub(crate) fn failure(group: &str, error: &ClientError) -> Remark {
@@ -179,71 +230,96 @@ pub(crate) fn failure(group: &str, error: &ClientError) -> Remark {
     Remark::problem(Subject::Group(group.to_owned()), text)
 }
 
-/// The offsets of each group in `topics`. With `is_last`, a group fails while a transaction commits one of them.
-pub(crate) async fn read<T>(
-    admin: &Admin,
-    groups: &[String],
-    topics: &BTreeMap<Arc<str>, T>,
-    is_last: bool,
-) -> BTreeMap<String, Result<Offsets, ClientError>> {
-    let is_wanted = |topic: &str| topics.contains_key(topic);
-    let all = match is_last {
-        true => admin.complete_group_offsets(groups, is_wanted).await,
-        false => admin.group_offsets(groups).await,
-    };
-    let convert = |offsets: Result<Vec<(TopicPartition, _)>, ClientError>| match offsets {
-        Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(Offsets::new()),
-        offsets => offsets.map(|all| {
-            all.into_iter()
-                .filter(|it| is_wanted(&it.0.topic))
-                .collect()
-        }),
-    };
-    all.into_iter()
-        .map(|(group, offsets)| (group, convert(offsets)))
-        .collect()
-}
-
-/// Copies the offsets of some groups. Each comes with the topics in which it has copied offsets.
+/// Copies the offsets of some groups.
 async fn step(
     sides: &Sides<'_>,
-    groups: &[(String, Vec<Arc<str>>)],
+    groups: &[(String, Group)],
     topics: &Topics,
-    remarks: &mut Vec<Remark>,
+    outcome: &mut Outcome,
 ) -> Result<(), Failure> {
-    let ids = Vec::from_iter(groups.iter().map(|it| it.0.clone()));
-    let (mut of_source, mut of_target) = tokio::join!(
-        read(sides.source, &ids, topics, sides.pass == Pass::Last),
-        read(sides.target, &ids, topics, false)
+    let ids = || groups.iter().map(|it| (&it.0, it.1.is_share));
+    let ((mut of_source, received), (mut of_target, _)) = tokio::join!(
+        read_counted(sides.source, ids(), topics, sides.pass == Pass::Last),
+        read_counted(sides.target, ids(), topics, false)
     );
-    let mut plans = Vec::new();
-    for (group, known) in groups {
+    outcome.received += received;
+    let (mut plans, mut behind) = (Vec::new(), BTreeSet::new());
+    for (id, group) in groups {
         let [theirs, ours] = [&mut of_source, &mut of_target]
-            .map(|it| it.remove(group).unwrap_or(Err(ClientError::Disconnected)));
+            .map(|it| it.remove(id).unwrap_or(Err(ClientError::Disconnected)));
         match (theirs, ours) {
-            (Ok(theirs), _) if theirs.is_empty() && known.is_empty() => {}
-            (Ok(theirs), Ok(ours)) => {
-                let copied = stored(sides.store, (group, known), topics);
-                let (plan, note) = plan(group, (theirs, &ours), copied, sides.pass);
-                remarks.extend(note);
-                plans.push((group, known, plan));
+            (Ok(theirs), _) if theirs.is_empty() && group.known.is_empty() => {}
+            (Ok(mut theirs), Ok(ours)) => {
+                let copied = stored(sides.store, (id, &group.known), topics);
+                let held = hold_failed(sides.store, topics, (&mut theirs, &ours), &copied);
+                if !held.is_empty() {
+                    behind.insert(id);
+                    let count = counted(held.len(), "failed partition");
+                    let text = format!(
+                        "The offsets of the group {id} no longer follow the source in {count}."
+                    );
+                    outcome
+                        .remarks
+                        .push(Remark::note(Subject::Group(id.clone()), text));
+                }
+                let pass = match sides.pass {
+                    // Start offsets do not expire, and setting one resets the delivery counts.
+                    Pass::Renewal if group.is_share => Pass::Changes,
+                    pass => pass,
+                };
+                let (plan, note) = plan(id, (theirs, &ours), copied, pass);
+                outcome.remarks.extend(note);
+                plans.push((id, group, plan));
             }
-            (Err(error), _) | (_, Err(error)) => remarks.push(failure(group, &error)),
+            (Err(error), _) | (_, Err(error)) => outcome.remarks.push(failure(id, &error)),
         }
     }
     let due = plans.iter().flat_map(|it| it.2.commits.keys());
     let ranges = ranges(sides, due.collect(), topics).await?;
     let commits = plans
         .iter_mut()
-        .map(|(group, _, plan)| commit(sides.target, group, plan, &ranges));
-    remarks.extend(join_all(commits).await.into_iter().flatten());
-    let changes = plans.iter().flat_map(|(group, known, plan)| {
-        changes(sides.store, (group, known), &plan.copied, topics)
+        .map(|(id, group, plan)| commit(sides.target, (id, group.is_share), plan, &ranges));
+    let (remarks, mut all) = (join_all(commits).await, Vec::new());
+    for ((id, group, plan), remark) in plans.into_iter().zip(remarks) {
+        outcome
+            .current
+            .extend((remark.is_none() && !behind.contains(id)).then(|| id.clone()));
+        outcome.remarks.extend(remark);
+        all.extend(changes(
+            sides.store,
+            (id, &group.known),
+            &plan.copied,
+            topics,
+        ));
+    }
+    outcome.has_changed |= !all.is_empty();
+    sides.store.write(&all, sides.now_ms).await
+}
+
+/// Replaces the source's offsets in failed partitions by the last copied ones (G5), which are so still renewed. Returns the
+/// partitions in which they differ.
+fn hold_failed(
+    store: &Store,
+    topics: &Topics,
+    (theirs, ours): (&mut Offsets, &Offsets),
+    copied: &Copied,
+) -> Vec<TopicPartition> {
+    let (records, mut held) = (store.read(), Vec::new());
+    let failed = theirs.keys().chain(copied.keys()).filter(|partition| {
+        (topics.get(&partition.topic))
+            .is_some_and(|it| records.failure(&it.run, partition.partition.0).is_some())
     });
-    sides
-        .store
-        .write(&Vec::from_iter(changes), sides.now_ms)
-        .await
+    for partition in BTreeSet::from_iter(failed.cloned()) {
+        let last = copied.get(&partition).map(|it| it.source);
+        if theirs.remove(&partition).map(|it| it.offset) != last {
+            held.push(partition.clone());
+        }
+        if let Some((mut own, offset)) = ours.get(&partition).cloned().zip(last) {
+            own.offset = offset;
+            theirs.insert(partition, own);
+        }
+    }
+    held
 }
 
 /// The work for one group, and a note if it keeps offsets of its own.
@@ -259,9 +335,11 @@ fn plan(
         let is_left_over =
             !theirs.contains_key(partition) && it.written.is_some() && own(partition) == it.written;
         if is_left_over && pass == Pass::Last {
-note = Some(format!("The group {group} keeps offsets that the source no longer has. If it is to start anew, delete it here."));
-}
-is_left_over || theirs.contains_key(partition)
+            note = Some(format!(
+                "The group {group} keeps offsets that the source no longer has. If it is to start anew, delete it here."
+            ));
+        }
+        is_left_over || theirs.contains_key(partition)
     });
     theirs.retain(|partition, it| {
         let step = decide(it.offset, own(partition), copied.get(partition).copied(), pass);
@@ -318,14 +396,21 @@ async fn ranges(
                 .partition(&partition.topic, partition.partition.0)
                 .is_some()
     };
+    // A request for a partition without a leader would hold up all others.
+    let (led, offline): (Vec<_>, Vec<_>) =
+        partitions.into_iter().filter(is_bound).partition(|it| {
+            at_target
+                .partition(&it.topic, it.partition.0)
+                .is_some_and(|it| it.leader >= 0)
+        });
+    let offline = offline.into_iter().map(|it| {
+        (
+            it.clone(),
+            Err(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE)),
+        )
+    });
     let ask = async |query| {
-        let queries = Vec::from_iter(
-            partitions
-                .iter()
-                .copied()
-                .filter(is_bound)
-                .map(|it| (it.clone(), query)),
-        );
+        let queries = Vec::from_iter(led.iter().map(|&it| (it.clone(), query)));
         sides
             .target
             .partition_offsets(&queries, Isolation::ReadUncommitted)
@@ -342,11 +427,16 @@ async fn ranges(
         });
         (partition, range)
     });
-    Ok(ranges.collect())
+    Ok(ranges.chain(offline).collect())
 }
 
 /// Commits the offsets of one group (G1), and notes the results in its plan.
-async fn commit(target: &Admin, group: &str, plan: &mut Plan, ranges: &Ranges) -> Option<Remark> {
+async fn commit(
+    target: &Admin,
+    (group, is_share): (&str, bool),
+    plan: &mut Plan,
+    ranges: &Ranges,
+) -> Option<Remark> {
     let (mut wanted, mut remark) = (Offsets::new(), None);
     for (partition, offset) in &plan.commits {
         match ranges.get(partition) {
@@ -362,7 +452,7 @@ async fn commit(target: &Admin, group: &str, plan: &mut Plan, ranges: &Ranges) -
     if wanted.is_empty() {
         return remark;
     }
-    let results = match target.alter_group_offsets(group, &wanted).await {
+    let results = match offsets::write(target, (group, is_share), &wanted).await {
         Ok(results) => results,
         Err(error) => return Some(failure(group, &error)),
     };

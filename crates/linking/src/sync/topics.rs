@@ -35,10 +35,10 @@ pub(super) struct Topics<'a> {
     pub(super) view: &'a View,
     /// The copies that are not stopped.
     bound: BTreeMap<Arc<str>, Binding>,
-    stopped: BTreeSet<Arc<str>>,
+    pub(super) stopped: BTreeSet<Arc<str>>,
     /// The copies whose source topic is deleted or replaced.
     pub(super) orphaned: BTreeSet<Arc<str>>,
-    /// The copies that follow their source topic now.
+    /// The copies that follow their source topic now, apart from any failed partitions.
     pub(super) following: BTreeMap<Arc<str>, Binding>,
     /// The source's topics that are to get a copy or a binding.
     pub(super) new: BTreeSet<Arc<str>>,
@@ -52,6 +52,10 @@ fn problem(topic: &str, text: impl std::fmt::Display) -> Remark {
 fn unreadable(error: &ClientError) -> String {
     let reason = explain(error, "DescribeConfigs on the topic");
     format!("its settings cannot be read at the source: {reason}")
+}
+
+pub(super) fn without_settings(topic: &str, error: &ClientError) -> Remark {
+    problem(topic, format_args!("is not copied: {}", unreadable(error)))
 }
 
 impl<'a> Topics<'a> {
@@ -128,10 +132,7 @@ impl<'a> Topics<'a> {
                 let is_copying = local.is_some_and(|it| {
                     it.state == MirrorState::Copy && it.id.to_string() == binding.id
                 });
-                if is_copying
-                    && binding.source_id == topic.id.to_string()
-                    && records.failures(&binding.run).next().is_none()
-                {
+                if is_copying && binding.source_id == topic.id.to_string() {
                     self.following.insert(Arc::clone(name), binding.clone());
                 }
             } else if self.stopped.contains(name) {
@@ -227,12 +228,12 @@ impl<'a> Topics<'a> {
         })
     }
 
-    fn copy_of(&self, topic: &TopicMetadata) -> CopyOf {
+    fn copy_of(&self, name: &str, topic: &TopicMetadata) -> CopyOf {
         CopyOf::new(
             &self.context.name,
             self.context.link.cluster.as_deref().unwrap_or_default(),
             topic.partitions.len().saturate(),
-            self.context.settings.follows_start,
+            self.context.settings.follows_start && !self.context.store.read().keeps_history(name),
         )
     }
 
@@ -257,11 +258,12 @@ impl<'a> Topics<'a> {
             bindings.extend(claim.as_ref().map(|_| (Key::Claim(name.to_string()), None)));
             let binding = Binding {
                 link: self.context.name.clone(),
-                cluster: self.copy_of(topic).source,
+                cluster: self.copy_of(name, topic).source,
                 source_id: topic.id.to_string(),
                 id: id.to_string(),
                 // Two brokers that bind a topic at once agree on this name.
                 run: format!("{}.{id}", topic.id),
+                keeps_history: self.context.store.read().keeps_history(name),
                 reverses: claim.and_then(|it| it.replacement?.reverses),
             };
             bindings.push((
@@ -281,10 +283,7 @@ impl<'a> Topics<'a> {
             for (&(name, topic), entries) in batch.iter().zip(described) {
                 match entries {
                     Ok(entries) => topics.push(self.new_topic(name, topic, &entries)),
-                    Err(error) => remarks.push(problem(
-                        name,
-                        format_args!("is not copied: {}", unreadable(&error)),
-                    )),
+                    Err(error) => remarks.push(without_settings(name, &error)),
                 }
                 partitions += topic.partitions.len();
                 if partitions >= PARTITIONS_PER_REQUEST {
@@ -314,10 +313,11 @@ impl<'a> Topics<'a> {
                 settings: BTreeMap::new(),
                 replication_factor: of_source.max(self.view.replication_factor),
                 reverses: None,
+                keeps_history: false,
             });
         settings::new_copy(
             &self.context.settings,
-            (name, &self.copy_of(topic)),
+            (name, &self.copy_of(name, topic)),
             entries,
             &own,
         )
@@ -368,7 +368,7 @@ impl<'a> Topics<'a> {
             else {
                 continue;
             };
-            let wanted = self.copy_of(topic);
+            let wanted = self.copy_of(name, topic);
             if local.copy_of.as_ref() != Some(&wanted) {
                 notes.insert(
                     ConfigResource::topic(&**name),

@@ -12,7 +12,8 @@ use ottla_types::{
 
 use super::{Tool, first_problem};
 use crate::{
-    Context as _, Failure, Settings,
+    Context as _, Failure, Settings, listed,
+    report::Round,
     store::{Key, Link},
 };
 
@@ -20,10 +21,10 @@ use crate::{
 const MAX_LINKS: usize = 100;
 
 impl Tool<'_> {
-    /// Creates the link, after a broker has reached its source.
+    /// Creates the link, after a broker has checked its source.
     ///
     /// # Errors
-    /// When the link exists with other settings, or the source cannot be reached. No link is left then.
+    /// When the link exists with other settings, or the source is too old or has a broker that cannot be reached. No link is left then.
     pub async fn create(&self, settings: &Settings) -> Result<(), Failure> {
         if !is_link_name(&self.name) {
             return Err(Failure::new(
@@ -66,26 +67,35 @@ impl Tool<'_> {
             cluster: None,
             is_paused: false,
         };
-        match self.prepare(&link).await {
-            Ok(cluster) => link.cluster = Some(cluster),
+        let checked = match self.prepare(&link).await {
+            Ok(round) => round,
             Err(failure) => {
                 let removed = self.write(&[(Key::Link(self.name.clone()), None)]).await;
                 let rest = removed.err().map(|it| format!(" {it}")).unwrap_or_default();
                 return Err(failure.reworded(format!("The link was not created. {failure}{rest}")));
             }
-        }
+        };
+        link.cluster.clone_from(&checked.cluster);
         let round = self.store_and_await_round(&link).await;
         let cluster = link.cluster.unwrap_or_default();
         self.say(format_args!(
             "Created the link {} from the cluster {cluster}.",
             self.name
         ));
-        self.show(&round?);
+        let mut round = round?;
+        round.remarks.retain(|it| !checked.remarks.contains(it));
+        self.show(&round);
+        if let Some(text) = round.lockout(|_| true) {
+            self.say(format_args!("Note: {text}"));
+        }
+        if !round.excluded.is_empty() {
+            self.say(format_args!("Not selected: {}", listed(&round.excluded)));
+        }
         self.await_visible(&[]).await
     }
 
-    /// Lets a broker find the source's cluster id, and moves this cluster's producer ids beyond the source's.
-    async fn prepare(&self, link: &Link) -> Result<String, Failure> {
+    /// Lets a broker check the source and find its cluster id, and moves this cluster's producer ids beyond the source's.
+    async fn prepare(&self, link: &Link) -> Result<Round, Failure> {
         let round = self.store_and_await_round(link).await?;
         let cluster = round.cluster.clone().ok_or_else(|| first_problem(&round))?;
         let own = self
@@ -98,6 +108,7 @@ impl Tool<'_> {
                 "The source has the id of this cluster, {cluster}."
             )));
         }
+        self.show(&round);
         let (brokers, action) = (
             ConfigResource::new(ConfigResource::BROKER, ""),
             "raise the producer ids",
@@ -119,7 +130,7 @@ impl Tool<'_> {
             .await
             .context_at(&self.target, action)?;
         wait_for_floor(&self.target, floor, "linked").await?;
-        Ok(cluster)
+        Ok(round)
     }
 
     async fn create_state_topic(&self) -> Result<(), Failure> {

@@ -20,6 +20,10 @@ declare! {
     PARTITION_LAG: Gauge ["link", "topic", "partition"] = Ottla "ottla_link_partition_lag";
     /// The longest time since the source last answered for a partition that this broker leads. Left out while one has had no answer since the broker's start.
     SOURCE_AGE: Gauge ["link", "topic"] = Ottla "ottla_link_source_age_seconds";
+    /// The longest time since a partition that this broker leads last got records, or was found to lack none. Left out while one has done neither since the broker's start.
+    PROGRESS_AGE: Gauge ["link", "topic"] = Ottla "ottla_link_progress_age_seconds";
+    /// The longest time since the offsets of a group were last copied, or found unchanged. Served only by the active broker with the lowest id. Left out without groups, and while that time is unknown for one.
+    GROUP_AGE: Gauge ["link"] = Ottla "ottla_link_group_offsets_age_seconds";
     /// Offsets that the source deleted before they were copied, in the partitions that this broker leads.
     LOST: Gauge ["link", "topic"] = Ottla "ottla_link_lost_offsets";
     /// Reasons why topics, settings, ACLs or groups are not copied, which `ottla health` names. Served only by the active broker with the lowest id.

@@ -60,6 +60,10 @@ fn progress(link: &LinkStatus, is_first: bool) -> Option<Problem> {
             "The link {name} has an unknown lag in the partitions that it copies here: {counts}."
         ),
     };
+    let text = match link.topics.iter().find_map(TopicStatus::throttle) {
+        Some(limit) => format!("{text} It is {limit}."),
+        None => text,
+    };
     let brief = "this cluster has links to other clusters";
     Some(Problem::new(Severity::Notice, brief, text))
 }
@@ -74,13 +78,27 @@ fn of_link(link: &LinkStatus, is_first: bool, problems: &mut Vec<Problem>) {
             text,
         ));
     }
-    for remark in link.remarks.iter().filter(|it| it.is_problem) {
-        let text = format!("The link {name}: {}", remark.text);
-        let problem = Problem::new(
-            Severity::Degraded,
-            "a link does not copy all that it should",
-            text,
-        );
+    let has_late_writes = |subject: &Subject| {
+        let mut late = link.topics.iter().filter(|it| !it.late.is_empty());
+        matches!(subject, Subject::Topic(name) if late.any(|it| it.name == *name))
+    };
+    for remark in link
+        .remarks
+        .iter()
+        .filter(|it| it.is_problem || it.is_blind_spot)
+    {
+        let (severity, brief) = match remark.is_problem {
+            true if has_late_writes(&remark.subject) => (
+                Severity::Degraded,
+                "the old cluster has records that this one lacks",
+            ),
+            true => (
+                Severity::Degraded,
+                "a link does not copy all that it should",
+            ),
+            false => (Severity::Notice, "a link cannot see all of its source"),
+        };
+        let problem = Problem::new(severity, brief, format!("The link {name}: {}", remark.text));
         problems.push(match &remark.subject {
             Subject::Topic(topic) => problem.of_topic(topic),
             Subject::Group(group) => problem.of_group(group),
@@ -95,13 +113,10 @@ fn of_topic(link: &str, topic: &TopicStatus, is_first: bool, problems: &mut Vec<
         let text = format!("The copy {name} of the link {link}: {text}");
         problems.push(Problem::new(severity, brief, text).of_topic(name));
     };
-    let of_partitions = || {
-        topic
-            .partitions
-            .iter()
-            .filter_map(|it| Some((it.problem.as_ref()?, it.problem_age_ms?)))
-    };
-    let is_own = of_partitions().any(|it| Some(it.0) == topic.problem.as_ref());
+    let is_own = topic
+        .partitions
+        .iter()
+        .any(|it| it.problem == topic.problem);
     match (topic.state, &topic.problem) {
         (State::Failed, Some(problem)) if is_own || is_first => add(
             Severity::Degraded,
@@ -119,13 +134,11 @@ fn of_topic(link: &str, topic: &TopicStatus, is_first: bool, problems: &mut Vec<
             "It falls behind until --resume.",
         ),
         (State::Mirroring, _) => {
-            if let Some((problem, _)) =
-                of_partitions().find(|it| u128::from(it.1) >= LASTING.as_millis())
-            {
+            if let Some(reason) = topic.stall() {
                 add(
                     Severity::Degraded,
                     "copies of another cluster's topics do not advance",
-                    &problem.text,
+                    &reason,
                 );
             }
         }
@@ -136,7 +149,7 @@ fn of_topic(link: &str, topic: &TopicStatus, is_first: bool, problems: &mut Vec<
         add(
             Severity::Notice,
             "copies of another cluster's topics have gaps",
-            &format!("The source deleted {lost} offset(s) before they were copied."),
+            &format!("It lacks {lost} offset(s) that the source had deleted or lost."),
         );
     }
 }

@@ -2,13 +2,16 @@
 
 use ottla_client::Admin;
 use ottla_config::patterns::Patterns;
-use ottla_linking::{LinkStatus, State, TopicStatus};
+use ottla_linking::{LinkStatus, State, TopicStatus, age_text};
 use ottla_types::text::{Escaped, abridged, joined};
 
 use crate::{
     io::{Io, Sink},
     print::output::{self, Format},
 };
+
+/// The most groups, excluded topics and forks of a topic that the text shows. `--json` has all.
+const SHOWN: usize = 20;
 
 pub(super) async fn run(
     target: &Admin,
@@ -116,73 +119,152 @@ fn describe(link: &LinkStatus, shows_partitions: bool, out: &Sink) {
         ),
     };
     out.line(Escaped(format_args!("Link {} {state}", link.name)));
-    if link.topics.is_empty() {
-        out.line("It has no topics.");
-    } else if shows_partitions {
-        let rows = link.topics.iter().flat_map(|topic| {
-            let row = |cells: [String; 4]| {
-                let [index, end, source_end, lag] = cells;
+    out.line(&link.verdict.text);
+    show_findings(link, out);
+    if !link.topics.is_empty() {
+        out.line("");
+        if shows_partitions {
+            let headers = [
+                "TOPIC",
+                "PARTITION",
+                "STATE",
+                "END",
+                "SOURCE-END",
+                "LAG",
+                "PROGRESS",
+            ];
+            table(out, headers, link.topics.iter().flat_map(partition_rows));
+        } else {
+            let rows = link.topics.iter().map(|it| {
                 [
-                    topic.name.clone(),
-                    index,
-                    topic.state.name().to_owned(),
-                    end,
-                    source_end,
-                    lag,
-                ]
-            };
-            let partitions = topic.partitions.iter().map(|it| {
-                let age = it
-                    .source_end_age_ms
-                    .filter(|_| it.lag.is_none())
-                    .map(|it| format!(" ({} s ago)", it / 1000));
-                [
-                    it.index.to_string(),
-                    number(it.end),
-                    number(it.source_end) + &age.unwrap_or_default(),
-                    number(it.lag),
+                    it.name.clone(),
+                    it.state.name().to_owned(),
+                    lag(it),
+                    progress(it),
                 ]
             });
-            let none = topic
-                .partitions
-                .is_empty()
-                .then(|| ["-"; 4].map(str::to_owned));
-            Vec::from_iter(partitions.chain(none).map(row))
-        });
-        table(
-            out,
-            ["TOPIC", "PARTITION", "STATE", "END", "SOURCE-END", "LAG"],
-            rows,
-        );
-    } else {
-        let rows = link
-            .topics
-            .iter()
-            .map(|it| [it.name.clone(), it.state.name().to_owned(), lag(it)]);
-        table(out, ["TOPIC", "STATE", "LAG"], rows);
+            table(out, ["TOPIC", "STATE", "LAG", "PROGRESS"], rows);
+        }
     }
-    show_findings(link, out);
+    if !link.excluded.is_empty() {
+        out.line(Escaped(format_args!(
+            "Not selected: {}",
+            abridged(&link.excluded, SHOWN)
+        )));
+    }
+    show_groups(link, out);
+    if !link.settings.is_empty() {
+        out.line("");
+        let rows = link.settings.iter().map(|it| [it.0.clone(), it.1.clone()]);
+        table(out, ["SETTING", "VALUE"], rows);
+    }
+}
+
+fn ago(millis: Option<u64>) -> String {
+    millis.map_or_else(
+        || "unknown".to_owned(),
+        |it| format!("{} ago", age_text(it)),
+    )
+}
+
+fn progress(topic: &TopicStatus) -> String {
+    match (&topic.fork, topic.throttle()) {
+        (Some(fork), _) => format!("ended at {}", abridged(&fork.ends, SHOWN)),
+        (None, Some(limit)) => format!("{}, {limit}", ago(topic.progress_age_ms())),
+        (None, None) => ago(topic.progress_age_ms()),
+    }
+}
+
+fn partition_rows(topic: &TopicStatus) -> Vec<[String; 7]> {
+    let none = || "-".to_owned();
+    let row = |[index, end, source_end, lag, progress]: [String; 5]| {
+        [
+            topic.name.clone(),
+            index,
+            topic.state.name().to_owned(),
+            end,
+            source_end,
+            lag,
+            progress,
+        ]
+    };
+    if let Some(fork) = &topic.fork {
+        let rows = (0..).zip(&fork.ends).map(|(index, end): (i32, _)| {
+            let late = topic.late.iter().find(|it| it.0 == index);
+            let source_end = late.map_or_else(none, |it| it.2.to_string());
+            row([
+                index.to_string(),
+                none(),
+                source_end,
+                none(),
+                format!("ended at {end}"),
+            ])
+        });
+        return rows.collect();
+    }
+    let partitions = topic.partitions.iter().map(|it| {
+        let age = it.source_end_age_ms.filter(|_| it.lag.is_none());
+        let age = age.map(|it| format!(" ({} ago)", age_text(it)));
+        [
+            it.index.to_string(),
+            number(it.end),
+            number(it.source_end) + &age.unwrap_or_default(),
+            number(it.lag),
+            ago(it.progress_age_ms) + if it.is_throttled { ", throttled" } else { "" },
+        ]
+    });
+    let empty = topic
+        .partitions
+        .is_empty()
+        .then(|| ["-"; 5].map(str::to_owned));
+    partitions.chain(empty).map(row).collect()
+}
+
+/// Shows the groups with the oldest offsets.
+fn show_groups(link: &LinkStatus, out: &Sink) {
+    if link.groups.is_empty() {
+        return;
+    }
+    let mut groups = Vec::from_iter(&link.groups);
+    groups.sort_by_key(|it| std::cmp::Reverse(it.age_ms.unwrap_or(u64::MAX) / 1000));
+    out.line("");
+    let rows = groups
+        .iter()
+        .take(SHOWN)
+        .map(|it| [it.name.clone(), ago(it.age_ms)]);
+    table(out, ["GROUP", "OFFSETS-COPIED"], rows);
+    if groups.len() > SHOWN {
+        out.line(format_args!("--json lists all {} groups.", groups.len()));
+    }
 }
 
 fn show_findings(link: &LinkStatus, out: &Sink) {
     let mut problems = std::collections::BTreeMap::<_, Vec<_>>::new();
     for topic in &link.topics {
-        topic
-            .problem
-            .iter()
-            .for_each(|it| problems.entry(&it.text).or_default().push(&topic.name));
+        let problem = topic.problem.as_ref().map(|it| it.text.clone());
+        if let Some(text) = problem.or_else(|| topic.stall()) {
+            problems.entry(text).or_default().push(&topic.name);
+        }
     }
     for (text, topics) in problems {
         let topics = abridged(topics, 3);
         out.line(Escaped(format_args!("Problem: {topics}: {text}")));
     }
     for topic in &link.topics {
-        for (index, (start, end)) in topic
-            .partitions
-            .iter()
-            .flat_map(|it| it.lost.iter().map(|range| (it.index, range)))
-        {
-            out.line(format_args!("Lost: {}-{index}: the source deleted offsets {start} to {} before they were copied.", topic.name, end - 1));
+        for partition in &topic.partitions {
+            let name = format!("{}-{}", topic.name, partition.index);
+            for (start, end) in &partition.lost {
+                out.line(format_args!(
+                    "Lost: {name}: the source deleted offsets {start} to {} before they were copied, or has lost them.",
+                    end - 1
+                ));
+            }
+            if let Some((start, end)) = partition.kept {
+                out.line(format_args!(
+                    "Note: {name}: the source has lost offsets {start} to {}. The copy keeps them until that loss is acknowledged there.",
+                    end - 1
+                ));
+            }
         }
     }
     let mut remarks = Vec::from_iter(&link.remarks);

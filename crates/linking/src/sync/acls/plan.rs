@@ -7,6 +7,7 @@
 //! A4  a copied ALLOW comes with each DENY that limits it
 //! A5  the link does not undo the target's deletion of its own ACL on a group or a transactional id, since the source's may be
 //!     a copy of that one
+//! A6  a plan that only restricts gives nobody a right, and deletes no DENY
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,9 +19,9 @@ use ottla_client::admin::acls::{Acl, AclOperation, PatternType, Permission, Reso
 
 use crate::{Settings, listed, store::AclOwner};
 
-const EVERYBODY: &str = "User:*";
+pub(super) const EVERYBODY: &str = "User:*";
 
-type Names = BTreeSet<Arc<str>>;
+pub(super) type Names = BTreeSet<Arc<str>>;
 
 /// Topics or groups.
 #[derive(Default)]
@@ -40,8 +41,13 @@ pub(super) struct Facts {
     pub(super) owners: BTreeMap<Acl, AclOwner>,
     pub(super) of_other_links: BTreeSet<Acl>,
     pub(super) topics: Resources,
-    /// Empty unless the source has a prefix or a wildcard on groups.
     pub(super) groups: Resources,
+    /// Whether either cluster may have more groups. No further prefix on groups is copied as it is then.
+    pub(super) may_lack_groups: bool,
+    /// The copies that may stay without an ACL, since everybody may use them at the source.
+    pub(super) open: Names,
+    /// A6
+    pub(super) only_restricts: bool,
     pub(super) stopped: Names,
     /// The copies whose source topic is deleted or replaced, and the topics with saved records. They get no further readers.
     pub(super) orphaned: Names,
@@ -70,7 +76,7 @@ pub(super) fn prefix(acl: &Acl) -> Option<&str> {
     }
 }
 
-fn covered<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = &'a Arc<str>> {
+pub(super) fn covered<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = &'a Arc<str>> {
     let start = prefix(acl).unwrap_or(&acl.resource_name);
     let from = names.range::<str, _>((Bound::Included(start), Bound::Unbounded));
     from.take_while(move |it| &***it == start || prefix(acl).is_some() && it.starts_with(start))
@@ -84,7 +90,7 @@ fn covers_topic(acl: &Acl, topics: &Names) -> bool {
     is_on_topic(acl) && covers(acl, topics)
 }
 
-fn is_on_topic(acl: &Acl) -> bool {
+pub(super) fn is_on_topic(acl: &Acl) -> bool {
     acl.resource_type == ResourceType::TOPIC
 }
 
@@ -106,16 +112,18 @@ fn narrowed<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = Acl> {
     covered(acl, names).map(|it| with_resource(acl, it, PatternType::LITERAL))
 }
 
+/// Whether the names of `outer` include those of `inner`.
+fn contains(outer: &Acl, inner: &Acl) -> bool {
+    (&outer.resource_name, outer.pattern_type) == (&inner.resource_name, inner.pattern_type)
+        || prefix(outer).is_some_and(|it| {
+            prefix(inner)
+                .unwrap_or(&inner.resource_name)
+                .starts_with(it)
+        })
+}
+
 /// The part of `deny` that limits `allow`.
 fn limit(allow: &Acl, deny: &Acl) -> Option<Acl> {
-    let contains = |outer: &Acl, inner: &Acl| {
-        (&outer.resource_name, outer.pattern_type) == (&inner.resource_name, inner.pattern_type)
-            || prefix(outer).is_some_and(|it| {
-                prefix(inner)
-                    .unwrap_or(&inner.resource_name)
-                    .starts_with(it)
-            })
-    };
     let principals = [&*allow.principal, &*deny.principal];
     if allow.resource_type != deny.resource_type
         || allow.principal != deny.principal && !principals.contains(&EVERYBODY)
@@ -157,7 +165,7 @@ impl Plan {
 }
 
 impl Facts {
-    fn is_created(&self, acl: &Acl) -> bool {
+    pub(super) fn is_created(&self, acl: &Acl) -> bool {
         self.owners.get(acl) == Some(&AclOwner::Link)
     }
 
@@ -186,7 +194,9 @@ impl Facts {
                     && (self.is_created(acl) || !covers(acl, &self.orphaned))
             }
             ResourceType::GROUP => {
-                settings.groups.accepts(&new_name) && !covers(acl, &self.groups.foreign)
+                settings.groups.accepts(&new_name)
+                    && !covers(acl, &self.groups.foreign)
+                    && (!self.may_lack_groups || self.present.contains(acl))
             }
             _ => true,
         }
@@ -202,7 +212,8 @@ impl Facts {
         };
         let on_topics =
             Vec::from_iter(included().filter(|it| covers_topic(it, &self.topics.active)));
-        let users = BTreeSet::from_iter(on_topics.iter().map(|it| &*it.principal));
+        let mut users = BTreeSet::from_iter(on_topics.iter().map(|it| &*it.principal));
+        users.extend(self.open.first().map(|_| EVERYBODY));
         let others = included().filter(|acl| {
             let is_selected = match acl.resource_type {
                 ResourceType::GROUP => {
@@ -229,6 +240,9 @@ impl Facts {
         let opens_orphan =
             |it: &Acl| allows(it) && !self.present.contains(it) && covers_topic(it, &self.orphaned);
         plan.wanted.retain(|it| !opens_orphan(it));
+        if self.only_restricts {
+            self.keep_granted(plan);
+        }
         // A4
         let grants = plan.wanted.iter().filter(|it| {
             allows(it) && !self.is_targets(it) && (prefix(it).is_some() || !is_on_topic(it))
@@ -253,6 +267,29 @@ impl Facts {
         );
     }
 
+    /// Limits the wanted rights to those that the target grants now (A6).
+    fn keep_granted(&self, plan: &mut Plan) {
+        let grants = |outer: &Acl, inner: &Acl| {
+            contains(outer, inner)
+                && with_resource(outer, &inner.resource_name, inner.pattern_type) == *inner
+        };
+        let copied = self
+            .present
+            .iter()
+            .filter(|it| allows(it) && self.is_created(it));
+        let prefixes = Vec::from_iter(copied.clone().filter(|it| prefix(it).is_some()));
+        let withheld = Vec::from_iter(plan.wanted.extract_if(.., |acl| {
+            allows(acl) && !self.present.contains(acl) && !prefixes.iter().any(|it| grants(it, acl))
+        }));
+        // A right that the source has replaced by a wider one stays until a round copies that.
+        let wider = Vec::from_iter(withheld.iter().filter(|it| prefix(it).is_some()));
+        plan.wanted.extend(
+            copied
+                .filter(|acl| wider.iter().any(|it| grants(it, acl)))
+                .cloned(),
+        );
+    }
+
     /// Adds an ACL for each copy that would be open to everybody without one.
     fn close(&self, principal: &str, plan: &mut Plan) {
         let all = plan
@@ -263,7 +300,11 @@ impl Facts {
             all.filter(|it| is_on_topic(it))
                 .flat_map(|it| covered(it, &self.topics.active)),
         );
-        let open = self.topics.active.iter().filter(|it| !guarded.contains(it));
+        let open = self
+            .topics
+            .active
+            .difference(&self.open)
+            .filter(|it| !guarded.contains(it));
         let closing = Vec::from_iter(open.map(|name| {
             let resource = (ResourceType::TOPIC, &**name, PatternType::LITERAL);
             Acl::new(
@@ -310,6 +351,7 @@ impl Facts {
     fn remove(&self, moved: &BTreeSet<&str>, plan: &mut Plan) {
         let mut surplus =
             Vec::from_iter(self.owners.iter().filter(|it| !plan.wanted.contains(it.0)));
+        surplus.retain(|it| !self.only_restricts || allows(it.0) && *it.1 == AclOwner::Link);
         // The fate of a DENY depends on the ALLOW ACLs that stay.
         surplus.sort_by_key(|it| !allows(it.0));
         for (acl, owner) in surplus {

@@ -170,3 +170,31 @@ fn a_wildcard_is_narrowed_also_after_a_partial_switch() {
         (names("t"), names("u"), names("hr.pay"));
     facts.expect("", source, "topic t a, topic u a");
 }
+
+#[test]
+fn a_plan_that_only_restricts_gives_nobody_a_right() {
+    let (mut facts, source) = (
+        copying("s.1 s.2"),
+        "topic s.+ a, topic s.1 b, topic s.1 c, topic s.2 !d",
+    );
+    facts.expect("", source, source);
+    facts.only_restricts = true;
+    facts.expect(
+        "",
+        "topic s.1 a, topic s.+ b, topic s.1 e, topic s.1 !f",
+        "topic s.1 a, topic s.1 b, topic s.2 !d, topic s.1 !f",
+    );
+}
+
+#[test]
+fn no_new_prefix_is_copied_while_groups_may_be_missing() {
+    let mut facts = copying("t");
+    facts.groups.active = names("g1 h1");
+    facts.expect("", "topic t a, group g+ a", "topic t a, group g+ a");
+    facts.may_lack_groups = true;
+    facts.expect(
+        "",
+        "topic t a, group g+ a, group h+ a",
+        "topic t a, group g+ a, group h1 a",
+    );
+}

@@ -1,0 +1,129 @@
+//! The answer to "can I switch now, and what would I lose?".
+
+use ottla_types::text::counted;
+use serde::Serialize;
+
+use super::{LinkStatus, State, TopicStatus};
+
+/// A summary of a link's facts.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Verdict {
+    /// Whether the link has copies, all follow their source, and nothing is known to be left behind apart from their lag.
+    pub is_ready: bool,
+    /// A few sentences, of which the first is the answer.
+    pub text: String,
+}
+
+/// A time in milliseconds as a rounded-down text, such as `4 s` or `12 min`.
+#[must_use]
+pub fn age_text(millis: u64) -> String {
+    match millis / 1000 {
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ 120..7200 => format!("{} min", seconds / 60),
+        seconds => format!("{} h", seconds / 3600),
+    }
+}
+
+impl LinkStatus {
+    /// The age of the oldest offsets of any group; `None` if that is unknown for one, or there is no group.
+    #[must_use]
+    pub fn groups_age_ms(&self) -> Option<u64> {
+        super::oldest(self.groups.iter().map(|it| it.age_ms))
+    }
+
+    /// One sentence on the groups that a switch would find here.
+    #[must_use]
+    pub fn groups_summary(&self) -> String {
+        let count = counted(self.groups.len(), "group");
+        match self.groups_age_ms() {
+            _ if !self.is_detailed => "It is unknown which groups have copied offsets.".to_owned(),
+            _ if self.groups.is_empty() => "No group has copied offsets.".to_owned(),
+            Some(age) => format!("The offsets of {count} are up to {} old.", age_text(age)),
+            None => format!("The offsets of {count} are of unknown age."),
+        }
+    }
+
+    pub(super) fn judge(&self) -> Verdict {
+        let obstacle = self.obstacle();
+        let is_ready = obstacle.is_none() && self.copies().next().is_some();
+        let text = if self.topics.is_empty() {
+            "Not ready to switch: the link has no topics.".to_owned()
+        } else if self.copies().next().is_none() {
+            match self.topics.iter().any(|it| !it.late.is_empty()) {
+                true => "Switched, but the old cluster has records that this one lacks.",
+                false => "Switched: all topics of the link are stopped.",
+            }
+            .to_owned()
+        } else {
+            let answer = match obstacle {
+                Some(reason) => format!("Not ready to switch: {reason}."),
+                None if self.remarks.iter().any(|it| it.is_blind_spot) => {
+                    "Ready to switch, apart from what the link cannot see.".to_owned()
+                }
+                None => "Ready to switch.".to_owned(),
+            };
+            format!("{answer} {} {}", self.loss(), self.groups_summary())
+        };
+        Verdict { is_ready, text }
+    }
+
+    /// The gravest reason against a planned switch.
+    fn obstacle(&self) -> Option<String> {
+        let of_topics = |start: &str, applies: fn(&TopicStatus) -> bool| {
+            let count = self.copies().filter(|it| applies(it)).count();
+            (count > 0).then(|| format!("{start} {}", counted(count, "topic")))
+        };
+        let problems = self.remarks.iter().filter(|it| it.is_problem).count();
+        let reasons = [
+            of_topics("copying has failed for", |it| it.state == State::Failed),
+            of_topics("a switch is unfinished for", |it| {
+                it.state == State::Stopping
+            }),
+            of_topics("copying is paused for", |it| it.state == State::Paused),
+            (problems > 0).then(|| format!("the link has {}", counted(problems, "problem"))),
+            of_topics("copying does not advance for", |it| it.stall().is_some()),
+            of_topics("the source's present end is unknown for", |it| {
+                it.lag.is_none()
+            }),
+            (!self.locked.is_empty()).then(|| {
+                format!(
+                    "clients may be locked out of {}",
+                    counted(self.locked.len(), "topic")
+                )
+            }),
+            (!self.is_compared)
+                .then(|| "no broker has compared the topics and groups yet".to_owned()),
+        ];
+        reasons.into_iter().flatten().next()
+    }
+
+    /// One sentence on the records that only the source has.
+    fn loss(&self) -> String {
+        let mut partitions = self.copies().flat_map(|it| &it.partitions);
+        let known = partitions.try_fold((0_i64, 0), |(sum, age), it| {
+            let lag = it.source_end?.saturating_sub(it.end?).max(0);
+            Some((sum.saturating_add(lag), it.source_end_age_ms?.max(age)))
+        });
+        let is_whole = self
+            .copies()
+            .all(|it| it.missing_partitions == 0 && it.state != State::Failed);
+        let Some((lag, age)) = known.filter(|_| is_whole) else {
+            return "It is unknown how many records a --stop would lose.".to_owned();
+        };
+        let is_open = self
+            .copies()
+            .flat_map(|it| &it.partitions)
+            .any(|it| !it.open_transactions.is_empty());
+        format!(
+            "A --stop would lose {}{} and any writes of the last {}.",
+            counted(lag, "offset"),
+            if is_open {
+                ", the open transactions"
+            } else {
+                ""
+            },
+            age_text(age.saturating_add(1000))
+        )
+    }
+}
