@@ -3,6 +3,7 @@
 mod avoided;
 mod connections;
 mod controllers;
+mod failures;
 mod newest;
 mod overdue;
 
@@ -44,6 +45,7 @@ pub struct Cluster {
     /// By node id; bootstrap addresses have the ids -1, -2 and so on, as in Apache's clients.
     connections: Connections,
     spares: Spares,
+    failures: failures::Failures,
     metadata: Mutex<Arc<ClusterMetadata>>,
     newest: Mutex<Newest>,
     is_for_controllers: bool,
@@ -74,6 +76,7 @@ impl Cluster {
             connector: config.into(),
             connections: Connections::default(),
             spares: Spares::default(),
+            failures: failures::Failures::default(),
             metadata: Mutex::new(Arc::default()),
             newest: Mutex::default(),
             is_for_controllers: false,
@@ -193,15 +196,17 @@ impl Cluster {
             return Ok(connection);
         }
         let (host, port) = self.address(id).ok_or(ClientError::Disconnected)?;
-        let connector = self.connector.clone();
+        let (connector, failures) = (self.connector.clone(), self.failures.clone());
         // An admin client that knows only one address has nothing to wait for if that address is wrong.
         let is_only_address = self.config().role.starts_with("AdminClient")
             && self.config().bootstrap.len() == 1
             && self.metadata().brokers.is_empty();
         let connect = async move {
-            let (stage, error) = match connector.attempt(&host, port).await {
+            let reached = connector.reach(&host, port).await;
+            failures.record(id, reached.as_ref().err().cloned());
+            let (stage, error) = match reached {
                 Ok(connection) => return Ok(connection),
-                Err(failure) => failure,
+                Err(failure) => (failure.stage, failure.error),
             };
             if stage == Stage::AnsweredWithHttp && is_only_address {
                 return Err(ClientError::Config(
@@ -312,8 +317,8 @@ impl Cluster {
     }
 
     /// Makes `metadata` the result of [`metadata`](Self::metadata).
-    pub(crate) fn store(&self, metadata: ClusterMetadata) -> Arc<ClusterMetadata> {
-        let metadata = Arc::new(metadata);
+    pub(crate) fn store(&self, metadata: impl Into<Arc<ClusterMetadata>>) -> Arc<ClusterMetadata> {
+        let metadata = metadata.into();
         *self.metadata.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&metadata);
         metadata
     }

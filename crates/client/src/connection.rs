@@ -2,6 +2,7 @@
 //! order.
 
 pub(crate) mod dial;
+pub(crate) mod failure;
 mod login;
 mod tasks;
 mod throttle;
@@ -38,7 +39,7 @@ use self::{
     login::Login,
     tasks::{Outgoing, Shared, Waiter, read_answers, write_requests},
 };
-use crate::{ClientConfig, ClientError};
+use crate::{ClientConfig, ClientError, ConnectionFailure};
 
 /// The versions of an API that a broker supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,7 +134,7 @@ impl Connection {
     ///   of Kafka's protocol.
     pub async fn open(host: &str, port: u16, config: &ClientConfig) -> Result<Self, ClientError> {
         let opened = Self::establish(host, port, config, &Security::default()).await;
-        opened.map_err(|(_, error)| error)
+        opened.map_err(|failure| failure.error)
     }
 
     /// Like [`Self::open`], with TLS and SASL.
@@ -142,12 +143,25 @@ impl Connection {
         port: u16,
         config: &ClientConfig,
         security: &Security,
-    ) -> Result<Self, (Stage, ClientError)> {
+    ) -> Result<Self, ConnectionFailure> {
+        let failed = |stage, reason, error| ConnectionFailure {
+            broker: None,
+            address: (host.to_owned(), port),
+            reason,
+            error,
+            stage,
+        };
         let connected = dial::connect(host, port, security.resolver.clone());
         let socket = timeout(config.request_timeout, connected)
             .await
-            .map_err(|_| (Stage::Connecting, setup_timeout()))?
-            .map_err(|_| (Stage::Connecting, ClientError::Disconnected))?;
+            .map_err(|_| {
+                failed(
+                    Stage::Connecting,
+                    "It does not answer".to_owned(),
+                    setup_timeout(),
+                )
+            })?
+            .map_err(|it| failed(Stage::Connecting, it.to_string(), ClientError::Disconnected))?;
         let stage = match (&security.tls, &security.sasl) {
             (None, None) => Stage::Connecting,
             _ => Stage::Authenticating,
@@ -156,10 +170,12 @@ impl Connection {
         let started = Box::pin(Self::start(socket, host, config, security)).await;
         started.map_err(|error| match error {
             // A proxy may answer for a broker that is restarting, so the error stays retriable.
-            ClientError::Config(text) if &*text == SPEAKS_HTTP => {
-                (Stage::AnsweredWithHttp, ClientError::Disconnected)
-            }
-            error => (stage, error),
+            ClientError::Config(text) if &*text == SPEAKS_HTTP => failed(
+                Stage::AnsweredWithHttp,
+                text.to_string(),
+                ClientError::Disconnected,
+            ),
+            error => failed(stage, error.to_string(), error),
         })
     }
 

@@ -8,8 +8,8 @@ use std::{io, net::SocketAddr, sync::Arc};
 use ottla_security::sasl::{self, Mechanism};
 
 use crate::{
-    ClientConfig, ClientError, Connection,
-    connection::{Security, Stage, dial::Resolver},
+    ClientConfig, ClientError, Connection, ConnectionFailure,
+    connection::{Security, dial::Resolver},
 };
 
 /// A [`ClientConfig`] together with the way in which connections are secured.
@@ -107,15 +107,14 @@ impl Connector {
     /// # Errors
     /// The errors of [`Connection::open`], and those for which [`ClientError::is_authentication_failure`] is true.
     pub async fn connect(&self, host: &str, port: u16) -> Result<Connection, ClientError> {
-        self.attempt(host, port).await.map_err(|(_, error)| error)
+        self.reach(host, port).await.map_err(|it| it.error)
     }
 
-    /// Like [`Self::connect`], with the stage at which it has failed.
-    pub(crate) async fn attempt(
-        &self,
-        host: &str,
-        port: u16,
-    ) -> Result<Connection, (Stage, ClientError)> {
+    /// Like [`Self::connect`], with an error that has the address and the reason.
+    ///
+    /// # Errors
+    /// In the same cases as [`Self::connect`].
+    pub async fn reach(&self, host: &str, port: u16) -> Result<Connection, ConnectionFailure> {
         Connection::establish(host, port, &self.config, &self.security).await
     }
 }

@@ -30,6 +30,7 @@ pub enum ClientError {
     #[error("{0}")]
     Timeout(Arc<str>),
     /// The connection could not be established, or ended before the response arrived.
+    /// [`Cluster::explain`](crate::Cluster::explain) adds the broker, its address and the reason.
     #[error("The connection was closed before a response was received.")]
     Disconnected,
     /// The broker does not support the API, or none of the versions that this client supports.

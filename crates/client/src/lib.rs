@@ -199,7 +199,7 @@ pub use cluster::Cluster;
 #[expect(deprecated, reason = "names from earlier releases")]
 pub use compat::{AutoReset, Consumed};
 pub use config::{ClientConfig, Notice, Notices, host_and_port};
-pub use connection::{ApiVersionRange, Connection, Reply};
+pub use connection::{ApiVersionRange, Connection, Reply, failure::ConnectionFailure};
 pub use connector::Connector;
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitResults, ConsumedRecord, Consumer, ConsumerConfig,

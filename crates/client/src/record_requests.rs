@@ -126,6 +126,27 @@ pub async fn fetch_once<'a>(
     connection.call_at(version, &request).await
 }
 
+/// Whether a quota has kept the broker from answering a fetch. Apache Kafka then leaves out the partitions, and Ottla their
+/// records. `offset` gives the lowest requested offset for the index of a partition.
+pub(crate) fn is_withheld(response: &FetchResponse<'_>, offset: impl Fn(i32) -> i64) -> bool {
+    let partitions = || response.responses.iter().flat_map(|it| &it.partitions);
+    response.throttle_time_ms > 0
+        && partitions().all(|it| {
+            let records = it.records.as_ref().and_then(|it| it.as_slice());
+            it.error_code.is_none()
+                && it.diverging_epoch.end_offset < 0
+                && records.is_none_or(<[u8]>::is_empty)
+        })
+        && (partitions().next().is_none()
+            || partitions().any(|it| it.high_watermark > offset(it.partition_index)))
+}
+
+/// The retriable error of a fetch that a quota has kept unanswered.
+pub(crate) fn throttled() -> ClientError {
+    let text = "The broker returns no records, because the client exceeds its quota.";
+    ClientError::api_with(ErrorCode::THROTTLING_QUOTA_EXCEEDED, Some(text))
+}
+
 /// Fetches one partition by the name of its topic. Returns its error code, its batches and its high watermark.
 pub(crate) async fn fetch_partition(
     connection: &Connection,
@@ -144,6 +165,9 @@ pub(crate) async fn fetch_partition(
     let reply = fetch_once(connection, topic, Uuid::ZERO, wanted, isolation, max_bytes).await?;
     let response = reply.decode(FetchResponse::decode)?;
     ClientError::check(response.error_code, None)?;
+    if is_withheld(&response, |_| fetch_offset) {
+        return Err(throttled());
+    }
     let data = response
         .responses
         .iter()

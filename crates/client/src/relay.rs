@@ -26,7 +26,10 @@ pub use self::{
     reader::PartitionReader,
 };
 #[doc(hidden)]
-pub use crate::record_requests::{fetch_once, produce_once};
+pub use crate::{
+    consumer::batch_fetcher::session::{FetchSession, SessionResponse},
+    record_requests::{fetch_once, produce_once},
+};
 pub use crate::{
     consumer::{
         batch_fetcher::{BatchFetcher, FetchOutcome, FetchPosition},

@@ -1,6 +1,7 @@
 //! Single Fetch requests, for callers that track positions themselves.
 
 mod sequence;
+pub(crate) mod session;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -10,19 +11,22 @@ use ottla_protocol::{
         FetchRequest, FetchResponse, fetch_request::FetchPartition, fetch_response::PartitionData,
     },
 };
-use ottla_types::{LeaderEpoch, TopicPartition, Uuid};
+use ottla_types::{ErrorCode, LeaderEpoch, TopicPartition, Uuid};
+use tokio::time::Instant;
 
 use super::{ConsumerConfig, Isolation, PartitionBatches, offsets::ask_leader};
 use crate::{
     ClientError, Cluster, ClusterMetadata, Connector, OffsetSpec, Reply, clock,
     cluster::{Abandon, Role, Topics},
     coordinator::millis,
-    record_requests::{LAST_BY_NAME, add_fetch, version_for},
+    record_requests::{LAST_BY_NAME, add_fetch, is_withheld, throttled, version_for},
     relay::Endpoint,
 };
 
 /// The first version in which the leader checks the epoch of the last fetched record.
 const FIRST_WITH_LAST_EPOCH: i16 = 12;
+/// The sizes between which a throttled fetch is halved. A quota admits only a response that fits in what is left of it.
+const THROTTLED_BYTES: (i32, i32) = (64 << 10, 4 << 20);
 
 /// The position from which a partition is fetched.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -108,6 +112,12 @@ impl BatchFetcher {
         self.cluster.refresh(topics, false, deadline).await
     }
 
+    /// The connections and the metadata that the fetcher uses.
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
     /// The cluster, as the endpoint of a failure.
     #[doc(hidden)]
     pub fn endpoint(&self) -> Endpoint {
@@ -137,6 +147,9 @@ impl BatchFetcher {
     /// offsets, that can take further requests. A result ends before a batch whose offsets are damaged, or is
     /// [`ClientError::Records`].
     ///
+    /// If a quota keeps the broker from answering, the request is sent again after the pause that the broker asks for.
+    /// After `request.timeout.ms`, the call fails with `THROTTLING_QUOTA_EXCEEDED`, which is retriable.
+    ///
     /// # Errors
     /// The errors of [`Connection::call`](crate::Connection::call), and an error of the whole response.
     pub async fn fetch(
@@ -151,7 +164,7 @@ impl BatchFetcher {
             ..self.config.clone()
         };
         let outcomes = self
-            .fetch_unchecked(metadata, &config, broker, wanted)
+            .fetch_unchecked(metadata, (&config, THROTTLED_BYTES.0), broker, wanted)
             .await?;
         let source = sequence::Source {
             fetcher: self,
@@ -162,16 +175,42 @@ impl BatchFetcher {
         Ok(source.check_all(wanted, outcomes).await)
     }
 
+    /// Under a quota, it lowers the size of the request down to `least_bytes`.
     async fn fetch_unchecked(
         &self,
         metadata: &ClusterMetadata,
-        config: &ConsumerConfig,
+        (config, least_bytes): (&ConsumerConfig, i32),
         broker: i32,
         wanted: &[FetchPosition],
     ) -> Result<Vec<Result<FetchOutcome, ClientError>>, ClientError> {
-        let reply = request(&self.cluster, metadata, config, broker, wanted).await?;
-        let response = reply.decode(FetchResponse::decode)?;
-        ClientError::check(response.error_code, None)?;
+        let deadline = clock::after(self.cluster.config().request_timeout);
+        let mut config = config.clone();
+        let offset = |index: i32| {
+            let asked = wanted.iter().filter(|it| it.partition.partition.0 == index);
+            asked.map(|it| it.offset).min().unwrap_or(0)
+        };
+        loop {
+            // The connection holds a request back until the pause is over.
+            let reply = request(&self.cluster, metadata, &config, broker, wanted).await?;
+            let response = reply.decode(FetchResponse::decode)?;
+            ClientError::check(response.error_code, None)?;
+            if !is_withheld(&response, offset) {
+                return Ok(self.outcomes(metadata, (&reply, &response), wanted));
+            }
+            if Instant::now() >= deadline {
+                return Err(throttled());
+            }
+            let half = config.fetch_max_bytes.min(THROTTLED_BYTES.1) / 2;
+            config.fetch_max_bytes = config.fetch_max_bytes.min(half.max(least_bytes));
+        }
+    }
+
+    fn outcomes(
+        &self,
+        metadata: &ClusterMetadata,
+        (reply, response): (&Reply, &FetchResponse<'_>),
+        wanted: &[FetchPosition],
+    ) -> Vec<Result<FetchOutcome, ClientError>> {
         let mut answers = BTreeMap::new();
         for topic in &response.responses {
             for data in &topic.partitions {
@@ -186,9 +225,9 @@ impl BatchFetcher {
                 (&**topic, Uuid::ZERO, partition.0)
             };
             let data = answers.get(&key).ok_or(ClientError::Disconnected)?;
-            self.outcome(&reply, data, position)
+            self.outcome(reply, data, position)
         });
-        Ok(outcomes.collect())
+        outcomes.collect()
     }
 
     fn outcome(
@@ -229,6 +268,46 @@ impl BatchFetcher {
     }
 }
 
+/// The error of a partition that a response should have had.
+fn left_out() -> ClientError {
+    let text = "The broker's response lacks the partition.";
+    ClientError::api_with(ErrorCode::OFFSET_NOT_AVAILABLE, Some(text))
+}
+
+/// A request without partitions, and without a session.
+fn empty_request(config: &ConsumerConfig) -> FetchRequest<'_> {
+    FetchRequest {
+        replica_id: -1,
+        max_wait_ms: millis(config.fetch_max_wait),
+        min_bytes: config.fetch_min_bytes,
+        max_bytes: config.fetch_max_bytes,
+        isolation_level: config.isolation.wire(),
+        session_id: 0,
+        session_epoch: -1,
+        rack_id: config.rack.as_str().into(),
+        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
+        ..FetchRequest::default()
+    }
+}
+
+fn fetch_entry(
+    position: &FetchPosition,
+    leader_epoch: i32,
+    max_bytes: i32,
+    version: i16,
+) -> FetchPartition<'static> {
+    let last_epoch = (position.last_epoch).filter(|_| version >= FIRST_WITH_LAST_EPOCH);
+    FetchPartition {
+        partition: position.partition.partition.0,
+        current_leader_epoch: leader_epoch,
+        fetch_offset: position.offset,
+        last_fetched_epoch: last_epoch.unwrap_or(LeaderEpoch::NONE).0,
+        log_start_offset: -1,
+        partition_max_bytes: max_bytes,
+        ..FetchPartition::default()
+    }
+}
+
 fn topic_id(metadata: &ClusterMetadata, topic: &str) -> Uuid {
     metadata.topics.get(topic).map_or(Uuid::ZERO, |it| it.id)
 }
@@ -251,35 +330,14 @@ pub(super) async fn request(
         .iter()
         .map(|it| topic_id(metadata, &it.partition.topic));
     let version = version_for(&connection, ApiKey::FETCH, topic_ids)?;
-    let mut request = FetchRequest {
-        replica_id: -1,
-        max_wait_ms: millis(config.fetch_max_wait),
-        min_bytes: config.fetch_min_bytes,
-        max_bytes: config.fetch_max_bytes,
-        isolation_level: config.isolation.wire(),
-        session_id: 0,
-        session_epoch: -1,
-        rack_id: config.rack.as_str().into(),
-        unknown_tags: ottla_protocol::fetch_errors::request_tags(),
-        ..FetchRequest::default()
-    };
+    let mut request = empty_request(config);
     for position in wanted {
         let partition = &position.partition;
         // With the epoch, a former leader that is catching up refuses the request. Without it, that
         // broker would report the offset as out of range, and the position would be reset.
         let known = metadata.partition(&partition.topic, partition.partition.0);
-        let last_epoch = position
-            .last_epoch
-            .filter(|_| version >= FIRST_WITH_LAST_EPOCH);
-        let entry = FetchPartition {
-            partition: partition.partition.0,
-            current_leader_epoch: known.map_or(-1, |known| known.leader_epoch),
-            fetch_offset: position.offset,
-            last_fetched_epoch: last_epoch.unwrap_or(LeaderEpoch::NONE).0,
-            log_start_offset: -1,
-            partition_max_bytes: config.max_partition_fetch_bytes,
-            ..FetchPartition::default()
-        };
+        let epoch = known.map_or(-1, |known| known.leader_epoch);
+        let entry = fetch_entry(position, epoch, config.max_partition_fetch_bytes, version);
         let id = topic_id(metadata, &partition.topic);
         add_fetch(&mut request, &partition.topic, id, entry);
     }

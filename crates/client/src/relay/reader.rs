@@ -51,7 +51,10 @@ impl<'a> PartitionReader<'a> {
     pub async fn offset(self, spec: OffsetSpec) -> Result<Option<i64>, Failure> {
         let (wanted, isolation) = ([self.partition], Isolation::ReadUncommitted);
         let offsets = self.fetcher.offsets(self.leader, &wanted, spec, isolation);
-        Ok(offsets.await.at(self)?.remove(self.partition))
+        Ok(offsets
+            .await
+            .map_err(|it| self.failure(it))?
+            .remove(self.partition))
     }
 
     /// Fetches once. With `last_epoch`, the epoch of the record before `offset`, the leader reports a truncation.
@@ -108,7 +111,12 @@ impl<'a> PartitionReader<'a> {
         max_bytes: i32,
     ) -> Result<Vec<Result<FetchOutcome, ClientError>>, Failure> {
         let outcomes = (self.fetcher).fetch(self.metadata, self.leader, wanted, max_bytes);
-        outcomes.await.at(self)
+        outcomes.await.map_err(|it| self.failure(it))
+    }
+
+    fn failure(self, error: ClientError) -> Failure {
+        let text = self.fetcher.cluster.explain_at(self.leader, &error);
+        Failure::of(error).at(self).reworded(text)
     }
 }
 

@@ -16,7 +16,7 @@ const CONCURRENT_CHECKS: usize = 8;
 const SMALL_FETCH_BYTES: usize = 16 << 10;
 /// The least room for the batch after a known one.
 const SUCCESSOR_BYTES: usize = 1 << 20;
-/// A broker returns nothing while it throttles the client, or reads from remote storage.
+/// A broker returns nothing while it reads from remote storage.
 const MAX_EMPTY_FETCHES: usize = 10;
 
 type Fetched = Result<FetchOutcome, ClientError>;
@@ -235,7 +235,6 @@ impl Source<'_> {
                 Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
                     return Ok(Vec::new());
                 }
-                // A throttled response lacks the partition.
                 Ok(_) | Err(ClientError::Disconnected) => {}
                 Err(error) => return Err(error),
             }
@@ -245,6 +244,7 @@ impl Source<'_> {
 
     async fn fetch(&self, position: &FetchPosition, config: &ConsumerConfig) -> Fetched {
         let wanted = std::slice::from_ref(position);
+        let config = (config, config.fetch_max_bytes);
         let outcomes = (self.fetcher).fetch_unchecked(self.metadata, config, self.broker, wanted);
         outcomes
             .await?
