@@ -1,96 +1,89 @@
 //! Copies the partitions of one link that this broker leads.
 //!
-//! One Fetch at a time goes to each broker of the source, and all of them together ask for at most [`MEMORY_BYTES`].
+//! Each broker of the source has a lane with one fetch session, and one Fetch at a time. A partition is in the lane of its
+//! leader, or waits outside for a retry, where it delays no other. An idle partition costs nothing until a response names it.
 
+mod answers;
 mod batches;
+mod deletions;
+mod gaps;
+mod lane;
 mod partition;
+mod progress;
+mod reader;
+mod source;
+mod starts;
+mod window;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Weak},
+    sync::Arc,
     time::Duration,
 };
 
 use futures_util::{
     FutureExt as _, StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered,
 };
-use ottla_client::{
-    Admin, ClientError, ClusterMetadata, ConfigResource, Connection, ConsumerConfig, Decompressor,
-    ErrorCode, Isolation, OffsetSpec, TopicPartition,
-    relay::{BatchFetcher, FetchPosition},
-};
-use ottla_types::{Saturate, cluster_mirror::MirrorState, text::Escaped};
+use ottla_client::{Decompressor, TopicPartition};
+use ottla_types::{Saturate, cluster_mirror::MirrorState};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, warn};
 
-pub(crate) use self::partition::other_cluster;
-use self::partition::{Answer, Partition, Round, source_error};
+use self::{
+    answers::Fetched,
+    lane::Lane,
+    partition::Partition,
+    reader::Request,
+    source::{BROKERS_INTERVAL, Described, Source},
+    window::USUAL_BYTES,
+};
+pub(crate) use self::{
+    deletions::RISK_ACCEPTED,
+    partition::{is_damage, other_cluster},
+    progress::Progress,
+};
 use crate::{
-    AppendKind, Cause, Host, LocalTopic, Position, Problem, View,
+    AppendKind, Host, LocalTopic, Problem, View,
     service::{Context, TICK},
-    store::{Fact, Value},
+    store::Binding,
 };
 
+/// The bytes that all fetches together ask for. Beyond that, each may still ask for [`USUAL_BYTES`].
 const MEMORY_BYTES: u64 = 32 << 20;
-const MAX_FETCH_BYTES: u64 = 8 << 20;
+/// The least size of a fetch under a rate limit.
 const MIN_FETCH_BYTES: u64 = 16 << 10;
-/// The source's wait for records, and that while other partitions wait for their followers.
-const FETCH_WAIT: (Duration, Duration) = (Duration::from_millis(500), Duration::from_millis(5));
-/// The pause for each partition of a small response, since a request costs time in proportion to its partitions.
-const PAUSE_PER_PARTITION: Duration = Duration::from_micros(20);
-/// The time between two requests for the source's metadata: normally, and after an error.
-const METADATA_INTERVAL: (Duration, Duration) =
-    (Duration::from_secs(5), Duration::from_millis(200));
-/// The time without metadata after which the client is created again, with the present secrets and certificates.
-const RECONNECT_TIME: Duration = Duration::from_secs(10);
-/// The length of a series of errors after which lower leader epochs are accepted. The source may have been rolled back.
-const DOUBT_TIME: Duration = Duration::from_secs(5);
-
-/// The state of a partition for the report.
-#[derive(Debug, Default)]
-pub(crate) struct Progress {
-    /// The target's leader epoch in which `is_checked` and `problem` hold.
-    pub(crate) epoch: i32,
-    pub(crate) is_checked: bool,
-    /// The source's high watermark, and the time at which it was asked for.
-    pub(crate) source: Option<(i64, Instant)>,
-    pub(crate) problem: Option<(Problem, Instant)>,
-}
+/// The bounds of a partition's pause after an error. It grows with the time since the copy last advanced.
+const MIN_BACKOFF: Duration = Duration::from_millis(200);
+const MAX_BACKOFF: Duration = Duration::from_secs(4);
+/// The time between two searches for idle partitions whose time has to be stored.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 enum Event {
-    Metadata(Result<Arc<ClusterMetadata>, ClientError>),
-    Fetched(Fetched),
+    Described(Described),
+    Fetched(Box<Fetched>),
 }
 
-struct Fetched {
-    broker: i32,
-    began: (Instant, i64),
-    answers: Vec<(TopicPartition, Position, Answer)>,
-    connection: Option<Weak<Connection>>,
-    delete_retentions: BTreeMap<Arc<str>, Result<i64, Problem>>,
-}
+/// Partitions with a stored failure.
+type Failed = Vec<(Arc<Binding>, i32)>;
 
 struct Copier<'a> {
     context: &'a Context<'a>,
     partitions: BTreeMap<TopicPartition, Partition>,
     /// The view and the revision of the state to which `partitions` corresponds.
     seen: Option<(Arc<View>, i64)>,
-    /// The clients of the source, and the time of their creation.
-    fetcher: Option<((BatchFetcher, Admin), Instant)>,
-    metadata: Option<Arc<ClusterMetadata>>,
-    /// The time of the last request for metadata; `None` while one is under way.
-    asked_at: Option<Instant>,
-    is_stale: bool,
-    /// The time since which each request for metadata has followed an error.
-    stale_since: Option<Instant>,
-    /// The earliest time of the next fetch from each broker; `None` while one is under way.
-    brokers: BTreeMap<i32, Option<Instant>>,
+    failed: Failed,
+    /// The offset of the state at which `failed` was last compared with it.
+    failed_offset: i64,
+    foreign_broker: Option<i32>,
+    source: Source,
+    lanes: BTreeMap<i32, Lane>,
+    /// The times at which partitions look for their lane. An entry counts only if it matches [`Partition::retry_at`].
+    retries: BTreeSet<(Instant, TopicPartition)>,
+    swept_at: Instant,
     /// The end of the pause that the rate limit imposes.
-    throttled_until: Instant,
+    limited_until: Instant,
     /// This broker's share of the rate limit.
     bytes_per_second: Option<u64>,
-    /// The number of fetches so far, by which their order of partitions rotates.
-    turn: usize,
     decompressor: Decompressor,
     pending: FuturesUnordered<LocalBoxFuture<'static, Event>>,
 }
@@ -101,20 +94,21 @@ pub(crate) async fn run(context: &Context<'_>) {
         context,
         partitions: BTreeMap::new(),
         seen: None,
-        fetcher: None,
-        metadata: None,
-        asked_at: Some(Instant::now() - METADATA_INTERVAL.1),
-        is_stale: true,
-        stale_since: None,
-        brokers: BTreeMap::new(),
-        throttled_until: Instant::now(),
+        failed: Vec::new(),
+        failed_offset: 0,
+        foreign_broker: None,
+        source: Source::default(),
+        lanes: BTreeMap::new(),
+        retries: BTreeSet::new(),
+        swept_at: Instant::now(),
+        limited_until: Instant::now(),
         bytes_per_second: None,
-        turn: 0,
         decompressor: Decompressor::new(),
         pending: FuturesUnordered::new(),
     };
     loop {
         copier.follow_view().await;
+        copier.route_due();
         copier.ask_metadata().await;
         let wake_at = copier.start_fetches();
         let event = tokio::select! {
@@ -122,8 +116,8 @@ pub(crate) async fn run(context: &Context<'_>) {
             Some(event) = copier.pending.next() => event,
         };
         match event {
-            Event::Metadata(metadata) => copier.take_metadata(metadata),
-            Event::Fetched(fetched) => copier.take_fetched(fetched).await,
+            Event::Described(described) => copier.take_metadata(described),
+            Event::Fetched(fetched) => copier.take_fetched(*fetched).await,
         }
     }
 }
@@ -134,28 +128,25 @@ impl Copier<'_> {
         let Context { service, store, .. } = self.context;
         let Some(view) = service.host.view() else {
             self.seen = None;
-            return self.partitions.clear();
+            return self.replace_partitions(Vec::new(), false);
         };
         let revision = store.read().revision;
-        if (self.seen.as_ref()).is_some_and(|it| Arc::ptr_eq(&it.0, &view) && it.1 == revision) {
+        if (self.seen.as_ref()).is_some_and(|it| Arc::ptr_eq(&it.0, &view) && it.1 == revision)
+            && !self.has_withdrawn_failure()
+        {
             return;
         }
-        let is_kept =
-            |old: &Partition, new: &Partition| old.epoch == new.epoch && old.binding == new.binding;
-        let is_known =
-            |new: &Partition| (self.partitions.get(&new.name)).is_some_and(|it| is_kept(it, new));
-        let mut wanted = self.wanted(&view);
-        let has_new = !wanted.iter().all(is_known);
+        let (mut wanted, mut failed) = self.wanted(&view);
+        let has_new = !wanted.iter().all(|it| self.has(it));
         // An earlier leader may have stored epochs and failures that this broker has not read.
         let may_add = has_new && store.refresh().await.is_ok();
         if may_add {
-            (wanted, self.is_stale) = (self.wanted(&view), true);
+            (wanted, failed) = self.wanted(&view);
         }
-        let mut old = std::mem::take(&mut self.partitions);
-        for new in wanted {
-            let kept = old.remove(&new.name).filter(|it| is_kept(it, &new));
-            let partition = kept.or_else(|| may_add.then_some(new));
-            (self.partitions).extend(partition.map(|it| (it.name.clone(), it)));
+        self.failed = failed;
+        self.replace_partitions(wanted, may_add);
+        if std::mem::replace(&mut self.foreign_broker, view.foreign_broker) != view.foreign_broker {
+            self.names(|_| true).iter().for_each(|it| self.route(it));
         }
         let of_link =
             |it: &&LocalTopic| (it.copy_of.as_ref()).is_some_and(|it| it.link == self.context.name);
@@ -170,8 +161,25 @@ impl Copier<'_> {
         self.seen = (may_add || !has_new).then_some((view, revision));
     }
 
-    fn wanted(&self, view: &View) -> Vec<Partition> {
-        let (records, mut wanted) = (self.context.store.read(), Vec::new());
+    /// Whether an operator has let a failed partition continue.
+    fn has_withdrawn_failure(&mut self) -> bool {
+        let records = self.context.store.read();
+        std::mem::replace(&mut self.failed_offset, records.offset) != records.offset
+            && (self.failed.iter()).any(|it| records.failure(&it.0.run, it.1).is_none())
+    }
+
+    fn has(&self, new: &Partition) -> bool {
+        let old = self.partitions.get(&new.name);
+        old.is_some_and(|old| old.epoch == new.epoch && old.binding == new.binding)
+    }
+
+    fn names(&self, is_wanted: impl Fn(&Partition) -> bool) -> Vec<TopicPartition> {
+        let wanted = self.partitions.values().filter(|it| is_wanted(it));
+        wanted.map(|it| it.name.clone()).collect()
+    }
+
+    fn wanted(&self, view: &View) -> (Vec<Partition>, Failed) {
+        let (records, mut wanted, mut failed) = (self.context.store.read(), Vec::new(), Vec::new());
         for (name, topic) in &view.closed {
             let Some(binding) = records.binding(name).filter(|it| {
                 it.link == self.context.name
@@ -183,343 +191,229 @@ impl Copier<'_> {
             };
             let binding = Arc::new(binding.clone());
             for (&index, replica) in &topic.led {
-                let at = replica.position();
-                if let Some(at) = at.filter(|_| records.failure(&binding.run, index).is_none()) {
+                let binding = Arc::clone(&binding);
+                if records.failure(&binding.run, index).is_some() {
+                    failed.push((binding, index));
+                } else if let Some(at) = replica.position() {
                     let name = TopicPartition::new(Arc::clone(name), index);
-                    let replica = (Arc::clone(replica), at);
                     wanted.push(Partition::new(
                         name,
-                        Arc::clone(&binding),
-                        replica,
+                        binding,
+                        (Arc::clone(replica), at),
                         &records,
                     ));
                 }
             }
         }
-        wanted
+        (wanted, failed)
+    }
+
+    fn replace_partitions(&mut self, wanted: Vec<Partition>, may_add: bool) {
+        let (kept, new): (Vec<_>, Vec<_>) = wanted.into_iter().partition(|it| self.has(it));
+        let kept = BTreeMap::from_iter(kept.into_iter().map(|it| (it.name, it.replica)));
+        for name in self.names(|it| !kept.contains_key(&it.name)) {
+            self.leave_lane(&name);
+            self.partitions.remove(&name);
+        }
+        let now_ms = self.context.now_ms();
+        for (partition, replica) in self.partitions.values_mut().zip(kept.into_values()) {
+            partition.refresh(replica, now_ms);
+        }
+        // A new partition waits for a description of its topic, since the known one may be outdated.
+        let retry_at = Instant::now() + BROKERS_INTERVAL;
+        for mut partition in new.into_iter().filter(|_| may_add) {
+            progress::attach(self.context, &partition, None);
+            partition.retry_at = Some(retry_at);
+            self.retries.insert((retry_at, partition.name.clone()));
+            self.source.stale.insert(Arc::clone(&partition.name.topic));
+            self.partitions.insert(partition.name.clone(), partition);
+        }
     }
 
     async fn ask_metadata(&mut self) {
-        let (normal, short) = METADATA_INTERVAL;
-        let interval = if self.is_stale { short } else { normal };
-        if self.partitions.is_empty() || self.asked_at.is_none_or(|it| it.elapsed() < interval) {
-            return;
+        let topics = self.partitions.keys().map(|it| &it.topic);
+        let asked = self.source.ask(self.context, topics).await;
+        match asked {
+            Ok(None) => {}
+            Ok(Some(request)) => self
+                .pending
+                .push(request.map(Event::Described).boxed_local()),
+            Err(problem) => self.lack_metadata(&problem),
         }
-        let is_outdated =
-            |it: &(_, Instant)| self.metadata.is_none() && it.1.elapsed() > RECONNECT_TIME;
-        if self.fetcher.as_ref().is_none_or(is_outdated) {
-            let config = ConsumerConfig {
-                isolation: Isolation::ReadUncommitted,
-                ..ConsumerConfig::default()
-            };
-            match self.context.connect().await {
-                Ok(client) => {
-                    let clients = (
-                        BatchFetcher::new(client.clone(), config),
-                        Admin::new(client),
-                    );
-                    self.fetcher = Some((clients, Instant::now()));
-                }
-                Err(reason) => {
-                    self.asked_at = Some(Instant::now() + normal);
-                    return self.fail_all(&Problem::passing(reason));
-                }
+    }
+
+    fn take_metadata(&mut self, described: Described) {
+        let topics = match self.source.take(described) {
+            Ok(topics) => topics,
+            Err(problem) => return self.lack_metadata(&problem),
+        };
+        for (topic, has_changed) in topics {
+            let [first, last] = [0, i32::MAX].map(|it| TopicPartition::new(Arc::clone(&topic), it));
+            let due = (self.partitions.range(first..=last))
+                .filter(|(_, it)| has_changed || it.lane.is_none() && it.failing_since.is_none());
+            for name in Vec::from_iter(due.map(|it| it.0.clone())) {
+                self.route(&name);
             }
         }
-        let Some(((fetcher, _), _)) = self.fetcher.clone() else {
+    }
+
+    /// Copying goes on with the known metadata for as long as any broker answers fetches.
+    fn lack_metadata(&mut self, problem: &Problem) {
+        let is_working = |it: &Lane| it.is_answering && !it.members.is_empty();
+        if self.source.metadata.is_some() && self.lanes.values().any(is_working) {
+            return debug!(
+                "The link {} keeps its metadata: {}",
+                self.context.name, problem.text
+            );
+        }
+        self.source.forget();
+        for name in self.names(|_| true) {
+            self.fail(&name, problem.clone(), MAX_BACKOFF);
+        }
+    }
+
+    /// Routes the partitions whose pause is over, and the idle ones whose time has to be stored.
+    fn route_due(&mut self) {
+        let now = Instant::now();
+        while self.retries.first().is_some_and(|it| it.0 <= now)
+            && let Some((time, name)) = self.retries.pop_first()
+        {
+            if (self.partitions.get(&name)).is_some_and(|it| it.retry_at == Some(time)) {
+                self.route(&name);
+            }
+        }
+        if now >= self.swept_at + SWEEP_INTERVAL {
+            self.swept_at = now;
+            let now_ms = self.context.now_ms();
+            for name in self.names(|it| it.is_idle && it.guard.store_at <= now_ms) {
+                self.route(&name);
+            }
+        }
+    }
+
+    /// Puts a partition in the lane of its leader, and asks for its next answer. Without metadata, its arrival does that.
+    fn route(&mut self, name: &TopicPartition) {
+        let Some((partition, metadata)) = self
+            .partitions
+            .get_mut(name)
+            .zip(self.source.metadata.as_ref())
+        else {
             return;
         };
-        let is_in_doubt = |since: &mut Instant| since.elapsed() > DOUBT_TIME;
-        if !self.is_stale {
-            self.stale_since = None;
-        } else if self.stale_since.take_if(is_in_doubt).is_some() {
-            fetcher.forget_epochs();
-        } else {
-            self.stale_since.get_or_insert_with(Instant::now);
+        partition.retry_at = None;
+        if let Some(id) = self.foreign_broker {
+            return self.fail(
+                name,
+                Problem::passing(crate::sync::foreign_broker(id)),
+                MAX_BACKOFF,
+            );
         }
-        let topics = BTreeSet::from_iter(self.partitions.keys().map(|it| Arc::clone(&it.topic)));
-        let ask = async move { Event::Metadata(fetcher.metadata(&Vec::from_iter(topics)).await) };
-        self.pending.push(ask.boxed_local());
-        (self.asked_at, self.is_stale) = (None, false);
-    }
-
-    fn take_metadata(&mut self, metadata: Result<Arc<ClusterMetadata>, ClientError>) {
-        self.asked_at = Some(Instant::now());
-        match metadata {
-            Ok(metadata) => self.metadata = Some(metadata),
-            Err(error) => {
-                (self.metadata, self.is_stale) = (None, true);
-                self.fail_all(&source_error(error));
+        let (broker, epoch) = match partition.leader(metadata) {
+            Ok(leader) => leader,
+            Err(problem) => {
+                self.source.stale.insert(Arc::clone(&name.topic));
+                return self.fail(name, problem, MAX_BACKOFF);
             }
+        };
+        if partition.follow_leader((broker, epoch)) {
+            self.leave_lane(name);
+        }
+        let lane = self
+            .lanes
+            .entry(broker)
+            .or_insert_with(|| Lane::new(broker));
+        lane.active.insert(name.clone());
+        if let Some(partition) = self.partitions.get_mut(name).filter(|it| it.lane.is_none()) {
+            partition.lane = Some(broker);
+            lane.members.insert(name.clone());
+            progress::attach(self.context, partition, Some(&lane.contact));
         }
     }
 
-    fn fail_all(&self, problem: &Problem) {
-        for partition in self.partitions.values() {
-            note(self.context, partition, Err(problem.clone()));
+    fn leave_lane(&mut self, name: &TopicPartition) {
+        if let Some(partition) = self.partitions.get_mut(name)
+            && let Some(lane) = partition.lane.take().and_then(|it| self.lanes.get_mut(&it))
+        {
+            lane.remove(name);
+            partition.asked = None;
+            partition.end_idle(lane.contact.lock().heard.map(|it| it.1));
+            progress::attach(self.context, partition, None);
         }
     }
 
-    /// Sends a Fetch to each idle broker. Returns the time at which more may be due.
+    /// Reports a problem, and takes the partition out of its lane for a while.
+    fn fail(&mut self, name: &TopicPartition, problem: Problem, max_backoff: Duration) {
+        self.leave_lane(name);
+        let Some(partition) = self.partitions.get_mut(name) else {
+            return;
+        };
+        let since = partition.failing_since.get_or_insert_with(Instant::now);
+        let retry_at = Instant::now() + (since.elapsed() / 8).clamp(MIN_BACKOFF, max_backoff);
+        partition.retry_at = Some(retry_at);
+        self.retries.insert((retry_at, name.clone()));
+        progress::failed(self.context, partition, problem);
+    }
+
+    /// Sends the fetches that are due. Returns the time at which more may be.
     fn start_fetches(&mut self) -> Instant {
         let now = Instant::now();
-        let (Some(metadata), Some(((fetcher, admin), _))) =
-            (self.metadata.clone(), self.fetcher.clone())
-        else {
+        let (Some(metadata), Some(clients)) = (&self.source.metadata, &self.source.clients) else {
             return now + TICK;
         };
-        if let Some(id) = self.seen.as_ref().and_then(|it| it.0.foreign_broker) {
-            self.fail_all(&Problem::passing(crate::sync::foreign_broker(id)));
-            return now + TICK;
+        if now < self.limited_until {
+            return self.limited_until.min(now + TICK);
         }
-        let mut wake_at = now + TICK;
-        if now < self.throttled_until {
-            return wake_at.min(self.throttled_until);
-        }
-        // The partitions of each broker that are ready, and whether others have to wait.
-        let mut plans = BTreeMap::<i32, (Vec<(FetchPosition, Position)>, bool)>::new();
-        for partition in (self.partitions.values_mut()).filter(|it| it.fetching_from.is_none()) {
-            let leader = match partition.leader(&metadata) {
-                Ok(leader) => leader,
-                Err(problem) => {
-                    self.is_stale |= !problem.is_failure();
-                    note(self.context, partition, Err(problem));
-                    continue;
-                }
-            };
-            match *self.brokers.entry(leader).or_insert(Some(now)) {
-                None => continue,
-                Some(time) if time > now => wake_at = wake_at.min(time),
-                Some(_) => {
-                    let (plan, next) =
-                        (plans.entry(leader).or_default(), partition.next_fetch(now));
-                    partition.fetching_from = next.is_some().then_some(leader);
-                    plan.1 |= next.is_none();
-                    plan.0.extend(next);
-                }
-            }
-        }
-        let all_bytes = self.bytes_per_second.unwrap_or(u64::MAX).min(MEMORY_BYTES);
-        let max_bytes = all_bytes / metadata.brokers.len().max(1) as u64;
-        let max_bytes = max_bytes.clamp(MIN_FETCH_BYTES, MAX_FETCH_BYTES).saturate();
-        for (broker, (mut ready, has_waiting)) in plans {
-            let wait = if has_waiting {
-                FETCH_WAIT.1
-            } else {
-                FETCH_WAIT.0
-            };
-            if ready.is_empty() {
-                wake_at = wake_at.min(now + wait);
-                continue;
-            }
-            // A response that is full leaves out the last partitions.
-            self.turn = self.turn.wrapping_add(1);
-            let first = self.turn.wrapping_mul(7919) % ready.len();
-            ready.rotate_left(first);
-            self.brokers.insert(broker, None);
-            let (fetcher, metadata) = (fetcher.with_max_wait(wait), Arc::clone(&metadata));
-            let began = (now, self.context.now_ms());
-            let asked = ready
-                .iter()
-                .filter_map(|it| self.partitions.get(&it.0.partition));
-            let compacted = asked
-                .filter(|it| it.expects_gaps)
-                .map(|it| Arc::clone(&it.name.topic));
-            let (admin, compacted) = (admin.clone(), BTreeSet::from_iter(compacted));
-            let fetch = async move {
-                let answers = fetch(&fetcher, &metadata, (broker, max_bytes), ready).await;
-                Event::Fetched(Fetched {
+        let used = || self.lanes.values().filter(|it| !it.members.is_empty());
+        let lanes: u64 = used().count().max(1).saturate();
+        let behind: u64 = used().filter(|it| it.is_behind).count().max(1).saturate();
+        let rate = (self.bytes_per_second).map_or(u64::MAX, |it| (it / lanes).max(MIN_FETCH_BYTES));
+        let mut free = MEMORY_BYTES.saturating_sub(self.lanes.values().map(|it| it.reserved).sum());
+        for (&broker, lane) in &mut self.lanes {
+            let allowed = free.min(MEMORY_BYTES / behind).max(USUAL_BYTES).min(rate);
+            if lane.due_at().is_some_and(|it| it <= now)
+                && let Some((mut reader, wait)) =
+                    lane.begin(&mut self.partitions, metadata, allowed)
+            {
+                free = free.saturating_sub(lane.reserved);
+                let request = Request {
                     broker,
-                    began,
-                    answers,
-                    connection: fetcher.connection_to(broker),
-                    delete_retentions: delete_retentions(&admin, compacted).await,
-                })
-            };
-            self.pending.push(fetch.boxed_local());
-        }
-        wake_at
-    }
-
-    async fn take_fetched(&mut self, fetched: Fetched) {
-        let size = |answer: &Answer| match answer {
-            Answer::Fetched(outcome) => outcome.batches.as_ref().map_or(0, |it| it.bytes().len()),
-            _ => 0,
-        };
-        let bytes: u64 = (fetched.answers.iter().map(|it| size(&it.2)).sum::<usize>()).saturate();
-        self.pace(&fetched, bytes);
-        let (context, now_ms) = (self.context, self.context.now_ms());
-        let (mut changes, mut outcomes) = (Vec::new(), Vec::new());
-        for (name, at, answer) in fetched.answers {
-            let has_asked = |it: &&mut Partition| it.fetching_from == Some(fetched.broker);
-            let Some(partition) = self.partitions.get_mut(&name).filter(has_asked) else {
-                continue;
-            };
-            partition.fetching_from = None;
-            self.is_stale |= matches!(answer, Answer::Failed(_));
-            let mut round = Round {
-                records: &context.store.read(),
-                decompressor: &mut self.decompressor,
-                changes: &mut changes,
-                connection: fetched.connection.as_ref(),
-                delete_retention_ms: fetched.delete_retentions.get(&name.topic),
-                began_ms: fetched.began.1,
-                now_ms,
-                is_empty: bytes == 0,
-                newest_epoch: None,
-            };
-            partition.source = None;
-            let outcome = partition.decide((at, answer), &mut round);
-            if let Some(failure) = outcome.as_ref().err().filter(|it| it.is_failure()) {
-                let value = Some(Value::Failure(failure.clone()));
-                changes.push(
-                    partition
-                        .binding
-                        .fact(Fact::Failure(partition.index()), value),
-                );
-            }
-            outcomes.push((name, outcome));
-        }
-        let stored = context.store.write(&changes, now_ms).await;
-        for (name, outcome) in outcomes {
-            let Some(partition) = self.partitions.get_mut(&name) else {
-                continue;
-            };
-            let outcome = outcome.and_then(|append| {
-                stored.clone().map_err(Problem::passing)?;
-                append.map_or(Ok(()), |it| partition.append(it))?;
-                follow_start(context, partition)
-            });
-            let has_failed = outcome.as_ref().is_err_and(Problem::is_failure) && stored.is_ok();
-            if outcome.is_err() {
-                partition.back_off();
-            }
-            note(context, partition, outcome.map(|()| fetched.began.0));
-            if has_failed {
-                self.partitions.remove(&name);
+                    clients: clients.clone(),
+                    metadata: Arc::clone(metadata),
+                    max_bytes: lane.reserved,
+                    wait,
+                    began: (now, self.context.now_ms()),
+                    follows_start: self.context.settings.follows_start,
+                };
+                self.pending.push(Box::pin(async move {
+                    let result = reader.fetch(&request).await;
+                    Event::Fetched(Box::new(Fetched {
+                        reader,
+                        request,
+                        result,
+                    }))
+                }));
             }
         }
-    }
-
-    /// Sets the time of the next fetch, after a response with `bytes`.
-    fn pace(&mut self, fetched: &Fetched, bytes: u64) {
-        let now = Instant::now();
-        let pause = match bytes < MIN_FETCH_BYTES * 16 {
-            true => PAUSE_PER_PARTITION * fetched.answers.len().saturate(),
-            false => Duration::ZERO,
-        };
-        self.brokers.insert(fetched.broker, Some(now + pause));
-        if let Some(rate) = self.bytes_per_second {
-            let cost = Duration::from_micros(bytes.saturating_mul(1_000_000) / rate.max(1));
-            self.throttled_until = self.throttled_until.max(fetched.began.0) + cost;
-        }
-    }
-}
-
-/// Sends one Fetch, and looks up the range of each partition whose offset is refused.
-async fn fetch(
-    fetcher: &BatchFetcher,
-    metadata: &ClusterMetadata,
-    (broker, max_bytes): (i32, i32),
-    ready: Vec<(FetchPosition, Position)>,
-) -> Vec<(TopicPartition, Position, Answer)> {
-    let (wanted, positions): (Vec<_>, Vec<_>) = ready.into_iter().unzip();
-    let outcomes = fetcher.fetch(metadata, broker, &wanted, max_bytes).await;
-    let outcomes = outcomes.unwrap_or_else(|error| vec![Err(error); wanted.len()]);
-    let is_outside = |error: &ClientError| error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
-    let outside = wanted
-        .iter()
-        .zip(&outcomes)
-        .filter(|it| it.1.as_ref().is_err_and(is_outside));
-    let outside = Vec::from_iter(outside.map(|it| &it.0.partition));
-    let mut ranges = Ok((BTreeMap::new(), BTreeMap::new()));
-    if !outside.is_empty() {
-        let ask = |spec| fetcher.offsets(broker, &outside, spec, Isolation::ReadUncommitted);
-        ranges = tokio::try_join!(ask(OffsetSpec::Earliest), ask(OffsetSpec::Latest));
-    }
-    let answer = |name: &TopicPartition, outcome| match (outcome, &ranges) {
-        (Ok(outcome), _) => Answer::Fetched(outcome),
-        (Err(error), Err(cause)) if is_outside(&error) => Answer::Failed(cause.clone()),
-        (Err(error), Err(_)) => Answer::Failed(error),
-        (Err(error), Ok((starts, ends))) => match starts.get(name).zip(ends.get(name)) {
-            Some((&start, &end)) if start >= 0 && end >= 0 => Answer::OutOfRange(start, end),
-            _ => Answer::Failed(error),
-        },
-    };
-    let all = wanted.iter().zip(positions).zip(outcomes);
-    all.map(|((it, at), outcome)| (it.partition.clone(), at, answer(&it.partition, outcome)))
-        .collect()
-}
-
-/// The source's `delete.retention.ms` of each topic.
-async fn delete_retentions(
-    source: &Admin,
-    topics: BTreeSet<Arc<str>>,
-) -> BTreeMap<Arc<str>, Result<i64, Problem>> {
-    const KEY: &str = "delete.retention.ms";
-    if topics.is_empty() {
-        return BTreeMap::new();
-    }
-    let resources = Vec::from_iter(topics.iter().map(|it| ConfigResource::topic(&**it)));
-    let described = source.describe_config_keys(&resources, &[KEY]).await;
-    let values = described.into_iter().map(|entries| {
-        let entries = entries
-            .map_err(|it| Problem::passing(format!("Cannot read the source's {KEY}: {it}")))?;
-        let value = entries
-            .into_iter()
-            .find(|it| it.name == KEY)
-            .and_then(|it| it.value?.parse().ok());
-        value.ok_or_else(|| Problem::passing(format!("The source names no {KEY}.")))
-    });
-    topics.into_iter().zip(values).collect()
-}
-
-/// Deletes the committed records that the source has deleted.
-fn follow_start(context: &Context<'_>, partition: &Partition) -> Result<(), Problem> {
-    let known = partition.source.zip(partition.position());
-    let Some(((start, _), at)) = known.filter(|_| context.settings.follows_start) else {
-        return Ok(());
-    };
-    if start.min(at.committed) <= at.start {
-        return Ok(());
-    }
-    let raised = partition.replica.raise_start(start.min(at.committed));
-    raised.map_err(|it| Problem::passing(format!("Cannot follow the source's log start: {it}")))
-}
-
-/// Records the outcome of a step for the report, and logs a new failure. A success has the time of its request.
-fn note(context: &Context<'_>, partition: &Partition, outcome: Result<Instant, Problem>) {
-    let key = (Arc::from(&*partition.binding.run), partition.index());
-    let mut all = context.service.progress.lock();
-    let progress = all.entry(key).or_default();
-    if std::mem::replace(&mut progress.epoch, partition.epoch) != partition.epoch {
-        progress.problem = None;
-    }
-    progress.is_checked = partition.is_checked && partition.source.is_some();
-    match outcome {
-        Ok(time) => {
-            progress.problem = None;
-            progress.source = partition.source.map(|it| (it.1, time)).or(progress.source);
-        }
-        Err(problem) => {
-            let earlier = progress.problem.take();
-            let (link, name, text) = (&context.name, &partition.name, Escaped(&problem.text));
-            match problem.cause {
-                cause if earlier.as_ref().is_some_and(|it| it.0.cause == cause) => {}
-                Cause::Passing => debug!("The link {link} waits with {name}: {text}"),
-                _ => warn!("The link {link} has stopped copying {name}: {text}"),
-            }
-            progress.problem = Some((problem, earlier.map_or_else(Instant::now, |it| it.1)));
-        }
+        let due = self.lanes.values().filter_map(Lane::due_at);
+        due.fold(now + TICK, Instant::min)
     }
 }
 
 /// Aborts the source's open transactions in the copies that are being stopped. This needs neither the source nor a link.
 pub(crate) async fn abort_when_stopping(host: &dyn Host) {
+    let mut without_any = std::sync::Weak::new();
     loop {
         sleep(TICK).await;
-        let Some(view) = host.view() else { continue };
+        let Some(view) = host
+            .view()
+            .filter(|it| Arc::as_ptr(it) != without_any.as_ptr())
+        else {
+            continue;
+        };
         let stopping = (view.closed.iter()).filter(|it| it.1.state == MirrorState::Stopping);
+        if stopping.clone().next().is_none() {
+            without_any = Arc::downgrade(&view);
+        }
         for (name, topic) in stopping {
             for (index, replica) in &topic.led {
                 let (at, open) = (replica.position(), replica.open_transactions());

@@ -93,6 +93,10 @@ pub struct Position {
     pub is_appending: bool,
     /// `delete.retention.ms`.
     pub delete_retention_ms: i64,
+    /// Whether `cleanup.policy` has `compact`.
+    pub is_compacted: bool,
+    /// `segment.bytes`.
+    pub segment_bytes: i32,
 }
 
 /// A transaction of the source that has no marker in the copy.

@@ -23,6 +23,8 @@ pub(super) struct Prepared {
     pub(super) ends_empty: bool,
     /// The source's leader epoch of the last fetched batch, and the offset after it, if that batch is empty.
     pub(super) skipped: Option<(i32, i64)>,
+    /// The fault of the first new batch. Damage further on only ends the batches, and is met by the next fetch.
+    pub(super) damage: Option<String>,
 }
 
 /// The end of a copy, and the place in the source from which it continues.
@@ -62,20 +64,29 @@ pub(super) fn prepare_all(
     tail: &Tail,
     decompressor: &mut Decompressor,
 ) -> Result<Prepared, Failure> {
-    let action = format!("read the source's batch at offset {}", tail.from);
     let (mut all, mut joiner) = (Prepared::default(), tail.joiner(source_end)?);
     all.bytes.reserve(fetched.len());
     all.end = tail.log.end;
     let mut end = tail.from;
     for batch in any_batches(fetched) {
-        let batch = batch.context(&action)?;
-        batch.check_crc().context(&action)?;
-        let base = batch.base_offset(decompressor).context(&action)?.0.max(end);
+        let read = batch.map_err(Failure::of).and_then(|batch| {
+            batch.check_crc().map_err(Failure::of)?;
+            let base = batch.base_offset(decompressor).map_err(Failure::of)?;
+            let prepared = prepare(&batch, &(end..i64::MAX), decompressor)?;
+            Ok((batch, base.0.max(end), prepared))
+        });
+        let (batch, base, prepared) = match read {
+            Ok(read) => read,
+            Err(fault) => {
+                all.damage = (end == tail.from).then(|| fault.to_string());
+                break;
+            }
+        };
         let next = batch.header().last_offset().next().0;
         if is_far(&(tail.log.end..next)) && !all.epochs.is_empty() {
             break;
         }
-        let Some(prepared) = prepare(&batch, &(end..i64::MAX), decompressor)? else {
+        let Some(prepared) = prepared else {
             continue;
         };
         let (epoch, has_gap) = match batch {
@@ -118,6 +129,19 @@ impl Prepared {
     }
 }
 
+/// Whether [`prepare_all`] may find a gap in the batches that were fetched from `offset`. Reads only their headers.
+pub(super) fn may_have_gap(fetched: &[u8], mut offset: i64) -> bool {
+    any_batches(fetched).map_while(Result::ok).any(|batch| {
+        let expected = std::mem::replace(&mut offset, batch.header().last_offset().next().0);
+        match batch {
+            AnyBatch::V2(it) => {
+                it.base_offset().0 > expected || it.records_count() <= it.last_offset_delta()
+            }
+            AnyBatch::Legacy(_) => offset > expected.saturating_add(1),
+        }
+    })
+}
+
 /// Whether `bytes` begin with a batch without records.
 pub(super) fn is_empty_batch(bytes: &[u8]) -> bool {
     matches!(AnyBatch::parse(bytes), Ok((AnyBatch::V2(it), _)) if it.records_count() == 0)
@@ -151,10 +175,11 @@ pub(super) fn compare_last(own: &[u8], fetched: &[u8]) -> Result<Comparison, Fai
     {
         return Ok(Comparison::Filler);
     }
-    let Some(theirs) = any_batches(fetched).next().transpose().context(action)? else {
+    // Damage in a batch that is copied already does not stop the copy.
+    let theirs = any_batches(fetched).next().and_then(Result::ok);
+    let Some(theirs) = theirs.filter(|it| it.check_crc().is_ok()) else {
         return Ok(Comparison::Unknown);
     };
-    theirs.check_crc().context(action)?;
     let (mut first, mut second) = (Decompressor::new(), Decompressor::new());
     let base = theirs.base_offset(&mut first).context(action)?;
     let last = own.header().last_offset();
@@ -273,9 +298,13 @@ mod tests {
 
     #[test]
     fn a_damaged_batch_gets_no_new_checksum() {
-        let mut damaged = batch(0, &["abc"]);
+        let mut damaged = batch(1, &["abc"]);
         *damaged.iter_mut().nth_back(2).unwrap() ^= 1;
-        assert!(prepared(&[damaged], &tail(0..0), 1).is_err());
+        let fetched = [batch(0, &["a"]), damaged, batch(2, &["c"])];
+        let before = prepared(&fetched, &tail(0..0), 3).unwrap();
+        assert_eq!((before.end, before.damage), (1, None));
+        let at = prepared(&fetched[1..], &tail(0..1), 3).unwrap();
+        assert!(at.bytes.is_empty() && at.damage.is_some());
     }
 
     #[test]

@@ -9,23 +9,27 @@ use ottla_client::{
     ClientError, ClusterMetadata, Connection, Decompressor, ErrorCode, LeaderEpoch, TopicPartition,
     relay::{FetchOutcome, FetchPosition},
 };
+use ottla_records::any_batches;
 use ottla_types::{Saturate, cluster_mirror::MirrorState};
 use tokio::time::Instant;
 
-use super::batches::{Comparison, Prepared, Tail, compare_last, is_empty_batch, prepare_all};
+use super::{
+    batches::{Comparison, Prepared, Tail, compare_last, is_empty_batch, prepare_all},
+    deletions::Guard,
+    gaps::GapFacts,
+    starts::Deletable,
+};
 use crate::{
     AppendKind, Cause, Position, Problem, Replica,
     store::{Binding, Change, Fact, Records, Value},
 };
 
-/// The pause after an error.
-const BACKOFF: Duration = Duration::from_millis(200);
+/// The size of the fetches that look for the repair of a damaged batch.
+const DAMAGED_BYTES: i32 = 16 << 10;
 /// The time after which a lower leader epoch of the source is no longer taken for outdated metadata.
 const ROLLBACK_TIME: Duration = Duration::from_secs(10);
 /// The most epochs of a partition that are stored.
 const MAX_EPOCHS: usize = 32;
-/// The bounds of the time between two records of [`Fact::CaughtUp`].
-const CAUGHT_UP_INTERVAL_MS: (i64, i64) = (10_000, 3_600_000);
 
 /// The answer of the source about one partition.
 #[derive(Debug)]
@@ -33,7 +37,18 @@ pub(super) enum Answer {
     Fetched(FetchOutcome),
     /// The offset lies outside the source's log, which has this start and high watermark.
     OutOfRange(i64, i64),
-    Failed(ClientError),
+    /// An error, and its text with the broker's address.
+    Failed(ClientError, String),
+}
+
+impl Answer {
+    pub(super) const fn log_start(&self) -> Option<i64> {
+        match self {
+            Self::Fetched(outcome) => outcome.log_start,
+            Self::OutOfRange(start, _) => Some(*start),
+            Self::Failed(..) => None,
+        }
+    }
 }
 
 /// Batches to append once the changes that go with them are stored.
@@ -57,7 +72,7 @@ impl Append {
     }
 }
 
-/// Offsets after the copy's end in which the source has no record. They are found again after any failure.
+/// Offsets after the copy's end in which the source has no readable record.
 #[derive(Clone, Copy, Debug)]
 struct Skip {
     /// The copy's end.
@@ -65,7 +80,7 @@ struct Skip {
     /// The offset of the next fetch, and the source's leader epoch before it.
     end: i64,
     epoch: Option<i32>,
-    /// The source's log start, if that lies beyond the copy's end.
+    /// The end of the lost offsets after the copy's end, if there are any.
     deleted_to: Option<i64>,
 }
 
@@ -83,8 +98,8 @@ pub(super) struct Partition {
     connection: Weak<Connection>,
     /// The time since which the source's leader epoch is lower than `last_epoch`.
     older_since: Option<Instant>,
-    /// Whether the last answer had a gap, so that the next one needs the source's `delete.retention.ms`.
-    pub(super) expects_gaps: bool,
+    /// The source's leader, and its epoch.
+    leader: Option<(i32, i32)>,
     /// Whether the source seems to end before the unchecked copy. A fetch at the copy's end tells whether it does.
     asks_for_end: bool,
     /// The source's leader epoch of the copy's last batch.
@@ -92,15 +107,22 @@ pub(super) struct Partition {
     /// Whether the checked copy's last batch has no record.
     ends_empty: bool,
     skip: Option<Skip>,
-    /// The source's broker that has a Fetch for it. The answers of others were asked for by a predecessor.
-    pub(super) fetching_from: Option<i32>,
-    not_before: Instant,
+    /// The source's broker in whose lane it is.
+    pub(super) lane: Option<i32>,
+    /// Its entry in that lane's session, and the position for which it was made.
+    pub(super) asked: Option<(FetchPosition, Position)>,
+    /// Whether there is nothing to do until the source reports a change.
+    pub(super) is_idle: bool,
+    is_damaged: bool,
+    /// The time of the first problem since the copy last advanced, and that of the next attempt.
+    pub(super) failing_since: Option<Instant>,
+    pub(super) retry_at: Option<Instant>,
+    pub(super) appended_at: Instant,
     /// The log end before the last append. It must be committed before the next fetch, which bounds the uncommitted bytes.
     awaited: i64,
-    /// The latest time whose records were all copied.
-    caught_up_ms: Option<i64>,
-    /// A time, and the source's end at that time.
-    goal: Option<(i64, i64)>,
+    pub(super) guard: Guard,
+    /// The offsets before the source's log start that stay because of a loss there.
+    pub(super) kept: Option<(i64, i64)>,
     /// The source's log start and high watermark in the last response.
     pub(super) source: Option<(i64, i64)>,
 }
@@ -118,17 +140,22 @@ impl Partition {
             is_checked: at.end == 0,
             connection: Weak::new(),
             older_since: None,
-            expects_gaps: false,
+            leader: None,
             asks_for_end: false,
             ends_empty: false,
             skip: None,
             last_epoch: known.map(|it| it.epoch).filter(|it| *it >= 0),
-            caught_up_ms: records.caught_up(run, index),
+            guard: Guard::new(records.caught_up(run, index)),
             epoch: at.epoch,
-            fetching_from: None,
-            not_before: Instant::now(),
+            lane: None,
+            asked: None,
+            is_idle: false,
+            is_damaged: false,
+            failing_since: None,
+            retry_at: None,
+            appended_at: Instant::now(),
             awaited: 0,
-            goal: None,
+            kept: None,
             source: None,
             name,
             binding,
@@ -146,14 +173,61 @@ impl Partition {
         (at.epoch == self.epoch && at.state == MirrorState::Copy).then_some(at)
     }
 
-    pub(super) fn back_off(&mut self) {
-        self.not_before = Instant::now() + BACKOFF;
-        // The loss of the skipped offsets may not have been stored.
-        self.skip = None;
+    /// Follows a change of the target's metadata.
+    pub(super) fn refresh(&mut self, replica: Arc<dyn Replica>, now_ms: i64) {
+        self.replica = replica;
+        if let Some(at) = self.position() {
+            self.guard.observe(at, now_ms);
+        }
     }
 
-    /// The source's leader, if that has the bound topic (L2).
-    pub(super) fn leader(&mut self, metadata: &ClusterMetadata) -> Result<i32, Problem> {
+    /// Forgets a decision whose changes were not stored, such as the loss of skipped offsets.
+    pub(super) const fn undo(&mut self) {
+        self.skip = None;
+        self.guard.undo();
+    }
+
+    /// Whether the source may have records that the copy lacks.
+    pub(super) fn is_behind(&self) -> bool {
+        let known = self.source.zip(self.position());
+        known.is_none_or(|((_, end), at)| end > at.end)
+    }
+
+    /// Ends the problems of a copy that has advanced, and finds out whether it is idle.
+    pub(super) fn settle(&mut self, follows_start: bool) {
+        (self.failing_since, self.is_damaged) = (None, false);
+        let known = self.source.zip(self.next_fetch());
+        self.is_idle = known.is_some_and(|((start, end), (next, at))| {
+            self.asked.as_ref().is_some_and(|it| it.0 == next)
+                && (at.committed, at.end) == (end, end)
+                && (!follows_start || start <= at.start)
+        });
+    }
+
+    /// `heard_ms` is the time of the last response that has left the partition out.
+    pub(super) fn end_idle(&mut self, heard_ms: Option<i64>) {
+        if std::mem::take(&mut self.is_idle)
+            && let Some(time) = heard_ms
+        {
+            self.guard.confirm(time);
+        }
+    }
+
+    /// Returns whether the leader or its epoch is new. The copy is then checked again.
+    pub(super) fn follow_leader(&mut self, leader: (i32, i32)) -> bool {
+        let is_new = self.leader.replace(leader).is_some_and(|it| it != leader);
+        if is_new {
+            self.doubt(self.replica.position().is_some_and(|it| it.end == 0));
+        }
+        is_new
+    }
+
+    const fn doubt(&mut self, is_empty: bool) {
+        (self.is_checked, self.asks_for_end, self.skip) = (is_empty, false, None);
+    }
+
+    /// The source's leader and its epoch, if that has the bound topic (L2).
+    pub(super) fn leader(&mut self, metadata: &ClusterMetadata) -> Result<(i32, i32), Problem> {
         let older_since = self.older_since.take();
         let (binding, name) = (&self.binding, &self.name);
         let cluster = metadata.cluster_id.as_deref();
@@ -197,15 +271,15 @@ impl Partition {
                     it.leader_epoch
                 )))
             }
-            Some(it) => Ok(it.leader),
+            Some(it) => Ok((it.leader, it.leader_epoch)),
             None => Err(Problem::passing("The source lacks this partition.")),
         }
     }
 
     /// The next fetch, unless the partition has to wait.
-    pub(super) fn next_fetch(&self, now: Instant) -> Option<(FetchPosition, Position)> {
+    pub(super) fn next_fetch(&self) -> Option<(FetchPosition, Position)> {
         let at = self.position()?;
-        let is_ready = now >= self.not_before && at.committed >= self.awaited.min(at.end);
+        let is_ready = at.committed >= self.awaited.min(at.end);
         let (offset, epoch) = match self.skip.filter(|it| it.start == at.end) {
             Some(skip) => (skip.end, skip.epoch),
             None if self.is_checked || self.asks_for_end => (at.end, self.last_epoch),
@@ -215,31 +289,47 @@ impl Partition {
         is_ready.then(|| (FetchPosition::new(self.name.clone(), offset, epoch), at))
     }
 
+    /// The partition's limit in a fetch that has `share` bytes for it. One append goes to one segment.
+    pub(super) fn max_bytes(&self, at: Position, share: u64) -> i32 {
+        match self.is_damaged {
+            true => DAMAGED_BYTES,
+            false => at.segment_bytes.min(share.saturate()),
+        }
+    }
+
     /// Decides the answer to a fetch for the position `at`. Adds to `changes` what must be stored before the append.
     pub(super) fn decide(
         &mut self,
         (at, answer): (Position, Answer),
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
-        let has_asked_for_end = std::mem::take(&mut self.asks_for_end);
-        let skip = self.skip.take().filter(|it| it.start == at.end);
-        let is_same_connection = round
-            .connection
-            .is_some_and(|it| std::mem::replace(&mut self.connection, it.clone()).ptr_eq(it));
+        self.guard.observe(at, round.now_ms);
+        self.skip.take_if(|it| it.start != at.end);
+        let earlier = std::mem::replace(&mut self.connection, Weak::clone(round.connection));
+        // A source that was restored from older files may return with the same epochs.
+        if self.is_checked && at.end > 0 && !earlier.ptr_eq(round.connection) {
+            self.doubt(false);
+            return match answer {
+                Answer::Failed(_, text) => Err(source_error(text)),
+                _ => Ok(None),
+            };
+        }
+        let (has_asked_for_end, skip) = (std::mem::take(&mut self.asks_for_end), self.skip.take());
         let outcome = match answer {
-            Answer::Failed(error) => {
-                // A new check would succeed between the failures at a damaged batch, and hide them from the report.
-                let is_damage = matches!(error, ClientError::Records(_))
-                    || error.code() == Some(ErrorCode::CORRUPT_MESSAGE);
-                if !is_damage || !is_same_connection {
-                    // A source that was restored from older files may return with the same epochs.
-                    self.is_checked = at.end == 0;
-                }
-                return Err(source_error(error));
+            Answer::Failed(error, _) if is_damage(&error) && !self.is_checked => {
+                return self.check(at, &[], round.records).map(|()| None);
             }
-            _ if self.is_checked && at.end > 0 && !is_same_connection => {
-                self.is_checked = false;
-                return Ok(None);
+            Answer::Failed(error, text) => {
+                // An error undoes no step, so the copy advances between errors.
+                (self.asks_for_end, self.skip) = (has_asked_for_end, skip);
+                return match is_damage(&error) {
+                    // The usual text of the code is about a producer's mistakes.
+                    true if error.code().is_some() => {
+                        self.damaged(at, "its leader cannot read it", round.records)
+                    }
+                    true => self.damaged(at, &text, round.records),
+                    false => Err(source_error(text)),
+                };
             }
             Answer::OutOfRange(_, end)
                 if end < at.end && !self.is_checked && !has_asked_for_end =>
@@ -259,17 +349,27 @@ impl Partition {
         }
         let source_end = outcome.high_watermark;
         let source_end = source_end.ok_or_else(|| Problem::passing("The source names no end."))?;
-        let fetched = outcome.batches.as_ref().map_or(&[][..], |it| it.bytes());
+        let mut fetched = outcome.batches.as_ref().map_or(&[][..], |it| it.bytes());
         if !self.is_checked {
             if has_asked_for_end {
                 // The source's log is long enough, and only a new leader's high watermark lags.
             } else if fetched.is_empty() && source_end < at.end {
                 self.asks_for_end = true;
-            } else if !fetched.is_empty() || round.is_empty {
+            } else if any_batches(fetched).next().is_some() || round.is_empty {
                 // Otherwise, other partitions may have filled the response.
                 self.check(at, fetched, round.records)?;
             }
-            return Ok(None);
+            // With another epoch at the copy's last offset, only a fetch with the copy's epoch finds a divergence.
+            let has_epoch = self.last_epoch.is_none() || first_epoch(fetched) == self.last_epoch;
+            let first = any_batches(fetched).next().and_then(Result::ok);
+            let Some(first) =
+                first.filter(|it| self.is_checked && has_epoch && it.check_crc().is_ok())
+            else {
+                return Ok(None);
+            };
+            if first.header().last_offset().0 < at.end {
+                fetched = fetched.get(first.bytes().len()..).unwrap_or_default();
+            }
         }
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
         self.skip = skip;
@@ -297,20 +397,38 @@ impl Partition {
         let tail = self.tail(at);
         let prepared = prepare_all((fetched, source_end), &tail, round.decompressor);
         let prepared = prepared.map_err(Problem::passing)?;
-        self.expects_gaps = prepared.has_gap;
-        if at.start == at.end && self.replica.open_transactions().is_empty() {
-            // Such a copy has nothing whose tombstone or marker it could miss.
-            self.caught_up_ms = Some(round.began_ms);
-        } else if prepared.has_gap {
-            // The copy's own setting follows the source's too late for this check.
-            let Some(retention_ms) = round.delete_retention_ms.cloned().transpose()? else {
-                return Ok(None);
-            };
-            self.check_deletions(at, retention_ms.min(at.delete_retention_ms), round.now_ms)?;
+        if let Some(fault) = &prepared.damage {
+            return self.damaged(at, fault, round.records);
+        }
+        // Such a copy has nothing whose tombstone or marker it could miss.
+        let is_blank = at.start == at.end && self.replica.open_transactions().is_empty();
+        if is_blank {
+            self.guard.confirm(round.began_ms);
+        }
+        if prepared.has_gap {
+            let facts = round
+                .gap
+                .ok_or_else(|| Problem::passing("The source's settings are unknown."))?;
+            let facts = facts.as_ref().map_err(Clone::clone)?;
+            if !is_blank {
+                self.guard.check((&self.name, at), facts, round.now_ms)?;
+            }
+            self.inherit_losses(
+                facts,
+                tail.from..prepared.end.max(prepared.skipped.map_or(0, |it| it.1)),
+                round,
+            );
         }
         // A new copy stores no time before it has reached the source's log start, since that would count as a loss.
         if at.end > 0 || tail.deleted_to.is_none() {
-            self.note_time(at, (prepared.end, source_end), round);
+            let stored = round.records.caught_up(&self.binding.run, self.index());
+            if let Some(time) =
+                self.guard
+                    .advance(at, (prepared.end, source_end), round.began_ms, stored)
+            {
+                let fact = Fact::CaughtUp(self.index());
+                (round.changes).push(self.binding.fact(fact, Some(Value::CaughtUp(time))));
+            }
         }
         for (epoch, offsets) in &prepared.epochs {
             self.note_epoch(*epoch, offsets, round);
@@ -326,17 +444,97 @@ impl Partition {
         Ok(Append::of(at, prepared))
     }
 
+    /// Stores the losses among `offsets` of a source that is a copy itself.
+    fn inherit_losses(
+        &self,
+        facts: &GapFacts,
+        offsets: std::ops::Range<i64>,
+        round: &mut Round<'_>,
+    ) {
+        for &(start, end) in facts.lost.get(&self.index()).into_iter().flatten() {
+            let (start, end) = (start.max(offsets.start), end.min(offsets.end));
+            if start < end {
+                let lost = Fact::Lost(self.index(), start);
+                (round.changes).push(self.binding.fact(lost, Some(Value::Lost(end))));
+            }
+        }
+    }
+
+    /// Stops at a batch that the source cannot deliver, unless an operator has given up its offsets.
+    fn damaged(
+        &mut self,
+        at: Position,
+        fault: &str,
+        records: &Records,
+    ) -> Result<Option<Append>, Problem> {
+        let offset = self.skip.map_or(at.end, |it| it.end);
+        let next = self.after_losses(offset, records);
+        self.is_damaged = next == offset || !self.skip_lost(at, next);
+        if !self.is_damaged {
+            return Ok(None);
+        }
+        let text = format!(
+            "The source's batch at offset {offset} of {} is damaged: {}. Copying continues once the source is repaired, or an \
+             intact replica leads. --recover --accept-loss skips the batch.",
+            self.name,
+            fault.trim_end_matches('.')
+        );
+        Err(Problem::new(Cause::Missing, text))
+    }
+
+    /// The first offset from `offset` on that is not recorded as lost.
+    fn after_losses(&self, offset: i64, records: &Records) -> i64 {
+        let lost = records.lost(&self.binding.run, self.index()).into_iter();
+        lost.fold(
+            offset,
+            |next, (start, end)| if start <= next { next.max(end) } else { next },
+        )
+    }
+
+    /// Continues at `next`, if the lost offsets have room for the markers that abort the open transactions.
+    fn skip_lost(&mut self, at: Position, next: i64) -> bool {
+        let has_room = at
+            .end
+            .saturating_add(self.replica.open_transactions().len().saturate())
+            <= next;
+        if has_room {
+            self.skip = Some(Skip {
+                start: at.end,
+                end: next,
+                epoch: None,
+                deleted_to: Some(next),
+            });
+        }
+        has_room
+    }
+
+    /// Deletes the committed records that the source has deleted.
+    pub(super) fn follow_start(&mut self, deletable: Deletable) -> Result<(), Problem> {
+        let Some(((start, _), at)) = self.source.zip(self.position()) else {
+            return Ok(());
+        };
+        let start = start.min(at.committed);
+        let first_kept = deletable.before.min(start).max(at.start);
+        self.kept =
+            (deletable.loss_seen_at.is_some() && first_kept < start).then_some((first_kept, start));
+        if first_kept == at.start {
+            return Ok(());
+        }
+        let raised = self.replica.raise_start(first_kept);
+        raised.map_err(|it| Problem::passing(format!("Cannot follow the source's log start: {it}")))
+    }
+
     pub(super) fn append(&mut self, append: Append) -> Result<(), Problem> {
         let appended = (self.replica).append(append.at, AppendKind::Copied, append.bytes);
         if let Err(reason) = appended {
-            // The times of this round assumed the append.
-            self.goal = None;
+            self.guard.undo();
             return Err(Problem::passing(format!(
                 "The copy refuses records: {reason}"
             )));
         }
         (self.awaited, self.last_epoch) = (append.at.end, append.epoch);
         (self.ends_empty, self.skip) = (append.ends_empty, None);
+        self.appended_at = Instant::now();
         Ok(())
     }
 
@@ -354,17 +552,11 @@ impl Partition {
             Comparison::Unknown => return Err(self.diverged(at.start)),
             // The source's epoch, if it has another, tells where the difference begins.
             Comparison::Differs(_)
-                if self.last_epoch.is_some() && self.has_later_epoch(fetched) => {}
+                if self.last_epoch.is_some() && first_epoch(fetched) > self.last_epoch => {}
             Comparison::Differs(_) => return Err(self.diverged(at.start)),
         }
         self.is_checked = true;
         Ok(())
-    }
-
-    /// Whether the source's record at the copy's last offset has a later epoch, so that its next response has a divergence.
-    fn has_later_epoch(&self, fetched: &[u8]) -> bool {
-        let first = ottla_records::batches(fetched).next().and_then(Result::ok);
-        first.is_some_and(|it| Some(it.partition_leader_epoch().0) > self.last_epoch)
     }
 
     fn out_of_range(
@@ -391,12 +583,11 @@ impl Partition {
             let text = format!("The source refuses offset {}, which is in its log.", at.end);
             return Err(Problem::passing(text));
         }
-        let open = self.replica.open_transactions();
-        let after_markers = at.end.saturating_add(open.len().saturate());
-        if after_markers > start {
+        let next = self.after_losses(start, round.records);
+        if !self.skip_lost(at, next) {
             let text = format!(
                 "The source has deleted offsets {} to {} before they were copied, and with them the outcome of open \
-                 transactions. --recover copies the topic again.",
+                 transactions. --recover copies the topic again. --recover --accept-loss aborts them, and continues.",
                 at.end,
                 start - 1
             );
@@ -404,17 +595,11 @@ impl Partition {
         }
         // A new copy begins at the source's log start, and has lost nothing by that.
         let caught_up = round.records.caught_up(&self.binding.run, self.index());
-        if at.end > 0 || caught_up.is_some() {
+        if (at.end > 0 || caught_up.is_some()) && self.after_losses(at.end, round.records) < start {
             let lost = Fact::Lost(self.index(), at.end);
             (round.changes).push(self.binding.fact(lost, Some(Value::Lost(start))));
         }
         self.source = Some((start, end));
-        self.skip = Some(Skip {
-            start: at.end,
-            end: start,
-            epoch: None,
-            deleted_to: Some(start),
-        });
         let prepared = prepare_all((&[], end), &self.tail(at), round.decompressor);
         Ok(Append::of(at, prepared.map_err(Problem::passing)?))
     }
@@ -439,41 +624,6 @@ impl Partition {
             self.name
         );
         Problem::new(Cause::Diverged(offset), text)
-    }
-
-    /// Fails if the source may have removed a tombstone or a marker that was written since the copy was last up to date.
-    fn check_deletions(&self, at: Position, retention_ms: i64, now_ms: i64) -> Result<(), Problem> {
-        let behind_ms = self.caught_up_ms.map_or(0, |it| now_ms.saturating_sub(it));
-        if behind_ms <= retention_ms {
-            return Ok(());
-        }
-        let text = format!(
-            "The source has compacted records of {} after offset {}, while the copy was {behind_ms} ms behind. That is more \
-             than delete.retention.ms ({retention_ms}), so deleted keys and aborted records could stay in the copy. --recover copies \
-             the topic again, and must also end within that time; raise the setting at the source if necessary.",
-            self.name, at.end
-        );
-        Err(Problem::new(Cause::MissedDeletions, text))
-    }
-
-    /// Advances the time whose records are all copied. `end` is the copy's end after this round.
-    fn note_time(&mut self, at: Position, (end, source_end): (i64, i64), round: &mut Round<'_>) {
-        if let Some((time, _)) = self.goal.take_if(|it| it.1 <= at.committed) {
-            self.caught_up_ms = Some(time);
-        }
-        if end >= source_end && source_end <= at.committed {
-            self.caught_up_ms = Some(round.began_ms);
-        } else {
-            self.goal.get_or_insert((round.began_ms, source_end));
-        }
-        let (min, max) = CAUGHT_UP_INTERVAL_MS;
-        let interval = (at.delete_retention_ms / 10).clamp(min, max);
-        let stored = round.records.caught_up(&self.binding.run, self.index());
-        let is_due = |time: &i64| stored.is_none_or(|it| time.saturating_sub(it) >= interval);
-        if let Some(time) = self.caught_up_ms.filter(is_due) {
-            let fact = Fact::CaughtUp(self.index());
-            (round.changes).push(self.binding.fact(fact, Some(Value::CaughtUp(time))));
-        }
     }
 
     /// Stores the epoch of a batch, unless the stored epochs give it.
@@ -502,20 +652,31 @@ pub(super) struct Round<'a> {
     pub(super) records: &'a Records,
     pub(super) decompressor: &'a mut Decompressor,
     pub(super) changes: &'a mut Vec<Change>,
-    /// The connection on which it has arrived, if that is still open.
-    pub(super) connection: Option<&'a Weak<Connection>>,
-    /// The source's `delete.retention.ms` of this topic, if it was read after the response.
-    pub(super) delete_retention_ms: Option<&'a Result<i64, Problem>>,
+    /// The connection on which it has arrived.
+    pub(super) connection: &'a Weak<Connection>,
+    /// The facts about this topic, if its batches may have a gap.
+    pub(super) gap: Option<&'a Result<GapFacts, Problem>>,
     /// The times of the request and of the response.
     pub(super) began_ms: i64,
     pub(super) now_ms: i64,
-    /// Whether the response has no batches at all.
+    /// Whether the response has no batches at all, although no quota has held any back.
     pub(super) is_empty: bool,
     /// The key and the epoch of the last [`Fact::Epoch`] of this partition in `changes`.
     pub(super) newest_epoch: Option<(i64, i32)>,
 }
 
-pub(super) fn source_error(error: ClientError) -> Problem {
+/// The source's leader epoch of the first batch.
+fn first_epoch(fetched: &[u8]) -> Option<i32> {
+    let first = ottla_records::batches(fetched).next()?.ok()?;
+    Some(first.partition_leader_epoch().0)
+}
+
+/// Whether the error of a partition means that the source cannot read the requested batch.
+pub(crate) fn is_damage(error: &ClientError) -> bool {
+    matches!(error, ClientError::Records(_)) || error.code() == Some(ErrorCode::CORRUPT_MESSAGE)
+}
+
+pub(super) fn source_error(error: impl std::fmt::Display) -> Problem {
     Problem::passing(format!("Cannot fetch from the source: {error}"))
 }
 

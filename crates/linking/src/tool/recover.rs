@@ -1,5 +1,8 @@
-//! `--recover`: replaces copies that have failed.
+//! `--recover`: replaces copies that have failed, or lets them continue with a loss.
 
+mod accept;
+
+use ottla_client::ClusterMetadata;
 use ottla_types::cluster_mirror::MirrorState;
 
 use super::{
@@ -7,10 +10,16 @@ use super::{
     replace::{Origin, Replaced},
     set_state,
 };
-use crate::{Cause, Context as _, Failure, State, TopicStatus, store::Action};
+use crate::{
+    Cause, Context as _, Failure, Settings, State, TopicStatus,
+    store::{Action, Link},
+};
+
+/// The copies to replace, each with whether its source was recreated, and those that continue with a loss.
+type Sorted<'t> = (Vec<(&'t TopicStatus, bool)>, Vec<&'t TopicStatus>);
 
 impl Tool<'_> {
-    /// Copies the selected topics anew whose copy has failed.
+    /// Copies the selected topics anew whose copy has failed. If a loss is accepted, copies that can continue do that instead.
     ///
     /// # Errors
     /// When the source lacks such a topic, or its records cannot be saved. It is not deleted then.
@@ -23,40 +32,9 @@ impl Tool<'_> {
             .describe_all_partitions()
             .await
             .context_at(&self.target, "list the topics")?;
-        let (mut topics, mut obstacles) = (Vec::new(), Vec::new());
-        for topic in selected
-            .iter()
-            .filter(|it| !matches!(it.state, State::Stopping | State::Stopped))
-        {
-            let name = &*topic.name;
-            let source_id = self
-                .store
-                .read()
-                .binding(name)
-                .map(|it| it.source_id.clone());
-            let is_recreated = there
-                .topics
-                .get(name)
-                .zip(source_id)
-                .is_some_and(|(topic, id)| topic.id.to_string() != id);
-            match topic.problem.as_ref().map(|it| it.cause) {
-                // A paused copy no longer reports a failure that is not stored.
-                None | Some(Cause::Passing)
-                    if !is_recreated && !self.has_begun(name, Action::Recover) => {}
-                Some(Cause::Detached) => {
-                    obstacles.push(format!("{name} may have records of its own. Use --stop."))
-                }
-                _ if !there.topics.contains_key(name) => obstacles.push(format!(
-                    "The source has no topic {name}, so its copy stays. --stop opens it."
-                )),
-                _ if !settings.selects(name, "") || link.is_paused => {
-                    obstacles.push(format!("{name} would not be copied: the link is paused, or its topics.include or topics.exclude leave it out."));
-                }
-                _ => topics.push((topic, is_recreated)),
-            }
-        }
-        refuse("recovered", &obstacles)?;
-        if topics.is_empty() {
+        let (topics, continued) =
+            self.sort_failed(&selected, (&link, &settings, &there), options)?;
+        if topics.is_empty() && continued.is_empty() {
             self.say("No selected topic has failed.");
             return Ok(());
         }
@@ -70,6 +48,7 @@ impl Tool<'_> {
                     there,
                     shared,
                     reverses: None,
+                    is_given_up: false,
                 }),
                 None => deleted.push(name),
             }
@@ -86,10 +65,61 @@ impl Tool<'_> {
             "recovered",
             &self.plan_replacements(&origin, &replaced, options).await?,
         )?;
-        match self.proceeds(options) {
-            true => self.copy_anew(&origin, (&replaced, deleted), options).await,
-            false => Ok(()),
+        let acceptance = self.plan_acceptance(&source, &continued).await?;
+        if !self.proceeds(options) {
+            return Ok(());
         }
+        if !replaced.is_empty() || !deleted.is_empty() {
+            self.copy_anew(&origin, (&replaced, deleted), options)
+                .await?;
+        }
+        self.accept(&acceptance).await
+    }
+
+    fn sort_failed<'t>(
+        &self,
+        selected: &'t [TopicStatus],
+        (link, settings, there): (&Link, &Settings, &ClusterMetadata),
+        options: &Switch,
+    ) -> Result<Sorted<'t>, Failure> {
+        let (mut topics, mut continued, mut obstacles) = (Vec::new(), Vec::new(), Vec::new());
+        for topic in selected
+            .iter()
+            .filter(|it| !matches!(it.state, State::Stopping | State::Stopped))
+        {
+            let name = &*topic.name;
+            let source_id = self
+                .store
+                .read()
+                .binding(name)
+                .map(|it| it.source_id.clone());
+            let is_recreated = there
+                .topics
+                .get(name)
+                .zip(source_id)
+                .is_some_and(|(topic, id)| topic.id.to_string() != id);
+            let is_bound = !is_recreated && !self.has_begun(name, Action::Recover);
+            match topic.problem.as_ref().map(|it| it.cause) {
+                // A paused copy no longer reports a failure that is not stored.
+                None | Some(Cause::Passing) if is_bound => {}
+                Some(Cause::Detached) => {
+                    obstacles.push(format!("{name} may have records of its own. Use --stop."))
+                }
+                _ if !there.topics.contains_key(name) => obstacles.push(format!(
+                    "The source has no topic {name}, so its copy stays. --stop opens it."
+                )),
+                _ if is_bound && options.accepts_loss && accept::causes(topic).all(accept::is_acceptable) => continued.push(topic),
+                _ if is_bound && accept::causes(topic).all(|it| it == Cause::Missing) => obstacles.push(format!(
+                    "The source of {name} is damaged, so a new copy would stop too. Repair it, or add --accept-loss to skip the damage."
+                )),
+                _ if !settings.selects(name, "") || link.is_paused => {
+                    obstacles.push(format!("{name} would not be copied: the link is paused, or its topics.include or topics.exclude leave it out."));
+                }
+                _ => topics.push((topic, is_recreated)),
+            }
+        }
+        refuse("recovered", &obstacles)?;
+        Ok((topics, continued))
     }
 
     async fn copy_anew(

@@ -31,7 +31,7 @@ pub(super) struct NodeHost {
 
 #[derive(Debug)]
 struct Cached {
-    image: Weak<Image>,
+    image: Arc<Image>,
     /// The time at which it was built, if a led replica was missing.
     incomplete_at: Option<Mono>,
     view: Arc<View>,
@@ -112,7 +112,10 @@ impl Host for NodeHost {
         let (mut cached, image, now) =
             (self.cached.lock(), node.image(), self.dispatch.clock.mono());
         let is_current = |it: &&Cached| {
-            it.image.as_ptr() == Arc::as_ptr(&image)
+            // An idle cluster publishes new images too, which share these parts.
+            std::ptr::eq(it.image.topics(), image.topics())
+                && std::ptr::eq(it.image.configs(), image.configs())
+                && std::ptr::eq(it.image.cluster(), image.cluster())
                 && it
                     .incomplete_at
                     .is_none_or(|at| now.since(at) < INCOMPLETE_AGE)
@@ -122,7 +125,7 @@ impl Host for NodeHost {
         }
         let (view, is_complete) = self.build(&node, &image);
         let cached = cached.insert(Cached {
-            image: Arc::downgrade(&image),
+            image: Arc::clone(&image),
             incomplete_at: (!is_complete).then_some(now),
             view: Arc::new(view),
         });
@@ -168,7 +171,10 @@ impl Replica for Led {
             position.committed,
             position.end,
         ] = at.offsets.map(|it| it.0);
-        position.delete_retention_ms = self.partition.config().delete_retention_ms;
+        let config = self.partition.config();
+        position.delete_retention_ms = config.delete_retention_ms;
+        position.is_compacted = config.cleanup.compact;
+        position.segment_bytes = config.segment_bytes;
         Some(position)
     }
 

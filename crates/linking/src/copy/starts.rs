@@ -1,0 +1,118 @@
+//! Tells the records that the source has deleted from those that it has lost.
+//!
+//! Ottla moves a log's start past first segments that no replica has, after it has recorded the loss. The copy then has the
+//! only records, so it follows a new log start only after reading the source's open losses. Apache Kafka records none.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use ottla_client::{
+    TopicPartition, Uuid, protocol::scrub_report::ScrubReport, relay::FetchPosition,
+};
+use ottla_types::PartitionIndex;
+use tokio::time::{Instant, timeout};
+use tracing::{debug, warn};
+
+use super::{partition::Answer, reader::Request};
+
+/// The time for which fetched records wait for the lookup.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The time until the next lookup after a failed one, and for a partition with a loss.
+const RETRY_TIME: Duration = Duration::from_secs(10);
+
+type Id = (Uuid, PartitionIndex);
+
+/// The offset before which the source has deleted a partition's records on purpose.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Deletable {
+    pub(super) before: i64,
+    /// The time at which lost records were last found between that offset and the log start.
+    pub(super) loss_seen_at: Option<Instant>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Starts {
+    known: BTreeMap<Id, Deletable>,
+    failed_at: Option<Instant>,
+}
+
+impl Starts {
+    /// The result for each of `answers` that has a log start. Asks the source if any start has risen.
+    pub(super) async fn deletable(
+        &mut self,
+        request: &Request,
+        answers: &[(FetchPosition, Answer)],
+    ) -> BTreeMap<TopicPartition, Deletable> {
+        if !request.follows_start {
+            return BTreeMap::new();
+        }
+        let starts = Vec::from_iter(answers.iter().filter_map(|(position, answer)| {
+            let name = &position.partition;
+            let id = (request.metadata.topics.get(&name.topic)?.id, name.partition);
+            Some((name, id, answer.log_start().filter(|it| *it > 0)?))
+        }));
+        let is_due = |time: Option<Instant>| time.is_none_or(|it| it.elapsed() >= RETRY_TIME);
+        let has_news = starts.iter().any(|(_, id, start)| {
+            let known = self.known.get(id);
+            known.is_none_or(|it| it.before != *start && is_due(it.loss_seen_at))
+        });
+        if has_news && is_due(self.failed_at) {
+            match first_lost(request).await {
+                Ok(lost) => {
+                    self.failed_at = None;
+                    for &(_, id, start) in &starts {
+                        let lost = lost.get(&id).copied().filter(|it| *it < start);
+                        let (before, loss_seen_at) =
+                            (lost.unwrap_or(start), lost.map(|_| Instant::now()));
+                        self.known.insert(
+                            id,
+                            Deletable {
+                                before,
+                                loss_seen_at,
+                            },
+                        );
+                    }
+                }
+                Err(reason) if self.failed_at.is_none() => {
+                    self.failed_at = Some(Instant::now());
+                    warn!(
+                        "Copies keep the records that broker {} of their source has deleted, until it tells whether it has \
+                         lost any: {reason}",
+                        request.broker
+                    );
+                }
+                Err(_) => self.failed_at = Some(Instant::now()),
+            }
+        }
+        let known = starts
+            .iter()
+            .filter_map(|it| Some((it.0.clone(), *self.known.get(&it.1)?)));
+        known.collect()
+    }
+}
+
+/// The first offset of each partition that the source has lost, unless an operator has acknowledged that.
+async fn first_lost(request: &Request) -> Result<BTreeMap<Id, i64>, String> {
+    let admin = &request.clients.admin;
+    let report = match timeout(PATIENCE, admin.describe_scrub(request.broker)).await {
+        Err(_) => return Err("It does not answer.".to_owned()),
+        Ok(Err(error)) if error.is_transient() || error.is_authentication_failure() => {
+            return Err(admin.cluster().explain_at(request.broker, &error));
+        }
+        // Managed services refuse the request, and their copies must not grow without end.
+        Ok(Err(error)) => {
+            debug!("The source of a link does not tell its losses: {error}");
+            None
+        }
+        Ok(Ok(report)) => report,
+    };
+    let losses = report.map(|it| it.losses).unwrap_or_default();
+    if losses.len() >= ScrubReport::MAX_ENTRIES {
+        return Err("It has more losses than its report can list.".to_owned());
+    }
+    let mut first = BTreeMap::new();
+    for loss in losses.iter().map(|it| &it.loss).filter(|it| it.is_hole()) {
+        let offset = first.entry(loss.id).or_insert(loss.start.0);
+        *offset = loss.start.0.min(*offset);
+    }
+    Ok(first)
+}
