@@ -1,9 +1,12 @@
 //! The parts of an application besides its records: share groups, the settings of groups, and access without ACLs.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_broker::Builder;
-use ottla_client::{Admin, ErrorCode, TopicPartition, admin::groups::CommittedOffset};
+use ottla_client::{
+    AcknowledgeType, AcknowledgementMode, Admin, ErrorCode, ShareConsumer, ShareConsumerConfig,
+    TopicPartition, admin::groups::CommittedOffset,
+};
 use ottla_test_wait as wait;
 use ottla_types::cluster_mirror::CLIENT_ID;
 
@@ -69,6 +72,47 @@ fn a_share_group_moves_with_its_backlog_and_its_settings() {
         Some(ErrorCode::POLICY_VIOLATION)
     );
     assert_eq!(start(&target), Some(1));
+}
+
+#[test]
+fn a_promoted_share_group_continues_at_its_first_unfinished_record() {
+    for (released, backlog, expected) in [(None, "", 3), (None, "d=1", 3), (Some(1), "d=1", 1)] {
+        let (source, target) = pair();
+        source.write("a=1 b=1 c=1");
+        set_start(&source, "operator", 0);
+        source.runtime.block_on(async {
+            let mut config = ShareConsumerConfig::new("workers");
+            config.acknowledgement = AcknowledgementMode::Explicit;
+            let (mut worker, mut last) = (ShareConsumer::new(source.connector(), config), 0);
+            worker.subscribe([TOPIC]);
+            while last < 2 {
+                for records in worker.poll(Duration::from_millis(50)).await.unwrap() {
+                    for offset in records.offsets() {
+                        let outcome = if released == Some(offset) {
+                            AcknowledgeType::Release
+                        } else {
+                            AcknowledgeType::Accept
+                        };
+                        worker
+                            .acknowledge(records.partition(), offset, outcome)
+                            .unwrap();
+                        last = offset;
+                    }
+                }
+            }
+            assert!(worker.close().await.iter().all(|it| it.result.is_ok()));
+        });
+        source.write(backlog);
+        target.link(&source, "");
+        target.catch_up(&source, TOPIC);
+        let output = target.mirrors("--promote --execute");
+        assert_eq!(start(&target), Some(expected), "{output}");
+        assert_eq!(
+            output.contains("1 finished record again"),
+            released.is_some(),
+            "{output}"
+        );
+    }
 }
 
 #[test]

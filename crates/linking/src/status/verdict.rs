@@ -39,7 +39,10 @@ impl LinkStatus {
         match self.groups_age_ms() {
             _ if !self.is_detailed => "It is unknown which groups have copied offsets.".to_owned(),
             _ if self.groups.is_empty() => "No group has copied offsets.".to_owned(),
-            Some(age) => format!("The offsets of {count} are up to {} old.", age_text(age)),
+            Some(age) => format!(
+                "The offsets of {count} are up to {} old.",
+                age_text(age.saturating_add(1000))
+            ),
             None => format!("The offsets of {count} are of unknown age."),
         }
     }

@@ -7,6 +7,7 @@
 //! G4  no offset is deleted, since a group that has moved may have committed it too; one that the source lacks is left to expire
 //! G5  in a failed partition, a group keeps the last copied offset, since later ones may mean other records
 
+mod finished;
 mod offsets;
 pub(super) mod settings;
 
@@ -31,7 +32,7 @@ use self::offsets::{Offsets, read_counted};
 use super::explain;
 use crate::{
     Context as _, Failure, Remark, Subject,
-    store::{Binding, Change, CopiedOffset, Fact, Store, Value},
+    store::{Binding, Change, CopiedOffset, Fact, Records, Store, Value},
 };
 
 /// The number of groups whose offsets are in memory at a time.
@@ -82,6 +83,8 @@ fn decide(source: i64, own: Option<i64>, copied: Option<CopiedOffset>, pass: Pas
 /// The work for one group.
 struct Plan {
     commits: Offsets,
+    /// Later offsets for `commits`, before which a share group has finished all records.
+    finished: BTreeMap<TopicPartition, i64>,
     copied: Copied,
 }
 
@@ -276,6 +279,20 @@ async fn step(
     }
     let due = plans.iter().flat_map(|it| it.2.commits.keys());
     let ranges = ranges(sides, due.collect(), topics).await?;
+    if sides.pass == Pass::Last {
+        let shares = plans
+            .iter()
+            .filter(|it| it.1.is_share && !it.2.commits.is_empty());
+        let ids = Vec::from_iter(shares.map(|it| it.0.clone()));
+        let mut starts =
+            finished::skip(sides.source, &ids, (topics, &ranges), &mut outcome.remarks).await?;
+        let records = sides.store.read();
+        for (id, _, plan) in &mut plans {
+            plan.finished = starts.remove(*id).unwrap_or_default();
+            plan.finished
+                .retain(|it, _| !has_failed(&records, topics, it));
+        }
+    }
     let commits = plans
         .iter_mut()
         .map(|(id, group, plan)| commit(sides.target, (id, group.is_share), plan, &ranges));
@@ -296,6 +313,11 @@ async fn step(
     sides.store.write(&all, sides.now_ms).await
 }
 
+fn has_failed(records: &Records, topics: &Topics, partition: &TopicPartition) -> bool {
+    (topics.get(&partition.topic))
+        .is_some_and(|it| records.failure(&it.run, partition.partition.0).is_some())
+}
+
 /// Replaces the source's offsets in failed partitions by the last copied ones (G5), which are so still renewed. Returns the
 /// partitions in which they differ.
 fn hold_failed(
@@ -305,10 +327,10 @@ fn hold_failed(
     copied: &Copied,
 ) -> Vec<TopicPartition> {
     let (records, mut held) = (store.read(), Vec::new());
-    let failed = theirs.keys().chain(copied.keys()).filter(|partition| {
-        (topics.get(&partition.topic))
-            .is_some_and(|it| records.failure(&it.run, partition.partition.0).is_some())
-    });
+    let failed = theirs
+        .keys()
+        .chain(copied.keys())
+        .filter(|it| has_failed(&records, topics, it));
     for partition in BTreeSet::from_iter(failed.cloned()) {
         let last = copied.get(&partition).map(|it| it.source);
         if theirs.remove(&partition).map(|it| it.offset) != last {
@@ -359,6 +381,7 @@ fn plan(
     (
         Plan {
             commits: theirs,
+            finished: BTreeMap::new(),
             copied,
         },
         note,
@@ -441,7 +464,12 @@ async fn commit(
     for (partition, offset) in &plan.commits {
         match ranges.get(partition) {
             Some(Ok((start, end))) => {
-                let mut clamped = CommittedOffset::new(offset.offset.min(*end).max(*start));
+                let next = plan
+                    .finished
+                    .get(partition)
+                    .copied()
+                    .unwrap_or(offset.offset);
+                let mut clamped = CommittedOffset::new(next.min(*end).max(*start));
                 clamped.metadata.clone_from(&offset.metadata);
                 wanted.insert(partition.clone(), clamped);
             }
@@ -463,6 +491,8 @@ async fn commit(
         };
         let (source, earlier) = (source.offset, plan.copied.get(&partition));
         let (written, is_due) = match result {
+            // If the promote fails, the next round returns to the reported offset, since a rewind to that would go unnoticed.
+            Ok(()) if plan.finished.contains_key(&partition) => (Some(committed.offset), true),
             // A group that is ahead of the copy is moved on in later rounds.
             Ok(()) => (Some(committed.offset), committed.offset < source),
             // The coordinator refuses the commit while the group has members, so no check before it can be outdated.

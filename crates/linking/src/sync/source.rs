@@ -52,7 +52,7 @@ impl Rights {
     }
 }
 
-async fn connection(source: &Admin) -> Result<Arc<Connection>, ClientError> {
+pub(super) async fn connection(source: &Admin) -> Result<Arc<Connection>, ClientError> {
     let deadline = Instant::now() + source.cluster().config().api_timeout;
     source.cluster().any(deadline, "describeCluster").await
 }

@@ -70,7 +70,10 @@ impl Tool<'_> {
         let checked = match self.prepare(&link).await {
             Ok(round) => round,
             Err(failure) => {
-                let removed = self.write(&[(Key::Link(self.name.clone()), None)]).await;
+                let removed = match self.write(&[(Key::Link(self.name.clone()), None)]).await {
+                    Ok(()) => self.await_visible(&[]).await,
+                    failed => failed,
+                };
                 let rest = removed.err().map(|it| format!(" {it}")).unwrap_or_default();
                 return Err(failure.reworded(format!("The link was not created. {failure}{rest}")));
             }
