@@ -1,11 +1,14 @@
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.GroupListing;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
@@ -16,6 +19,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.GroupState;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
 
@@ -26,28 +30,65 @@ final class Linked {
     private final Map<String, Object> settings;
     private final Admin admin;
     private final Map<String, KafkaConsumer<byte[], byte[]>> members = new HashMap<>();
+    final Workers workers;
+    private KafkaProducer<byte[], byte[]> undecided;
 
     Linked(Map<String, Object> settings, Admin admin) {
         this.settings = settings;
         this.admin = admin;
+        workers = new Workers(settings, admin);
     }
 
     /** Writes records that message format 0 can hold: without headers, and without a producer id. */
     Void writePlain(String topic, int count, String codec) throws Exception {
-        Map<String, Object> all = new HashMap<>(settings);
-        all.putAll(Map.of("enable.idempotence", false, "compression.type", codec));
         List<ProducerRecord<byte[], byte[]>> records = new ArrayList<>();
         for (int number = 0; number < count; number++) {
             records.add(new ProducerRecord<>(topic, Rows.utf8("k" + number), Rows.utf8(codec + number)));
         }
-        try (KafkaProducer<byte[], byte[]> producer = Clients.producer(all)) {
+        try (KafkaProducer<byte[], byte[]> producer = producer(Map.of("enable.idempotence", false, "compression.type", codec))) {
             Clients.sendAll(producer, records);
         }
         return null;
     }
 
+    /** Writes uncompressed records of one size to all partitions in turn. */
+    Void writeLarge(String topic, int count, int bytes) throws Exception {
+        // Several requests in flight can overtake each other while a new partition has no leader yet.
+        try (KafkaProducer<byte[], byte[]> producer = producer(Map.of("max.in.flight.requests.per.connection", 1))) {
+            int partitions = producer.partitionsFor(topic).size();
+            Clients.sendAll(producer, IntStream.range(0, count)
+                .mapToObj(number -> new ProducerRecord<>(topic, number % partitions, Rows.utf8("k" + number), new byte[bytes])).toList());
+        }
+        return null;
+    }
+
+    /** Writes records in a transaction that stays open until {@link #end} commits it. */
+    Void begin(String topic, int count) throws Exception {
+        undecided = producer(Map.of("transactional.id", "writer-of-" + topic, "transaction.timeout.ms", 900_000));
+        undecided.initTransactions();
+        undecided.beginTransaction();
+        Clients.sendAll(undecided, Collections.nCopies(count, new ProducerRecord<>(topic, Rows.utf8("undecided"))));
+        return null;
+    }
+
+    Void end() {
+        undecided.commitTransaction();
+        undecided.close();
+        return null;
+    }
+
+    private KafkaProducer<byte[], byte[]> producer(Map<String, Object> further) {
+        Map<String, Object> all = new HashMap<>(settings);
+        all.putAll(further);
+        return Clients.producer(all);
+    }
+
     /** Lets a member read at least {@code count} records, or all if that is 0, and commit. It stays in its group. */
     List<String> consume(String group, String protocol, int count, List<String> topics) {
+        if (protocol.equals("share")) {
+            Collection<String> last = count > 0 ? List.of() : lastRows(topics);
+            return workers.take(group, topics, rows -> rows.size() >= count && rows.containsAll(last));
+        }
         KafkaConsumer<byte[], byte[]> member = members.computeIfAbsent(group, unused -> {
             KafkaConsumer<byte[], byte[]> created = consumer(Map.of("group.id", group, "group.protocol", protocol,
                 "isolation.level", "read_committed", "max.poll.records", 70, "max.partition.fetch.bytes", 4000));
@@ -59,8 +100,22 @@ final class Linked {
         return rows;
     }
 
+    /** The last committed record of each partition. */
+    private Collection<String> lastRows(List<String> topics) {
+        Map<String, String> last = new HashMap<>();
+        for (String row : dump("read_committed", topics)) {
+            String[] fields = row.split("\t", 4);
+            last.put(fields[0] + "-" + fields[2], row);
+        }
+        return last.values();
+    }
+
     Void leave(String group) {
-        members.remove(group).close();
+        if (members.containsKey(group)) {
+            members.remove(group).close();
+        } else {
+            workers.leave(group);
+        }
         return null;
     }
 
@@ -84,7 +139,11 @@ final class Linked {
             .map(info -> new TopicPartition(info.topic(), info.partition())).toList();
     }
 
-    /** Each row has the topic, the timestamp and {@link Rows#line}. */
+    /** The topic, the timestamp and {@link Rows#line}. */
+    static String row(ConsumerRecord<byte[], byte[]> record) {
+        return record.topic() + "\t" + record.timestamp() + "\t" + Rows.line(record);
+    }
+
     private static List<String> poll(KafkaConsumer<byte[], byte[]> consumer, List<String> topics, int count) {
         Map<TopicPartition, Long> ends = consumer.endOffsets(partitions(consumer, topics));
         List<String> rows = new ArrayList<>();
@@ -95,7 +154,7 @@ final class Linked {
                 throw new IllegalStateException("the consumer stalls after " + rows.size() + " records, before " + ends);
             }
             for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(50))) {
-                rows.add(record.topic() + "\t" + record.timestamp() + "\t" + Rows.line(record));
+                rows.add(row(record));
             }
         }
         return rows;
@@ -107,12 +166,14 @@ final class Linked {
             .map(offset -> offset.leaderEpoch().orElse(-1)).toList();
     }
 
-    /** Reassigns each partition to its present replicas, for which a controller with ZooKeeper raises the leader epoch. */
+    /** Makes another replica of each partition the preferred leader. */
     Void reassign(String topic) throws Exception {
         Map<TopicPartition, Optional<NewPartitionReassignment>> moves = new HashMap<>();
-        admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().forEach(info -> moves.put(
-            new TopicPartition(topic, info.partition()),
-            Optional.of(new NewPartitionReassignment(info.replicas().stream().map(Node::id).toList()))));
+        admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().forEach(info -> {
+            List<Integer> replicas = new ArrayList<>(info.replicas().stream().map(Node::id).toList());
+            Collections.rotate(replicas, 1);
+            moves.put(new TopicPartition(topic, info.partition()), Optional.of(new NewPartitionReassignment(replicas)));
+        });
         return admin.alterPartitionReassignments(moves).all().get();
     }
 
@@ -138,6 +199,11 @@ final class Linked {
             List<TopicPartition> partitions = partitions(all, topics);
             return all.endOffsets(partitions).equals(committed.endOffsets(partitions));
         }
+    }
+
+    boolean isEmpty(String group) throws Exception {
+        return admin.listGroups().all().get().stream()
+            .anyMatch(listed -> listed.groupId().equals(group) && listed.groupState().equals(Optional.of(GroupState.EMPTY)));
     }
 
     List<String> groups() throws Exception {

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -18,6 +19,7 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.connect.mirror.Heartbeat;
 import org.apache.kafka.connect.mirror.RemoteClusterUtils;
 
@@ -27,6 +29,7 @@ import org.apache.kafka.connect.mirror.RemoteClusterUtils;
  */
 final class Mirrored {
     private static final Duration PATIENCE = Duration.ofSeconds(120);
+    private static final List<String> DESCRIBING = List.of("topics", "ranges", "reassign", "settle");
 
     private final Map<String, Object> settings;
     private final Admin admin;
@@ -49,8 +52,24 @@ final class Mirrored {
                 clusters.put(words[1], new Mirrored(words[1]));
             }
             Mirrored cluster = words[0].equals("close") ? clusters.remove(words[1]) : clusters.get(words[1]);
-            return cluster.execute(words[0], Arrays.asList(words).subList(2, words.length));
+            return cluster.executePatiently(words[0], Arrays.asList(words).subList(2, words.length));
         });
+    }
+
+    /** Repeats a command that describes topics while the broker that it asks has not heard of a new one. */
+    private Object executePatiently(String command, List<String> args) throws Exception {
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        while (true) {
+            try {
+                return execute(command, args);
+            } catch (ExecutionException error) {
+                boolean isEarly = DESCRIBING.contains(command) && error.getCause() instanceof UnknownTopicOrPartitionException;
+                if (!isEarly || System.nanoTime() > deadline) {
+                    throw error;
+                }
+                Thread.sleep(100);
+            }
+        }
     }
 
     private Object execute(String command, List<String> args) throws Exception {
@@ -70,6 +89,11 @@ final class Mirrored {
             case "upstream" -> upstream();
             case "resume" -> resume(name, rest.get(0));
             case "write-plain" -> linked.writePlain(name, Integer.parseInt(rest.get(0)), rest.get(1));
+            case "write-large" -> linked.writeLarge(name, Integer.parseInt(rest.get(0)), Integer.parseInt(rest.get(1)));
+            case "begin" -> linked.begin(name, Integer.parseInt(rest.get(0)));
+            case "end" -> linked.end();
+            case "create-share-group" -> linked.workers.create(name, rest);
+            case "share-starts" -> linked.workers.starts(name);
             case "consume" -> linked.consume(name, rest.get(0), Integer.parseInt(rest.get(1)), rest.subList(2, rest.size()));
             case "leave" -> linked.leave(name);
             case "dump" -> linked.dump(name, rest);
@@ -77,6 +101,8 @@ final class Mirrored {
             case "reassign" -> linked.reassign(name);
             case "ranges" -> linked.ranges();
             case "is-stable" -> linked.isStable(args);
+            case "is-empty" -> linked.isEmpty(name);
+            case "brokers" -> admin.describeCluster().nodes().get().size();
             case "groups" -> linked.groups();
             case "close" -> close();
             default -> {

@@ -18,9 +18,10 @@ import org.apache.kafka.streams.processor.StateRestoreListener;
 final class Regrouper {
     private Regrouper() {}
 
-    static void run(String bootstrap, String protocol, String stateDirectory) throws Exception {
+    static void run(String properties, String protocol, String stateDirectory) throws Exception {
         Properties settings = new Properties();
-        settings.putAll(Map.of("bootstrap.servers", bootstrap, "application.id", "lengths", "group.protocol", protocol,
+        settings.putAll(Clients.settings(properties, Map.of("commit.interval.ms", 500)));
+        settings.putAll(Map.of("application.id", "lengths", "group.protocol", protocol,
             "processing.guarantee", "exactly_once_v2", "state.dir", stateDirectory, "statestore.cache.max.bytes", 0,
             "repartition.purge.interval.ms", 500));
         if (protocol.equals("classic")) {

@@ -7,6 +7,10 @@ Configuration:
       PatternLayout:
         pattern: "[%d] %p %m (%c)%n"
   Loggers:
+    # -Dinterop.quota.log=DEBUG logs each throttled request.
+    Logger:
+      name: org.apache.kafka.server.quota.ClientQuotaManager
+      level: "${sys:interop.quota.log:-WARN}"
     Root:
       level: "${sys:interop.log:-WARN}"
       AppenderRef:

@@ -83,14 +83,17 @@ class Apache:
         log = "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"
         return java + [log, "-cp", f"{self.fetch('zookeeper.xml')}/*", program, *args]
 
-    def fetch(self, pom="pom.xml"):
-        """The folder with everything that belongs on the class path, by a list of dependencies in interop/kafka."""
+    def fetch(self, pom="pom.xml", version=None):
+        """The folder with everything that belongs on the class path, by a list of dependencies in interop/kafka.
+
+        A `version` replaces the one that the list names.
+        """
         for tool in ("java", "javac", "mvn"):
             if shutil.which(tool) is None:
                 raise Skipped(f"no {tool} on the PATH")
-        pom = HERE / "kafka" / ("server.xml" if self.release else pom)
-        version = self.release or xml.etree.ElementTree.parse(pom).findtext(".//{*}kafka.version")
-        home = self.cache / f"apache-kafka-{version}"
+        pom = HERE / "kafka" / ("server.xml" if self.release and not version else pom)
+        version = version or self.release or xml.etree.ElementTree.parse(pom).findtext(".//{*}kafka.version")
+        home = self.cache / f"apache-kafka-{version}{'-zookeeper' if pom.stem == 'zookeeper' else ''}"
         stamp = home / "complete"
         if not stamp.exists() or stamp.read_bytes() != pom.read_bytes():
             libs = home / "libs"

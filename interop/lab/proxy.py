@@ -56,10 +56,13 @@ class Proxy:
             for source, sink in ((client, server), (server, client)):
                 threading.Thread(target=self._carry, args=(source, sink), daemon=True).start()
 
+    def _forward(self, source, sink):
+        while data := source.recv(1 << 16):
+            sink.sendall(data)
+
     def _carry(self, source, sink):
         try:
-            while data := source.recv(1 << 16):
-                sink.sendall(data)
+            self._forward(source, sink)
         except OSError:
             pass
         with self._lock:

@@ -18,7 +18,7 @@ from ..process import Failure
 from ..streams import Notes
 from ..table import Table
 from .clusters import SETTINGS, SMALL_JVM
-from .link import STEP, Link, load, require_equal
+from .link import STEP, TIMEOUT_S, Link, load, require_equal
 
 PARTITIONS = 2
 REPARTITION = "lengths-by-length-repartition"
@@ -35,11 +35,11 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
             sides = [Side(java, node.home.name, node.bootstrap, home) for node in nodes]
             links = {own: Link(ottla, own.bootstrap, home / own.alias, {"bootstrap.servers": other.bootstrap})
                      for own, other in (sides, sides[::-1])}
-            application = running.enter_context(closing(Application(apache, protocol, home)))
+            application = running.enter_context(closing(Regrouper(apache, protocol, home)))
             shown.append(_move(application, sides[0], sides[1], links))
 
 
-class Application:
+class Regrouper:
     """java/Regrouper.java."""
 
     def __init__(self, apache: Apache, protocol: str, home: Path) -> None:
@@ -50,7 +50,7 @@ class Application:
 
     def start(self, side: Side, state: str) -> None:
         options = [*SMALL_JVM["JAVA_TOOL_OPTIONS"].split(), f"-Djava.io.tmpdir={self.home}"]
-        argv = self._apache.program("regroup", side.bootstrap, self._protocol, self.home / state, options=options)
+        argv = self._apache.program("regroup", side.properties, self._protocol, self.home / state, options=options)
         argv[argv.index("-cp") + 1] += os.pathsep + plugins.java(self._apache, Path(__file__).with_name("pom.xml"))[-1]
         with self._notes.path.open("wb") as out, self._log.open("ab") as log:
             self._process = process.start(argv, stdin=subprocess.PIPE, stdout=out, stderr=log)
@@ -74,7 +74,7 @@ class Application:
         return [range(int(start), int(end)) for _, _, start, end in self._notes.all("restore")]
 
 
-def _move(application: Application, a: Side, b: Side, links: dict[Side, Link]) -> str:
+def _move(application: Regrouper, a: Side, b: Side, links: dict[Side, Link]) -> str:
     records = Topic("input", PARTITIONS, "lz4", transactional=True)
     for topic in (records, Topic("output", PARTITIONS)):
         a.create(topic)
@@ -83,7 +83,7 @@ def _move(application: Application, a: Side, b: Side, links: dict[Side, Link]) -
     # A clean stop leaves checkpoints, whose offsets are as valid on the copies.
     application.start(a, "state")
     with load(a, [records]):
-        _wait_for_purge(a)
+        wait_for_purge(a)
         application.stop()
     shutil.copytree(application.home / "state", application.home / "earlier-state")
     _promote(links[b], a, records)
@@ -91,12 +91,12 @@ def _move(application: Application, a: Side, b: Side, links: dict[Side, Link]) -
     # The application purges records beyond the fork before the old source follows. A kill then leaves a transaction open.
     application.start(b, "state")
     with load(b, [records]):
-        _wait_for_purge(b)
+        wait_for_purge(b)
         _require_checkpoints(application)
         links[a].create()
         _reverse(links[a])
         links[a].catch_up(b)
-        _wait_for_purge(b)
+        wait_for_purge(b)
         application.close()
     _promote(links[a], b, records)
 
@@ -104,36 +104,41 @@ def _move(application: Application, a: Side, b: Side, links: dict[Side, Link]) -
     application.start(a, "earlier-state")
     with load(a, [records]):
         _reverse(links[b])
-        _wait_for_purge(a)
+        wait_for_purge(a)
         _require_checkpoints(application)
         application.stop()
     _promote(links[b], a, records)
 
     application.start(b, "new-state")
-    process.wait_until(lambda: len(b.do("dump", "read_committed", "output")) >= records.written, 180, "all records are counted", 2)
-    application.stop()
-    if not any(application.restores()):
-        raise Failure("the application has restored nothing into a new state directory")
-    lengths = Counter(len(row.split("\t")[-1].strip("-")) // 2 for row in b.do("dump", "read_committed", "input"))
-    if sum(lengths.values()) != records.written:
-        raise Failure(f"the input has {sum(lengths.values())} of {records.written} records")
-    fields = (row.split("\t") for row in b.do("dump", "read_committed", "output"))
-    found = [(int(bytes.fromhex(key)), int(bytes.fromhex(count))) for *_, key, _, count in fields]
-    require_equal("the counts", found, [(length, count + 1) for length, total in lengths.items() for count in range(total)])
+    require_counts(application, b, records)
     return f"{records.written} records were counted once, across three promotes and two reverses"
 
 
-def _wait_for_purge(side: Side) -> None:
+def require_counts(application: Regrouper, side: Side, records: Topic) -> None:
+    """Lets an application that has started without state finish. Each count must be in the output once."""
+    process.wait_until(lambda: len(side.do("dump", "read_committed", "output")) >= records.written, TIMEOUT_S, "all records are counted", 2)
+    application.stop()
+    if not any(application.restores()):
+        raise Failure("the application has restored nothing into a new state directory")
+    lengths = Counter(len(row.split("\t")[-1].strip("-")) // 2 for row in side.do("dump", "read_committed", "input"))
+    if sum(lengths.values()) != records.written:
+        raise Failure(f"the input has {sum(lengths.values())} of {records.written} records")
+    fields = (row.split("\t") for row in side.do("dump", "read_committed", "output"))
+    found = [(int(bytes.fromhex(key)), int(bytes.fromhex(count))) for *_, key, _, count in fields]
+    require_equal("the counts", found, [(length, count + 1) for length, total in lengths.items() for count in range(total)])
+
+
+def wait_for_purge(side: Side) -> None:
     """Waits until the application has deleted records of the repartition topic that are not written yet."""
     def ranges() -> list[list[int]]:
         found = side.do("ranges")
         return [found.get(f"{REPARTITION}-{index}", [0, 0]) for index in range(PARTITIONS)]
 
     before = ranges()
-    process.wait_until(lambda: all(now[0] > then[1] for now, then in zip(ranges(), before)), 180, "the repartition topic is purged", 1)
+    process.wait_until(lambda: all(now[0] > then[1] for now, then in zip(ranges(), before)), TIMEOUT_S, "the repartition topic is purged", 1)
 
 
-def _require_checkpoints(application: Application) -> None:
+def _require_checkpoints(application: Regrouper) -> None:
     if whole := [offsets for offsets in application.restores() if offsets.start == 0]:
         raise Failure(f"the application has not used its checkpoints, and has restored {whole}")
 

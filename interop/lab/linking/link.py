@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -19,6 +20,8 @@ from ..process import Failure
 TIMEOUT_S = 240
 # One transaction of java/Numbered.java.
 STEP = 150
+# The pause between two steps of a load that stays well below the quota of the usual source.
+LIGHT_PAUSE_S = 0.5
 
 
 class Link:
@@ -27,10 +30,13 @@ class Link:
     def __init__(self, ottla: Path, target: str, home: Path, source: dict[str, str]) -> None:
         self._argv = [ottla, "cluster-mirrors", "--bootstrap-server", target, "--mirror", "move"]
         self.file = write_properties(home / "link.properties", {"sync.interval.ms": "500", **source})
-        self._log = home / "tool.log"
+        self.log = home / "tool.log"
+        # The options that let the tool log in at the source.
+        self.source_options: list[object] = []
 
     def attempt(self, *options: object) -> tuple[int, str]:
         """The exit code, and both streams."""
+        started = time.monotonic()
         running = process.start([*self._argv, *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         try:
             output = running.communicate(timeout=TIMEOUT_S)[0]
@@ -38,8 +44,8 @@ class Link:
             raise Failure(f"cluster-mirrors {options[0]} did not end within {TIMEOUT_S} s") from None
         finally:
             process.end(running)
-        with self._log.open("a") as log:
-            print("$", *options, f"\n{output}exit code {running.returncode}", file=log)
+        with self.log.open("a") as log:
+            print("$", *options, f"\n{output}exit code {running.returncode} after {time.monotonic() - started:.1f} s", file=log)
         return running.returncode, output
 
     def do(self, *options: object) -> str:
@@ -67,7 +73,7 @@ class Link:
         return {f"{name}-{it['index']}": it["end"] for name, topic in self.topics().items() for it in topic["partitions"]}
 
     def wait_for_text(self, text: str) -> None:
-        process.wait_until(lambda: text in self.do("--describe"), 90, f"--describe says `{text}`", 1)
+        process.wait_until(lambda: text in self.do("--describe"), TIMEOUT_S, f"--describe says `{text}`", 1)
 
     def catch_up(self, source: Side) -> None:
         """Waits until each topic of the source has a copy with the ends that it has now."""
@@ -78,13 +84,13 @@ class Link:
             return all(name in ends and (ends[name] or 0) >= end for name, end in wanted.items())
 
         try:
-            process.wait_until(has_caught_up, 90, "the copies catch up", 1)
+            process.wait_until(has_caught_up, TIMEOUT_S, "the copies catch up", 1)
         except Failure as failure:
             raise Failure(f"{failure}{process.last_lines(self.do('--describe'), 20)}") from None
 
 
 @contextmanager
-def load(side: Side, topics: Sequence[Topic]) -> Iterator[None]:
+def load(side: Side, topics: Sequence[Topic], pause_s: float = 0.1) -> Iterator[None]:
     """Writes to the topics in turn during the block."""
     ended = threading.Event()
 
@@ -92,7 +98,7 @@ def load(side: Side, topics: Sequence[Topic]) -> Iterator[None]:
         while not ended.is_set():
             for topic in topics:
                 side.write(topic, STEP)
-                ended.wait(0.1)
+                ended.wait(pause_s)
 
     with ThreadPoolExecutor(1) as pool:
         writing = pool.submit(write)
