@@ -6,6 +6,7 @@ use ottla_client::{ClientError, ErrorCode, TopicPartition};
 
 use super::{
     Copier, MAX_BACKOFF,
+    lane::SMALL_RESPONSE_BYTES,
     partition::{Answer, Append, Round, is_damage},
     progress,
     reader::{Reader, Request, Response},
@@ -127,6 +128,8 @@ impl Copier<'_> {
                 began_ms: request.began.1,
                 now_ms,
                 is_empty: response.bytes == 0 && response.throttle.is_zero(),
+                has_room: response.throttle.is_zero()
+                    && response.bytes < SMALL_RESPONSE_BYTES.min(request.max_bytes / 2),
                 newest_epoch: None,
             };
             partition.source = None;

@@ -27,7 +27,7 @@ const IDLE_WAIT: Duration = Duration::from_millis(2500);
 const PAUSE_PER_PARTITION: (Duration, Duration) =
     (Duration::from_micros(20), Duration::from_micros(200));
 const MAX_PAUSE: Duration = Duration::from_secs(1);
-const SMALL_RESPONSE_BYTES: u64 = 256 << 10;
+pub(super) const SMALL_RESPONSE_BYTES: u64 = 256 << 10;
 /// The time after which a quota that admits no response is a problem.
 const STARVED_TIME: Duration = Duration::from_secs(60);
 

@@ -28,6 +28,8 @@ use crate::{
 const DAMAGED_BYTES: i32 = 16 << 10;
 /// The time after which a lower leader epoch of the source is no longer taken for outdated metadata.
 const ROLLBACK_TIME: Duration = Duration::from_secs(10);
+/// The time after which a batch that the source never returns counts as damaged.
+const UNSERVED_TIME: Duration = Duration::from_secs(15);
 /// The most epochs of a partition that are stored.
 const MAX_EPOCHS: usize = 32;
 
@@ -114,6 +116,8 @@ pub(super) struct Partition {
     /// Whether there is nothing to do until the source reports a change.
     pub(super) is_idle: bool,
     is_damaged: bool,
+    /// The time since which each response has had room for the next batch, and has lacked it.
+    unserved_since: Option<Instant>,
     /// The time of the first problem since the copy last advanced, and that of the next attempt.
     pub(super) failing_since: Option<Instant>,
     pub(super) retry_at: Option<Instant>,
@@ -151,6 +155,7 @@ impl Partition {
             asked: None,
             is_idle: false,
             is_damaged: false,
+            unserved_since: None,
             failing_since: None,
             retry_at: None,
             appended_at: Instant::now(),
@@ -304,6 +309,7 @@ impl Partition {
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
         self.guard.observe(at, round.now_ms);
+        let unserved_since = self.unserved_since.take();
         self.skip.take_if(|it| it.start != at.end);
         let earlier = std::mem::replace(&mut self.connection, Weak::clone(round.connection));
         // A source that was restored from older files may return with the same epochs.
@@ -327,7 +333,9 @@ impl Partition {
                     true if error.code().is_some() => {
                         self.damaged(at, "its leader cannot read it", round.records)
                     }
-                    true => self.damaged(at, &text, round.records),
+                    true => {
+                        self.damaged(at, "its offsets do not fit its neighbours", round.records)
+                    }
                     false => Err(source_error(text)),
                 };
             }
@@ -373,6 +381,18 @@ impl Partition {
         }
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
         self.skip = skip;
+        let offset = skip.map_or(at.end, |it| it.end);
+        // At a damaged length, Apache Kafka returns neither a batch nor an error.
+        if round.has_room && offset < source_end && any_batches(fetched).next().is_none() {
+            let since = unserved_since.unwrap_or_else(Instant::now);
+            if since.elapsed() > UNSERVED_TIME
+                || self.after_losses(offset, round.records) > offset && self.is_damaged
+            {
+                let fault = "its leader returns nothing there, which an outage of its remote storage can cause too";
+                return self.damaged(at, fault, round.records);
+            }
+            self.unserved_since = Some(since);
+        }
         self.take_batches(at, (fetched, source_end), round)
     }
 
@@ -661,6 +681,8 @@ pub(super) struct Round<'a> {
     pub(super) now_ms: i64,
     /// Whether the response has no batches at all, although no quota has held any back.
     pub(super) is_empty: bool,
+    /// Whether neither a quota nor the batches of other partitions can have kept a batch out for long.
+    pub(super) has_room: bool,
     /// The key and the epoch of the last [`Fact::Epoch`] of this partition in `changes`.
     pub(super) newest_epoch: Option<(i64, i32)>,
 }

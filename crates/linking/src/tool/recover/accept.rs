@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use ottla_client::{
-    Admin, ClientError, Isolation, OffsetSpec, TopicPartition,
+    Admin, ClientError, ErrorCode, Isolation, OffsetSpec, TopicPartition,
+    admin::OffsetQuery,
     relay::{PartitionReader, writer::retry_if},
 };
 use ottla_records::AnyBatch;
@@ -172,7 +173,16 @@ async fn to_skip(
         ends.ok_or_else(|| Failure::new("The source names no offsets."))?;
     let mut skipped = end..source_start;
     if cause != Cause::NoRoom {
-        skipped = damage(reader, end.max(source_start)..source_end).await?;
+        let query = [(name.clone(), OffsetQuery::EarliestLocal)];
+        let mut found = source
+            .partition_offsets(&query, Isolation::ReadUncommitted)
+            .await;
+        let local_start = match found.remove(name).transpose() {
+            // A broker that does not know the query has no remote storage.
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => 0,
+            found => found.at(source)?.flatten().map_or(0, |it| it.offset),
+        };
+        skipped = damage((reader, local_start), end.max(source_start)..source_end).await?;
     }
     skipped.end = skipped
         .end
@@ -193,15 +203,25 @@ enum Found {
     Damage(Option<i64>),
 }
 
-async fn probe(reader: PartitionReader<'_>, offset: i64) -> Result<Found, Failure> {
-    let batches = match reader.fetch(offset, None, 1).await {
+/// A partition of the source, and the first offset on its leader's own disk.
+type Probed<'a> = (PartitionReader<'a>, i64);
+
+async fn probe((reader, local_start): Probed<'_>, offset: i64) -> Result<Found, Failure> {
+    let outcome = match reader.fetch(offset, None, 1).await {
         Err(failure) if failure.cause_as().is_some_and(is_damage) => {
             return Ok(Found::Damage(None));
         }
-        outcome => outcome?.batches,
+        outcome => outcome?,
     };
-    let unavailable = ClientError::api(ottla_client::ErrorCode::OFFSET_NOT_AVAILABLE);
-    let batches = batches.ok_or(unavailable).at(reader)?;
+    let Some(batches) = outcome.batches else {
+        // Remote storage may only be slow, and a new leader's high watermark may lag.
+        if offset < local_start || outcome.high_watermark <= Some(offset) {
+            return Err(Failure::new(format!(
+                "The source returns nothing at offset {offset}, but may still have the records. Check its remote storage."
+            )));
+        }
+        return Ok(Found::Damage(None));
+    };
     let Ok((batch, _)) = AnyBatch::parse(batches.bytes()) else {
         return Ok(Found::Damage(None));
     };
@@ -214,7 +234,7 @@ async fn probe(reader: PartitionReader<'_>, offset: i64) -> Result<Found, Failur
 }
 
 /// The offsets that cannot be read before the first record of `log`.
-async fn damage(reader: PartitionReader<'_>, log: Range<i64>) -> Result<Range<i64>, Failure> {
+async fn damage(reader: Probed<'_>, log: Range<i64>) -> Result<Range<i64>, Failure> {
     let (mut first, mut next) = (None, log.start);
     while next < log.end {
         match probe(reader, next).await? {
@@ -236,7 +256,7 @@ async fn damage(reader: PartitionReader<'_>, log: Range<i64>) -> Result<Range<i6
 }
 
 /// Searches with growing steps from the unreadable start of `offsets`, and then by halving. Returns their end if it finds none.
-async fn first_readable(reader: PartitionReader<'_>, offsets: Range<i64>) -> Result<i64, Failure> {
+async fn first_readable(reader: Probed<'_>, offsets: Range<i64>) -> Result<i64, Failure> {
     let (mut bad, mut good) = (offsets.start, offsets.end);
     while good - bad > 1 {
         // Small steps rarely pass intact records between two damaged places.
