@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -41,6 +40,7 @@ def test_a_link_shows_its_state_and_its_copies_offer_no_refused_action(
     page.goto("/mirrors")
     expect(page.locator(".link tbody tr")).to_have_count(4)
     expect_link(page, "Caught up", "0")
+    expect(page.locator("[data-part=link-verdict]")).to_contain_text("Ready to switch")
     page.goto("/")
     expect(page.locator("#mirrors")).to_contain_text("Link dr")
     screenshot(page, "links-overview")
@@ -73,6 +73,7 @@ def test_a_link_shows_its_state_and_its_copies_offer_no_refused_action(
     expect_link(page, "Paused", "unknown")
     source.run("topics", "--delete", "--topic", "audit")
     expect_link(page, "Failed", "unknown")
+    expect(page.locator("[data-part=link-verdict]")).to_contain_text("Not ready to switch")
     expect(page.locator(".link td .badge")).to_have_text(["Failed", "Paused", "Caught up", "Stopped"])
     screenshot(page, "links")
     page.set_viewport_size({"width": 390, "height": 800})
@@ -96,13 +97,9 @@ def test_links_are_shown_as_text_and_under_the_visitors_rights(
     page = visit(console, "admin")
     page.goto("/mirrors")
     expect(page.locator(".link td a")).to_have_text(["public", "secret"])
-    # A finding names each share group of the source.
-    consumer = source.command("console-share-consumer", "--topic", "public", "--group", MARKUP)
-    with subprocess.Popen(consumer, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as member:
-        try:
-            expect(page.locator(".link")).to_contain_text(MARKUP)
-        finally:
-            member.terminate()
+    source.produce("public", [("k", "v")])
+    source.run("console-consumer", "--topic", "public", "--group", MARKUP, "--from-beginning", "--max-messages", "1")
+    expect(page.locator("[data-part=link-groups]")).to_contain_text(MARKUP)
     expect(page.locator("#injected, main img")).to_have_count(0)
 
     page = visit(console, "observer")

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
+import time
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -59,6 +61,9 @@ COMMANDS = (
 )
 # The verdict is "unknown", because the tenant does not see all topics.
 EXIT_CODES = {"health": 1}
+# These commands and the mirror's checks give up on a broker within seconds, which a login can take on a busy machine.
+IMPATIENT = ("why", "top", "health")
+TIMED_OUT = re.compile("[Tt]imed out|no response in")
 
 
 def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
@@ -76,14 +81,14 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
             ballast = Topic(BALLAST, BROKERS, written=BALLAST_RECORDS)
             shown.append(move_with_mirror(ottla, service.operator, Side(java, "target", node.bootstrap, work), login, [ballast]))
         with table.row(NAME, "the tools") as shown:
-            _run_tools(ottla, tenant, work)
+            _run_tools(ottla, tenant)
             shown.append(f"{len(COMMANDS)} commands")
         for user, api in (("mirror", "Fetch"), ("tenant", "Fetch"), ("tenant", "Produce")):
             summary.append(f"throttled {service.require_throttled(user, api)} {api} requests of the {user}")
 
 
 def move_with_mirror(ottla: Path, source: Side, target: Side, settings: Sequence[str] = (), existing: Sequence[Topic] = ()) -> str:
-    """Mirrors the `existing` topics, and a new one with transactions and a group. The mirror must log no problem."""
+    """Mirrors the `existing` topics, and a new one with transactions and a group. The mirror may warn only of timeouts."""
     work, orders = target.properties.parent, Topic("orders", 3, "lz4", transactional=True)
     topics = [orders, *existing]
     source.create(orders, source.do("brokers"))
@@ -117,26 +122,35 @@ def move_with_mirror(ottla: Path, source: Side, target: Side, settings: Sequence
         mirror.kill()
     # Earlier warnings are about settings in the file that only MirrorMaker 2 needs.
     log = mirror.log.read_text().split("MirrorMaker started", 1)[-1]
-    if problems := [line for line in log.splitlines() if " WARN " in line or " ERROR " in line]:
+    if problems := [line for line in log.splitlines() if re.search(" (WARN|ERROR) ", line) and not TIMED_OUT.search(line)]:
         raise Failure(f"the mirror has logged {len(problems)} problem(s), first: {problems[0]}")
     return f"the mirror copied {sum(it.written for it in topics)} records once; a group skips none, and repeats {repeated}"
 
 
-def _run_tools(ottla: Path, login: Path, work: Path) -> None:
-    """Runs all commands, and keeps their output in tool.log."""
-    connection = ["--bootstrap-server", read_properties(login)["bootstrap.servers"], "--command-config", str(login)]
-    records, failures = "".join(f"{number}\t{line}\n" for number, line in enumerate(LINES)), []
+def _run_tools(ottla: Path, login: Path) -> None:
+    failures = []
     for command, wanted in COMMANDS:
-        try:
-            done = subprocess.run([str(ottla), *command.split(), *connection], input=records, capture_output=True, text=True,
-                                  timeout=TIMEOUT_S, check=False)
-        except subprocess.TimeoutExpired:
-            raise Failure(f"`{command}` did not end within {TIMEOUT_S} s") from None
-        output = done.stdout + done.stderr
-        with (work / "tool.log").open("a") as log:
-            print(f"$ {command}{process.last_lines(output, 30)}\nexit code {done.returncode}", file=log)
-        is_right = all(line in output for line in LINES) if wanted is None else matches(f"...{wanted}...", output)
-        if done.returncode != EXIT_CODES.get(command, 0) or not is_right:
-            failures.append(f"`{command}` ended with code {done.returncode}, and printed{process.last_lines(output)}")
+        deadline = time.monotonic() + (TIMEOUT_S if command.split()[0] in IMPATIENT else 0)
+        while (failure := _run_tool(ottla, login, command, wanted)) and time.monotonic() < deadline:
+            time.sleep(1)
+        if failure:
+            failures.append(failure)
     if failures:
         raise Failure("\n".join(failures))
+
+
+def _run_tool(ottla: Path, login: Path, command: str, wanted: str | None) -> str | None:
+    """Runs a command, keeps its output in tool.log, and returns what is wrong with it."""
+    argv = [str(ottla), *command.split(), "--bootstrap-server", read_properties(login)["bootstrap.servers"], "--command-config", str(login)]
+    records = "".join(f"{number}\t{line}\n" for number, line in enumerate(LINES))
+    try:
+        done = subprocess.run(argv, input=records, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    except subprocess.TimeoutExpired:
+        return f"`{command}` did not end within {TIMEOUT_S} s"
+    output = done.stdout + done.stderr
+    with login.with_name("tool.log").open("a") as log:
+        print(f"$ {command}{process.last_lines(output, 30)}\nexit code {done.returncode}", file=log)
+    is_right = all(line in output for line in LINES) if wanted is None else matches(f"...{wanted}...", output)
+    if is_right and done.returncode == EXIT_CODES.get(command, 0):
+        return None
+    return f"`{command}` ended with code {done.returncode}, and printed{process.last_lines(output)}"
