@@ -350,15 +350,6 @@ impl Records {
         }
     }
 
-    /// The failed partitions of a copy.
-    pub(crate) fn failures(&self, run: &str) -> impl Iterator<Item = (i32, &Problem)> + use<'_> {
-        let facts = self.facts(run, (Fact::Failure(0), Fact::Failure(i32::MAX)));
-        facts.filter_map(|record| match record {
-            (Key::Run(_, Fact::Failure(index)), Value::Failure(it)) => Some((*index, it)),
-            _ => None,
-        })
-    }
-
     pub(crate) fn failure(&self, run: &str, index: i32) -> Option<&Problem> {
         match self.fact(run, Fact::Failure(index))? {
             Value::Failure(problem) => Some(problem),
