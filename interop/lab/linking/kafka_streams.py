@@ -160,5 +160,8 @@ def _promote(link: Link, source: Side, records: Topic) -> None:
 
 
 def _reverse(link: Link) -> None:
-    if "4 continue in place" not in (output := link.do("--reverse", "--execute")):
-        raise Failure(f"not all topics were reversed in place{process.last_lines(output)}")
+    output = link.do("--reverse", "--execute")
+    # Once the application has purged the repartition topic, only the former source has those records. They are saved.
+    in_place = 3 if f"{REPARTITION}.saved-" in output else 4
+    if f"{in_place} continue in place" not in output:
+        raise Failure(f"not all other topics were reversed in place{process.last_lines(output)}")
