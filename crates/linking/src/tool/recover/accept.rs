@@ -211,6 +211,12 @@ async fn probe((reader, local_start): Probed<'_>, offset: i64) -> Result<Found, 
         Err(failure) if failure.cause_as().is_some_and(is_damage) => {
             return Ok(Found::Damage(None));
         }
+        // The batch's offsets are in doubt, and the source returns nothing for its neighbour.
+        Err(failure)
+            if failure.code() == Some(ErrorCode::OFFSET_NOT_AVAILABLE) && offset > local_start =>
+        {
+            return Ok(Found::Damage(None));
+        }
         outcome => outcome?,
     };
     let Some(batches) = outcome.batches else {
