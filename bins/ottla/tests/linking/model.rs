@@ -31,7 +31,7 @@ fn generated_histories_give_equal_records() {
         let has_failed = panic::catch_unwind(panic::AssertUnwindSafe(run)).is_err();
         match has_failed {
             true => println!("Seed {seed} has failed after: {}", steps.join("; ")),
-            false => println!("Seed {seed} has passed {} steps.", steps.len()),
+            false => println!("Seed {seed} has passed: {}", steps.join("; ")),
         }
         has_failed
     };

@@ -205,7 +205,10 @@ impl Arguments {
         };
         if is_json {
             let json = serde_json::to_value(&stopped);
-            output::json(&io.out, &json.map_err(|it| Exception::kafka(it.to_string()))?);
+            output::json(
+                &io.out,
+                &json.map_err(|it| Exception::kafka(it.to_string()))?,
+            );
         }
         Ok(outcome.map_err(|failure| failure.to_string()))
     }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
-use ottla_client::{Isolation::ReadCommitted, OffsetSpec, TopicPartition};
+use ottla_client::{ConfigResource, Isolation::ReadCommitted, OffsetSpec, TopicPartition};
 use ottla_test_wait as wait;
 
 use super::{
@@ -35,6 +35,21 @@ fn records(side: &Side) -> Records {
         }
     }
     all
+}
+
+/// Whether a copy has its own retention.
+fn keeps_history(side: &Side, topic: &str) -> bool {
+    let topic = [ConfigResource::topic(topic)];
+    let found = side.admin(async |it| {
+        it.describe_config_keys(&topic, &["ottla.mirror.link"])
+            .await
+    });
+    let mut values = found
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|it| it.value);
+    values.any(|it| it.contains(":keep:"))
 }
 
 /// The plan of a command, and the records that only the target had before the command.
@@ -152,10 +167,9 @@ impl History<'_> {
         source.kafka.clear_faults();
         for partition in self.logs.keys().filter(|_| self.follows_start) {
             let start = |side: &Side| side.offset(partition, OffsetSpec::Earliest, ReadCommitted);
-            let settings =
-                || target.tool(&format!("configs --describe --topic {}", partition.topic));
             wait::until("the copy has followed the log start", || {
-                start(target) >= start(source) || self.is_reversed && settings().contains(":keep:")
+                start(target) >= start(source)
+                    || self.is_reversed && keeps_history(target, &partition.topic)
             });
         }
     }

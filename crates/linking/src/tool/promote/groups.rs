@@ -1,6 +1,6 @@
 //! Copies the last offsets and settings of groups, once both sides stand still.
 
-use ottla_client::admin::groups::GroupKind;
+use ottla_client::{TopicPartition, admin::groups::GroupKind};
 
 use super::{Ends, Promotion, active_groups};
 use crate::{
@@ -73,9 +73,11 @@ impl Tool<'_> {
                 let ours = ours.context_at(&self.target, &action)?;
                 for (partition, position) in theirs.context_at(&promotion.source, &action)? {
                     let wanted = ends.get(&partition).map(|end| position.offset.min(*end));
-                    if ours.get(&partition).map(|it| it.offset) < wanted {
+                    let own = ours.get(&partition).map(|it| it.offset);
+                    // Workers that have started here before the link gave them a position have begun at the end.
+                    if own < wanted || own > wanted && !self.has_written(&id, &partition) {
                         return Err(Failure::new(format!(
-                            "The share group {id} has not got its position in {partition}, offset {}.",
+                            "The share group {id} has not got its position in {partition}, offset {}. If it has run here, delete it here.",
                             position.offset
                         )));
                     }
@@ -83,5 +85,16 @@ impl Tool<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the link has ever given `group` an offset in `partition`.
+    fn has_written(&self, group: &str, partition: &TopicPartition) -> bool {
+        let records = self.store.read();
+        let offsets = records
+            .binding(&partition.topic)
+            .and_then(|it| records.group(&it.run, group));
+        offsets
+            .and_then(|it| it.get(&partition.partition.0)?.written)
+            .is_some()
     }
 }

@@ -75,7 +75,14 @@ impl Tool<'_> {
             obstacles.push(text.to_owned());
         }
         if !options.executes {
-            obstacles.extend(self.problems_of(promotion, self.present_round().await?, true));
+            let mut round = self.present_round().await?;
+            // An idle link may take minutes to notice that an obstacle is gone.
+            let has_obstacle =
+                round.remarks.iter().any(|it| it.is_problem) || round.lockout(|_| true).is_some();
+            if has_obstacle && !self.link().await?.0.is_paused {
+                round = self.next_round().await?;
+            }
+            obstacles.extend(self.problems_of(promotion, round, true));
             if unfit.is_empty() {
                 self.show_expiring(topics).await;
             }

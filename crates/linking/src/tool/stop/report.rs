@@ -104,6 +104,10 @@ impl Tool<'_> {
             "New records reuse the offsets from these ends on. An application that stores its own offsets, such as Flink or Spark, \
              must rewind each higher offset to that end, or it skips new records. The copied offsets of groups are within the ends.",
         );
+        self.say(
+            "A group that writes its results to these topics may have passed inputs whose results are lost. To compute those \
+             again, reset it to an earlier time with 'ottla consumer-groups --reset-offsets --to-datetime'.",
+        );
         let ahead = Vec::from_iter(report.groups.iter().map(|it| {
             format!(
                 "{} (to offset {} of {}-{})",
