@@ -303,7 +303,7 @@ fn a_stop_names_the_partitions_and_topics_that_were_never_copied() {
     target.wait_for_text("Cannot reach the source");
     let plan = target.mirrors("--stop");
     assert!(
-        plan.contains("unknown how many") && plan.contains("large cannot be created"),
+        plan.contains("unknown how many") && plan.contains("The topic large"),
         "{plan}"
     );
 }
