@@ -106,9 +106,10 @@ class Migration:
         for reader, before in source.received.items():
             after = target.received[reader]
             if reader == SHARE_GROUP:
-                # A share group moves with its start offsets, so it gets records again that it has acknowledged beyond them.
+                # A share group may get records again that it has acknowledged beyond its start offsets.
                 starts = source.operator.do("share-starts", reader)
-                before, after = list({it for it in before if it.offset < starts[it.partition]}), list(set(after))
+                again = {it for it in after if it.offset >= starts[it.partition]}
+                before, after = list(set(before) - again), list(set(after))
             require_equal(f"the records of {reader}", before + after, expected)
             if len(after) <= 2 * STEP * len(READ):
                 raise Failure(f"{reader} has read no copied record on the target")
