@@ -97,6 +97,7 @@ extensions! {
         SCHEMA_ID_FLOOR: &str = "ottla.restore.schema.id.floor", AlterClusterConfigs, "Registries give out only schema ids above this one.";
         RESTORE_DONE: &str = "ottla.restore.done.", AlterClusterConfigs, "The prefix of the finished steps of restores.";
         BUCKET_ID: &str = "ottla.tiering.bucket.id", AlterClusterConfigs, "The id of the marker in the cluster's bucket.";
+        BACKUP_BROKERS: &str = "ottla.backup.brokers", AlterClusterConfigs, "The brokers that have the backup turned on, or `none`. Health reports it if none of them is running.";
         LOSS: &str = "ottla.loss.", AlterClusterConfigs,
             "The prefix of the record of a loss, followed by its topic id, partition, start, end, leader epoch, cause, time, \
              and `open` or the time of its acknowledgement. ClusterAction suffices too.";

@@ -136,6 +136,7 @@ const DERIVED: &[(&str, &str)] = &[
     ),
     ("ottla.tiering.bucket.id", ".bucket_id"),
     ("ottla.tiering.max.upload.delay.ms", ".max_upload_delay"),
+    ("ottla.backup.brokers", "BACKUP_BROKERS"),
     ("ottla.backup.enable", ".is_backup_enabled"),
     ("ottla.backup.all.topics", ".backs_up_all_topics"),
     ("ottla.backup.retention.ms", ".backup_retention"),

@@ -129,8 +129,10 @@ rows! { TOPIC;
 }
 
 rows! { DYNAMIC_ONLY;
+    String "ottla.backup.brokers" = null, Unchecked, Low ClusterWide hidden,
+        "Written by the brokers: the ids of those with `ottla.backup.enable`, or `none`. Delete it after turning the backup off on purpose.";
     Long "ottla.restore.producer.id.floor" = "0", Between(0, 280_000_000_000_000), Low ClusterWide hidden,
-        "The lowest id for new producers; only for all brokers together. `ottla restore` raises it. Ids never go back.";
+        "The lowest id for new producers; only for all brokers together. Brokers with `ottla.backup.enable` set it once, and `ottla restore` raises it. Ids never go back.";
     Long "leader.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
         "Maximum bytes per second that a broker sends to followers of the replicas in `leader.replication.throttled.replicas`.";
     Long "follower.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
