@@ -18,6 +18,7 @@ use ottla_types::{Offset, Saturate, TopicId, text::Quoted};
 
 use crate::{
     Context, Error,
+    shares::Finished,
     state::{Bounds, Group, GroupOffset, Part, State},
 };
 
@@ -59,6 +60,35 @@ pub(super) struct Uploads {
 
 /// Takes a cut of the topics of `state`, and updates its groups. A group that cannot be read stays as it is (B2).
 pub(super) async fn take(
+    admin: &Admin,
+    state: &mut State,
+    wanted: &Wanted,
+    now: &dyn Fn() -> i64,
+    problems: &mut Vec<Error>,
+) -> Cut {
+    let (before, reported) = (
+        (state.groups.clone(), state.groups_listed_at),
+        problems.len(),
+    );
+    let mut finished = Finished::read(admin, state).await;
+    let mut cut = read_offsets(admin, state, wanted, now, problems).await;
+    // The cut has found new share partitions, whose states must be older than it.
+    if !finished.covers(state) {
+        finished = Finished::read(admin, state).await;
+        (state.groups, state.groups_listed_at) = before;
+        problems.truncate(reported);
+        cut = read_offsets(admin, state, wanted, now, problems).await;
+    }
+    let added = finished.add_to(state);
+    problems.extend(
+        added
+            .context_at(admin, "read the state of a share group")
+            .err(),
+    );
+    cut
+}
+
+async fn read_offsets(
     admin: &Admin,
     state: &mut State,
     wanted: &Wanted,

@@ -2,24 +2,31 @@
 
 mod settings;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use ottla_client::{
-    Admin, ClientError, TopicPartition,
+    Admin, ClientError, ErrorCode, TopicPartition,
     admin::groups::{CommittedOffset, GroupFilter, GroupKind},
 };
 use ottla_types::{
     Saturate, TopicId,
+    system_topics::SHARE_STATE_TOPIC,
     text::{Quoted, joined},
 };
 
 pub(super) use self::settings::set_settings;
-use super::{Options, Plan, choice::Backup, effects::Inputs, plan::TopicPlan};
+use super::{Options, Plan, choice::Backup, effects::Inputs, plan::TopicPlan, target::Target};
 use crate::{
     Context, Error,
+    shares::{self, SharePartition},
     state::{Group, Topic},
     utc,
 };
+
+const WITHOUT_GROUPS: &str = "restore topics with --topic and --no-groups";
 
 /// The groups of the target, by their ids.
 #[derive(Debug, Default)]
@@ -47,6 +54,7 @@ impl ExistingGroup {
 impl ExistingGroups {
     pub(super) async fn read(
         admin: &Admin,
+        target: &Target,
         backup: Option<&Backup>,
         options: &Options,
     ) -> Result<Self, Error> {
@@ -97,6 +105,10 @@ impl ExistingGroups {
             let existing = groups.entry(group.id).or_default();
             (existing.has_members, existing.is_stored) = (!group.state.is_inactive(), is_stored);
         }
+        let outage = target.outage(SHARE_STATE_TOPIC, WITHOUT_GROUPS);
+        if let Some(text) = outage.filter(|_| !shares.is_empty()) {
+            return Err(Error::new(text));
+        }
         let action = |id: &str| format!("read the offsets of the group {}", Quoted(id));
         for (id, offsets) in admin.group_offsets(&others).await {
             let offsets = offsets
@@ -123,6 +135,10 @@ pub(super) struct GroupPlan {
     pub(super) offsets: BTreeMap<TopicPartition, CommittedOffset>,
     /// The number of offsets that were moved, since the records at them are not restored.
     pub(super) moved: usize,
+    /// The later offsets that a share group has finished with.
+    finished: BTreeMap<TopicPartition, Vec<Range<i64>>>,
+    /// Whether the backup does not know all of those.
+    may_repeat: bool,
 }
 
 /// Adds the settings of groups, and their offsets in the topics of `plan`.
@@ -135,8 +151,6 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
         return Ok(());
     }
     let Some(state) = backup.groups() else {
-        let text = "No backup is as old as the point in time, so no group offsets are restored.";
-        plan.notes.push(text.to_owned());
         return Ok(());
     };
     if inputs.options.until.is_some() {
@@ -171,9 +185,32 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
         }
         plan.effects.groups.push(group);
     }
-    if plan.effects.groups.iter().any(|it| it.is_share) {
-        let text = "Share groups continue at their start offsets. They get later records again, even acknowledged ones.";
-        plan.notes.push(text.to_owned());
+    check_share_groups(plan, inputs).await
+}
+
+async fn check_share_groups(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Error> {
+    let (admin, groups) = (inputs.admin, &mut plan.effects.groups);
+    if groups.iter().any(|it| it.is_share) {
+        plan.obstacles
+            .extend(inputs.target.outage(SHARE_STATE_TOPIC, WITHOUT_GROUPS));
+    }
+    for group in groups {
+        let id = Quoted(&group.id);
+        if group.may_repeat {
+            plan.notes.push(format!(
+                "The backup has only the start offsets of the share group {id}. It gets all later records, even acknowledged ones."
+            ));
+        }
+        if group.finished.is_empty() {
+            continue;
+        }
+        let is_allowed = shares::may_write(admin, &group.id).await;
+        if !is_allowed.context_at(admin, "check the right to restore share groups")? {
+            plan.missing.push(format!(
+                "The share group {id} gets some acknowledged records again. To avoid that, restore with ClusterAction on the cluster."
+            ));
+            group.finished.clear();
+        }
     }
     Ok(())
 }
@@ -181,6 +218,7 @@ pub(super) async fn plan(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<(), Err
 impl GroupPlan {
     fn new(group: &Group, topics: &BTreeMap<TopicId, (&TopicPlan, Option<&Topic>)>) -> Self {
         let (mut offsets, mut moved) = (BTreeMap::new(), 0);
+        let (mut finished, mut may_repeat) = (BTreeMap::new(), false);
         for stored in &group.offsets.value {
             let place: usize = stored.partition.saturate();
             let topic = topics
@@ -200,16 +238,26 @@ impl GroupPlan {
             moved += usize::from(offset != stored.offset);
             let mut committed = CommittedOffset::new(offset);
             committed.metadata.clone_from(&stored.metadata);
-            offsets.insert(
-                TopicPartition::new(&*topic.name, stored.partition),
-                committed,
-            );
+            let name = TopicPartition::new(&*topic.name, stored.partition);
+            let rest = offset..partition.offsets.end;
+            if group.is_share && !rest.is_empty() {
+                let ranges = shares::parse(&stored.metadata, &rest);
+                may_repeat |= ranges.is_none();
+                finished.extend(
+                    ranges
+                        .filter(|it| !it.is_empty())
+                        .map(|it| (name.clone(), it)),
+                );
+            }
+            offsets.insert(name, committed);
         }
         Self {
             id: group.id.clone(),
             is_share: group.is_share,
             offsets,
             moved,
+            finished,
+            may_repeat,
         }
     }
 
@@ -228,6 +276,15 @@ impl GroupPlan {
             .iter()
             .filter(|it| is_unfinished(&it.0.topic))
         {
+            // An earlier run may have ended after it had set only the start offset.
+            let is_same = self
+                .offsets
+                .get(partition)
+                .is_some_and(|it| it.offset == *kept);
+            if is_same && self.finished.contains_key(partition) && !existing.has_members {
+                continue;
+            }
+            self.finished.remove(partition);
             let stored = self
                 .offsets
                 .remove(partition)
@@ -243,6 +300,32 @@ impl GroupPlan {
                 joined(differences)
             )
         })
+    }
+
+    /// Marks the finished records of a share group, in the partitions that have got their `starts`.
+    async fn acknowledge(
+        &self,
+        admin: &Admin,
+        starts: &BTreeMap<TopicPartition, CommittedOffset>,
+    ) -> Result<(), ClientError> {
+        if self.finished.is_empty() {
+            return Ok(());
+        }
+        let topics = admin.list_topics().await?;
+        for (name, ranges) in &self.finished {
+            let Some(start) = starts.get(name) else {
+                continue;
+            };
+            let topic = topics.iter().find(|it| *it.name == *name.topic);
+            let topic = topic.ok_or(ClientError::api(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))?;
+            let partition = SharePartition {
+                group: self.id.clone(),
+                topic: topic.id,
+                index: name.partition.0,
+            };
+            partition.write(admin, start.offset, ranges).await?;
+        }
+        Ok(())
     }
 
     /// Commits the offsets in `topics`. Returns their number.
@@ -265,7 +348,8 @@ impl GroupPlan {
             } else {
                 admin.alter_group_offsets(&self.id, &offsets).await?
             };
-            results.into_values().collect::<Result<(), ClientError>>()
+            results.into_values().collect::<Result<(), ClientError>>()?;
+            self.acknowledge(admin, &offsets).await
         };
         let committed = ottla_client::relay::writer::retry(attempt).await;
         committed.context_at(

@@ -4,10 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::{Admin, ClientError, ConfigResource, ErrorCode, NewTopic};
 use ottla_tiering::METADATA_TOPIC;
-use ottla_types::{
-    TopicId,
-    system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC},
-};
+use ottla_types::{TopicId, system_topics::SHARE_STATE_TOPIC};
 
 use super::{
     Options, defaults,
@@ -84,7 +81,7 @@ impl Target {
             let topic = metadata.topics.get(*name);
             topic.is_some_and(|it| it.partitions.iter().any(|it| it.leader < 0))
         };
-        let needed = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, METADATA_TOPIC];
+        let needed = [SHARE_STATE_TOPIC, METADATA_TOPIC];
         Ok(Self {
             offline: needed.into_iter().filter(is_offline).collect(),
             backup_id: own.map(|(cluster, topic)| BackupId::new(cluster, topic.id)),
@@ -94,6 +91,15 @@ impl Target {
             registry_topic: brokers
                 .iter()
                 .find_map(|it| it.get("ottla.schema.registry.topic").cloned()),
+        })
+    }
+
+    /// The reason to refuse a restore that would wait for the system topic `name`; `None` if that is online.
+    pub(super) fn outage(&self, name: &str, other_way: &str) -> Option<String> {
+        self.offline.contains(&name).then(|| {
+            format!(
+                "The cluster's {name} has partitions without a leader. Repair it as `ottla health` says, or {other_way}."
+            )
         })
     }
 
