@@ -22,6 +22,7 @@ mod origin;
 mod partition;
 mod plan;
 mod quotas;
+mod reach;
 mod retention;
 mod run;
 mod schemas;
@@ -42,7 +43,7 @@ use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::Uuid;
 
 pub(crate) use self::{
-    batches::{check_chunk, fuzz},
+    batches::{check_chunk, check_chunk_batches, fuzz},
     partition::gaps,
     quotas::quotas_of,
 };

@@ -7,7 +7,7 @@ use ottla_types::{TopicId, text::Escaped};
 
 use super::{
     choice::{Pin, Request},
-    earlier, marks,
+    earlier, marks, reach,
     series::{Point, Series},
     text::backup_option,
 };
@@ -17,10 +17,6 @@ use crate::{
     state::{Mark, MarkKind, State, Topic, Version},
     utc,
 };
-
-/// The longest time between two backups of a working job.
-const MAX_INTERVAL_MS: i64 = 300_000;
-const DEFAULT_INTERVAL_MS: i64 = 30_000;
 
 #[derive(Debug)]
 pub(super) struct Backup {
@@ -40,6 +36,8 @@ pub(super) struct Backup {
     pub(super) is_named: bool,
     /// The time by which a working job would have written another backup.
     pub(super) overdue_at: i64,
+    /// The time that a restore with `--until` must reach to be complete.
+    pub(super) required: Option<i64>,
     /// Sentences about what the restore point lacks, each with its topic unless it concerns all.
     missing: Vec<(Option<TopicId>, String)>,
 }
@@ -87,26 +85,20 @@ impl Backup {
             _ => series.times.last().copied().unwrap_or(point.time),
         };
         let (base, later_only) = load_base(series, request, &point, notes).await?;
-        let is_after = |it: &Point| request.options.until.is_none() || !request.is_in_time(it);
-        let following = match point.time < last {
-            true => series.first_after(found.time, is_after).await?,
-            false => None,
-        };
-        let interval = series
-            .time_before(point.time)
-            .map_or(DEFAULT_INTERVAL_MS, |it| point.time - it);
+        let following = following(series, request, found.time, last).await?;
         let marks = marks::describe(request, &point).into_iter();
         let mut backup = Self {
             archive: series.archive.clone(),
             newest: load_newest(series, &base, last).await?,
             base,
             next: None,
-            following: following.filter(|it| it.time <= last),
+            following,
+            required: None,
             is_late: !request.is_in_time(&point),
             is_named: matches!(pin, Pin::Named(_)),
             overdue_at: point
                 .cut_ended_at
-                .saturating_add(4 * interval.min(MAX_INTERVAL_MS)),
+                .saturating_add(series.interval(&point).saturating_mul(4)),
             missing: marks
                 .map(|(id, text)| (id, format!("The backup is marked {text}.")))
                 .chain(later_only.into_iter().map(|text| (None, text)))
@@ -116,6 +108,7 @@ impl Backup {
             backup.report_step_back(series, request, [&point, &found], notes);
         }
         backup.report_damaged_rights();
+        backup.report_unmarked_age();
         let last_good = marks::relevant(request, &point)
             .into_iter()
             .filter_map(|it| it.last_good)
@@ -138,7 +131,8 @@ impl Backup {
                  written later. A transaction at the cut may be split."
                     .to_owned(),
             );
-        } else if request.options.until.is_some() {
+        } else if let Some(until) = request.options.until {
+            backup.required = Some(reach::required(series, request, &point, until).await?);
             backup.next = backup.load_next(series, request, &point, notes).await?;
         }
         notes.extend(earlier::short_retentions(&point, &backup.base));
@@ -151,6 +145,17 @@ impl Backup {
             ));
         }
         Ok(backup)
+    }
+
+    /// Reports the parts that a backup of version 1 could not read. Later versions have marks for them.
+    fn report_unmarked_age(&mut self) {
+        let base = &self.base;
+        if base.version == Version::V1
+            && let Some(time) = base.complete_at().filter(|it| *it < base.time)
+        {
+            let text = format!("Parts of the backup lack the changes since {}.", utc(time));
+            self.missing.push((None, text));
+        }
     }
 
     /// Reports ACLs or quotas that come from a later backup of a cluster which has lost its metadata since the restore point.
@@ -212,7 +217,7 @@ impl Backup {
             return Ok(None);
         };
         let keeps_registry = request.is_own && !self.base.topics.iter().any(|it| it.is_registry);
-        let reason = if next.version != point.version {
+        let reason = if (next.version == Version::V1) != (point.version == Version::V1) {
             "it has another format".to_owned()
         } else if next.registries != point.registries && !keeps_registry {
             "they may need schemas that were registered in between".to_owned()
@@ -241,6 +246,25 @@ impl Backup {
         notes.push(format!("No records are added from the next backup, of {time}, since {reason}. Without --until, it is {option}"));
         Ok(None)
     }
+}
+
+/// The restore point that follows both `time` and the point in time, unless it is later than `last`.
+async fn following(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    time: i64,
+    last: i64,
+) -> Result<Option<Arc<Point>>, Error> {
+    if time >= last {
+        return Ok(None);
+    }
+    let has_until = request.options.until.is_some();
+    let is_after = |it: &Point| !has_until || !request.is_in_time(it);
+    let first = series.first_after(time, is_after).await?;
+    Ok(match first.filter(|it| it.time <= last) {
+        Some(first) if has_until => Some(marks::first_whole(series, request, first, last).await?),
+        first => first,
+    })
 }
 
 /// Also returns a sentence for each topic that an erasure has left only in later restore points.

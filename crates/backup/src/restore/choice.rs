@@ -234,7 +234,7 @@ impl<'a> Chooser<'a> {
                 source.bucket.clone(),
             );
             clusters.push(Cluster {
-                series: Series::open(Archive { bucket, id }, options).await?,
+                series: Series::open(Archive::new(bucket, id).caching(), options).await?,
                 request: Request {
                     options,
                     target,

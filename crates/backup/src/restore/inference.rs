@@ -52,8 +52,7 @@ pub(super) async fn plan(
     }
     plan.skip(facts);
     if let Some(until) = facts.until {
-        let end_before = facts.bounds().filter(|_| !facts.is_late).map(|it| it.end);
-        let cut = until::cut(&mut plan, source, until, end_before).await?;
+        let cut = until::cut(&mut plan, source, facts, until).await?;
         known.end = cut.unwrap_or(known.end).max(known.start);
         write!(plan.identity, "cut {}", cut.unwrap_or(-1)).unwrap_or_default();
     }

@@ -15,6 +15,7 @@ fn partition((index, plan): (usize, &PartitionPlan)) -> Value {
         "partition": index,
         "logStartOffset": plan.offsets.start,
         "logEndOffset": plan.offsets.end,
+        "reached": plan.reached,
         "bytes": plan.size(),
         "missing": Vec::from_iter(plan.missing.iter().map(range)),
         "blocked": Vec::from_iter(plan.blocked.values()),
@@ -44,6 +45,7 @@ impl Plan {
         let mut document = json!({
             "backup": self.backup.as_ref().map(|(id, time)| json!({"id": id, "timestamp": time})),
             "until": self.until,
+            "reached": self.reached,
             "topics": Vec::from_iter(self.topics.iter().map(topic)),
             "alreadyRestored": self.finished,
             "bytes": self.size(),

@@ -94,6 +94,25 @@ pub(super) async fn before_losses(
     Ok(times)
 }
 
+/// The restore point that shows best what happened before `first`. That is a slightly later one if `first` could not read
+/// everything, as after a restart.
+pub(super) async fn first_whole(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    first: Arc<Point>,
+    limit: i64,
+) -> Result<Arc<Point>, Error> {
+    let limit = limit.min(first.time.saturating_add(STEP_BACK_MS));
+    let test = |point: &Point| {
+        let mut kinds = relevant(request, point).into_iter().map(|it| it.kind);
+        point.time > limit || !kinds.any(|it| matches!(it, MarkKind::Stale | MarkKind::Incomplete))
+    };
+    let whole = series.first_after(first.time - 1, test).await?;
+    let is_usable =
+        |point: &Arc<Point>| point.time <= limit && first.topics.iter().all(|it| point.has(it.id));
+    Ok(whole.filter(is_usable).unwrap_or(first))
+}
+
 /// The restore point to use if the user has named none, and `point` is the newest with the wanted topics.
 pub(super) async fn settle(
     series: &mut Series<'_>,

@@ -33,6 +33,8 @@ pub(super) struct Facts<'a> {
     pub(super) time: i64,
     /// The partition in the first backup after the point in time.
     pub(super) next: Option<&'a Partition>,
+    /// The time by which the records of `next` had been written.
+    pub(super) next_cut_at: Option<i64>,
     pub(super) until: Option<i64>,
     /// Whether the restore point is later than the point in time.
     pub(super) is_late: bool,
@@ -51,6 +53,16 @@ impl Facts<'_> {
 
     pub(super) fn next_bounds(&self) -> Option<Bounds> {
         Some(self.next?.bounds.as_ref()?.value)
+    }
+
+    /// The time at which the restore point read the partition; `None` unless that was before the point in time.
+    pub(super) fn read_at(&self) -> Option<i64> {
+        let bounds = self.listed.and_then(|it| it.bounds.as_ref());
+        (self.archive.is_some() && !self.is_late).then(|| bounds.map_or(self.time, |it| it.read_at))
+    }
+
+    pub(super) fn next_read_at(&self) -> Option<i64> {
+        Some(self.next?.bounds.as_ref()?.read_at)
     }
 
     pub(super) fn is_skipped(&self, piece: &Piece) -> bool {
@@ -93,6 +105,8 @@ pub(super) struct PartitionPlan {
     /// The log start and the log end after the restore, without abort markers.
     pub(super) offsets: Range<i64>,
     pub(super) missing: Vec<Range<i64>>,
+    /// With `--until`: the time up to which it has all committed records, apart from those in `missing`.
+    pub(super) reached: Option<i64>,
     /// Sentences about objects that cannot be used, and other losses.
     pub(super) damage: Vec<String>,
     /// Whether more records may be lost than `missing` names.
@@ -131,7 +145,7 @@ impl PartitionPlan {
         plan.skip(facts);
         match facts.until {
             Some(until) if facts.is_late => {
-                let cut = until::cut(&mut plan, source, until, None).await?;
+                let cut = until::cut(&mut plan, source, facts, until).await?;
                 known.end = cut.unwrap_or(known.end);
             }
             Some(until) => {
@@ -202,6 +216,11 @@ impl PartitionPlan {
             let text = "The records from before the point in time, if there were any, had been deleted by the first backup.";
             self.damage.push(text.to_owned());
             self.has_unknown_loss = true;
+        } else if facts.is_late && known.start > 0 {
+            self.damage.push(format!(
+                "The records before offset {} had been deleted by the first backup, and may have existed at the point in time.",
+                known.start
+            ));
         }
         let Some(set) = facts.listed.and_then(|it| it.set.as_ref()) else {
             return;

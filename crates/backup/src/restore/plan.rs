@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{Admin, NewTopic};
+use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{Saturate, TopicId};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -13,6 +14,7 @@ use super::{
     inference, notes,
     origin::{self, IN_PROGRESS, Origin, TIERED},
     partition::PartitionPlan,
+    reach,
     selection::{self, Selected},
     target::{self, ExistingTopic, Target},
     topic::SourceTopic,
@@ -32,9 +34,9 @@ pub struct Plan {
     pub(super) backup: Option<(String, i64)>,
     /// Whether the target has written the backup.
     pub(super) is_own_backup: bool,
-    /// Whether a later backup tells what happened after the restore point.
-    pub(super) is_followed: bool,
     pub(super) until: Option<i64>,
+    /// With `until`: the time up to which all changes are restored, if that is known.
+    pub(super) reached: Option<i64>,
     pub(super) topics: Vec<TopicPlan>,
     /// The topics that an earlier run has finished.
     pub(super) finished: Vec<String>,
@@ -114,12 +116,6 @@ impl Plan {
             return Err(nothing_to_restore(&chooser, &stored, &target));
         }
         drop(chooser);
-        notes.extend(target.offline.iter().map(|name| {
-            format!(
-                "The cluster's {name} has partitions without a leader, so the restore may be unable to finish. \
-                 Repair that topic first; `ottla health` says how."
-            )
-        }));
         let planner = Planner {
             source: &source,
             options,
@@ -132,8 +128,8 @@ impl Plan {
             backup: backup.map(|it| (it.archive.id.to_string(), it.base.time)),
             is_own_backup: backup
                 .is_some_and(|it| target.backup_id.as_ref() == Some(&it.archive.id)),
-            is_followed: backup.is_some_and(|it| it.following.is_some()),
             until: options.until,
+            reached: None,
             topics: Vec::new(),
             finished: Vec::new(),
             unfinished: Unfinished::default(),
@@ -150,6 +146,8 @@ impl Plan {
         }
         plan.check_skipped(options);
         plan.check_one_cut(&target, backup);
+        plan.check_tiering(&target);
+        reach::judge(&mut plan, backup, options);
         Box::pin(effects::plan(&mut plan, admin, &target, backup, options)).await?;
         if let Some(backup) =
             backup.filter(|it| it.base.version == Version::V1 && !plan.effects.groups.is_empty())
@@ -174,7 +172,8 @@ impl Plan {
         partitions.any(|it| !it.blocked.is_empty())
     }
 
-    /// Whether anything is known to be missing: the bucket has unusable objects or lacks records, or the backup is marked.
+    /// Whether anything is known to be missing: the bucket has unusable objects or lacks records, the backup is marked,
+    /// or the restore ends too long before [`Options::until`].
     #[must_use]
     pub fn has_damage(&self) -> bool {
         !self.missing.is_empty() || self.topics.iter().any(TopicPlan::is_incomplete)
@@ -253,6 +252,15 @@ impl Plan {
             let option = super::text::backup_option(other);
             Some(format!("The topic {name} was restored from another backup, so transactions across the topics may be split. That one is {option}"))
         }));
+    }
+
+    fn check_tiering(&mut self, target: &Target) {
+        let is_tiered = |it: &TopicPlan| it.tiered_segment_bytes.is_some();
+        if self.topics.iter().any(is_tiered) {
+            let other_way = "restore to the disks with --config remote.storage.enable=false";
+            self.obstacles
+                .extend(target.outage(METADATA_TOPIC, other_way));
+        }
     }
 
     fn check_skipped(&mut self, options: &Options) {

@@ -71,14 +71,11 @@ impl Plan {
                 false => "The bucket shows no gap.".to_owned(),
             });
         }
+        if let Some(reached) = self.reached.filter(|it| Some(*it) < self.until) {
+            sentences.push(format!("The restore reaches {}.", utc(reached)));
+        }
         sentences.extend(match &self.backup {
-            Some((_, time))
-                if self
-                    .until
-                    .is_some_and(|until| self.is_followed || until < *time) =>
-            {
-                None
-            }
+            Some(_) if self.reached.is_some() => None,
             Some((_, time)) => Some(format!("The backup knows no changes after {}.", utc(*time))),
             None => Some(
                 "Without a backup, it is unknown how many records were never uploaded.".to_owned(),
@@ -99,6 +96,13 @@ impl fmt::Display for Plan {
         }
         if let Some(until) = self.until {
             writeln!(f, "Point in time: {} (--until {until})", utc(until))?;
+        }
+        if let Some((reached, until)) = self.reached.zip(self.until) {
+            write!(f, "Reaches: {}", utc(reached))?;
+            match until.saturating_sub(reached) {
+                0 => writeln!(f)?,
+                lag => writeln!(f, " ({:#} earlier)", jiff::SignedDuration::from_millis(lag))?,
+            }
         }
         for topic in &self.topics {
             write!(f, "\n{topic}")?;

@@ -97,6 +97,9 @@ impl SourceTopic<'_> {
             listed,
             time: self.backup.map_or(0, |it| it.base.time),
             next,
+            next_cut_at: self
+                .backup
+                .and_then(|it| Some(it.next.as_ref()?.cut_ended_at)),
             until: self.origin.until,
             is_late: self.backup.is_some_and(|it| it.is_late),
             is_named: self.backup.is_some_and(|it| it.is_named),
@@ -145,9 +148,16 @@ impl SourceTopic<'_> {
             let shown = place.min(plans.len().saturating_sub(1));
             match (plans.get_mut(shown), upload) {
                 (Some(plan), Some(Ok(segment))) => self.report_upload(plan, backup, &segment),
-                (Some(plan), Some(Err(error))) => plan.notes.push(format!(
-                    "It is unknown whether records were uploaded after this backup: {error}."
-                )),
+                (Some(plan), Some(Err(error))) => {
+                    let text = format!(
+                        "It is unknown whether records were uploaded after this backup: {error}."
+                    );
+                    // The run that can read the blocked objects also answers this.
+                    match self.is_live || !plan.blocked.is_empty() {
+                        true => plan.notes.push(text),
+                        false => plan.damage.push(text),
+                    }
+                }
                 _ => {}
             }
         }

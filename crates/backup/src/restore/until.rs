@@ -2,6 +2,7 @@
 //!
 //! [`extend`] adds records to a consistent restore point. It adds no transaction marker, so the committed transactions stay
 //! those of that point, and agree with its group offsets. [`cut`] has no such point, and judges by timestamps alone.
+//! Both set the time that the partition reaches.
 
 use std::ops::Range;
 
@@ -20,6 +21,8 @@ use crate::{Error, archive::corrupt};
 
 /// The number of bytes that are searched after the cut for earlier records, and before it for transactions.
 const SEARCH_BYTES: usize = 64 << 20;
+/// The number of bytes that [`extend`] searches for earlier records after the first later one.
+const LOOKAHEAD_BYTES: usize = 4 << 20;
 /// The default `delivery.timeout.ms`. A record that reached the log this long after its timestamp carries the time of an
 /// event, which does not tell when it was written.
 const DELIVERY_MS: i64 = 120_000;
@@ -49,6 +52,8 @@ pub(super) async fn extend(
     until: i64,
     known: &Range<i64>,
 ) -> Result<i64, Error> {
+    let read_at = facts.read_at().unwrap_or(facts.time);
+    plan.reached = Some(read_at);
     let reach = plan.pieces.last().map_or(known.start, |it| it.offsets.end);
     let next = facts.next.zip(facts.next_bounds());
     let Some((next, bounds)) = next.filter(|_| reach == known.end && !plan.has_unknown_loss) else {
@@ -68,9 +73,15 @@ pub(super) async fn extend(
         written: uploaded_by(&pieces, until).unwrap_or(0),
         end: known.end,
         stop: None,
+        cut_at: facts.next_cut_at.unwrap_or(i64::MAX),
+        added_at: read_at,
+        left_out_at: i64::MAX,
+        searched: 0,
     };
     for mut piece in pieces {
-        if facts.is_skipped(&piece) {
+        if facts.is_skipped(&piece) && walk.stop.is_some() {
+            break;
+        } else if facts.is_skipped(&piece) {
             plan.skipped.extend(piece.segment_id());
             plan.damage.push(format!(
                 "The skipped {} may have records from before the point in time.",
@@ -79,6 +90,10 @@ pub(super) async fn extend(
             break;
         }
         match walk.read(source, &piece).await {
+            // Damage after the last added record does no harm.
+            Err(error) if walk.stop.is_some() && is_of_object(&error) => {
+                walk.searched = LOOKAHEAD_BYTES
+            }
             Err(error) if piece.segment_id().is_none() && is_of_object(&error) => {
                 let (error, time) = (piece.unreadable(&error).at(source), facts.time);
                 let name =
@@ -93,7 +108,7 @@ pub(super) async fn extend(
         piece.offsets.end = walk.end;
         plan.pieces
             .extend((!piece.offsets.is_empty()).then_some(piece));
-        if walk.stop.is_some() {
+        if walk.is_done() {
             break;
         }
     }
@@ -102,9 +117,18 @@ pub(super) async fn extend(
         plan.notes
             .push(format!("Added from the next backup by timestamp: {added}."));
     }
+    let reached = match walk.stop {
+        _ if walk.end >= bounds.end => facts.next_read_at().unwrap_or(read_at),
+        Some(Stop::Later | Stop::Marker) => walk.left_out_at.saturating_sub(1),
+        _ => read_at,
+    };
+    plan.reached = Some(reached.max(walk.added_at).min(until));
     let reason = match walk.stop {
         _ if walk.end >= bounds.end => return Ok(walk.end),
-        Some(Stop::Later) => return Ok(walk.end),
+        Some(Stop::Later) if reached >= until => return Ok(walk.end),
+        Some(Stop::Later) => {
+            "it is after the point in time, although later offsets have earlier timestamps"
+        }
         Some(Stop::Marker) => "it ends a transaction that is not in this backup",
         Some(Stop::EventTime) => "its timestamp does not tell when it was written",
         Some(Stop::Hole) | None => "the next backup does not have it",
@@ -125,23 +149,50 @@ struct Walk {
     written: i64,
     end: i64,
     stop: Option<Stop>,
+    /// The time by which all records had been written. A later timestamp comes from a wrong clock, or is that of an event.
+    cut_at: i64,
+    /// The time of the restore point, or of the latest added record.
+    added_at: i64,
+    /// The earliest timestamp of the records that are left out.
+    left_out_at: i64,
+    /// The bytes that were read after the stop.
+    searched: usize,
 }
 
 impl Walk {
+    fn is_done(&self) -> bool {
+        self.stop
+            .is_some_and(|it| it != Stop::Later || self.searched >= LOOKAHEAD_BYTES)
+    }
+
     async fn read(&mut self, source: &Source, piece: &Piece) -> Result<(), StoreError> {
         let (mut reader, mut decompressor) = (BlockReader::new(source, piece), Decompressor::new());
-        while self.stop.is_none()
+        while !self.is_done()
             && let Some(block) = reader.next().await?
         {
             let visit = |offset, timestamp, is_marker| {
-                if self.stop.is_none() && piece.offsets.contains(&offset) {
-                    self.stop = self.judge(offset, timestamp, is_marker);
-                    self.end += i64::from(self.stop.is_none());
+                if piece.offsets.contains(&offset) && !self.is_done() {
+                    self.visit(offset, timestamp, is_marker);
                 }
             };
             visit_times(&block, &mut decompressor, visit).map_err(corrupt)?;
+            self.searched += self.stop.map_or(0, |_| block.len());
         }
         Ok(())
+    }
+
+    fn visit(&mut self, offset: i64, timestamp: i64, is_marker: bool) {
+        self.stop = self
+            .stop
+            .or_else(|| self.judge(offset, timestamp, is_marker));
+        if self.stop.is_some() {
+            self.left_out_at = self.left_out_at.min(timestamp);
+            return;
+        }
+        self.end += 1;
+        if self.times.contains(&timestamp) {
+            self.added_at = self.added_at.max(timestamp);
+        }
     }
 
     const fn judge(&self, offset: i64, timestamp: i64, is_marker: bool) -> Option<Stop> {
@@ -149,6 +200,8 @@ impl Walk {
         if offset != self.end {
             // The removed record may have been a marker, a tombstone, or a key's value at the point in time.
             Some(Stop::Hole)
+        } else if !is_proved && timestamp > self.cut_at {
+            Some(Stop::EventTime)
         } else if !is_proved && timestamp >= self.times.end {
             Some(Stop::Later)
         } else if is_marker {
@@ -166,13 +219,15 @@ impl Walk {
 pub(super) async fn cut(
     plan: &mut PartitionPlan,
     source: &Source,
+    facts: &Facts<'_>,
     until: i64,
-    end_before: Option<i64>,
 ) -> Result<Option<i64>, Error> {
+    let end_before = facts.bounds().filter(|_| !facts.is_late).map(|it| it.end);
     let written = uploaded_by(&plan.pieces, until).max(end_before);
     let mut search = Search {
         until,
         written: written.unwrap_or(0),
+        reached: until,
         ..Search::default()
     };
     // The pieces from this one on were read without a break.
@@ -194,13 +249,16 @@ pub(super) async fn cut(
             break;
         }
     }
+    let reached = search.cut.map(|_| search.reached);
+    let reached = reached.or_else(|| time_of_end(&plan.pieces, facts));
+    plan.reached = reached.max(facts.read_at()).map(|it| it.min(until));
     let Some(cut) = search.cut else {
         return Ok(None);
     };
     if !search.look_back(source, &plan.pieces[..first_read]).await? {
         let text = "The records of a transaction that ends after the cut were not found. It is aborted here, but may stay \
                         committed in other partitions.";
-        plan.notes.push(text.to_owned());
+        plan.damage.push(text.to_owned());
     }
     plan.unfinished = search.transactions.unfinished;
     plan.truncate(cut);
@@ -220,6 +278,23 @@ pub(super) async fn cut(
     Ok(Some(cut))
 }
 
+/// The last time at which the log is known to have had no records after `pieces`.
+fn time_of_end(pieces: &[Piece], facts: &Facts<'_>) -> Option<i64> {
+    if facts.is_late {
+        return facts.until;
+    }
+    let end = pieces.last().map(|it| it.offsets.end);
+    let end = end.max(facts.bounds().map(|it| it.end));
+    if facts.next_bounds().is_some_and(|it| Some(it.end) == end) {
+        return facts.next_read_at();
+    }
+    let times = pieces.iter().filter_map(|piece| match &piece.object {
+        Object::Segment(it) => Some(it.max_timestamp.0),
+        Object::Chunk(..) => None,
+    });
+    times.max()
+}
+
 /// The search for the cut of `--until`.
 #[derive(Debug, Default)]
 struct Search {
@@ -229,6 +304,8 @@ struct Search {
     cut: Option<i64>,
     /// The number of records after the cut that are not later than `until`.
     earlier: u64,
+    /// The last time up to `until` that is before all timestamps after the cut.
+    reached: i64,
     /// The bytes that were read after the cut.
     bytes: usize,
     transactions: Tracker,
@@ -240,13 +317,15 @@ impl Search {
         while self.bytes < SEARCH_BYTES
             && let Some(block) = reader.next().await?
         {
-            let visit = |offset, timestamp, is_marker: bool| {
+            let visit = |offset, timestamp: i64, is_marker: bool| {
                 if !piece.offsets.contains(&offset) || offset < self.written {
                     return;
                 }
-                match self.cut {
-                    None => self.cut = (timestamp > self.until).then_some(offset),
-                    Some(_) => self.earlier += u64::from(timestamp <= self.until && !is_marker),
+                if self.cut.is_none() {
+                    self.cut = (timestamp > self.until).then_some(offset);
+                } else if timestamp <= self.until {
+                    self.earlier += u64::from(!is_marker);
+                    self.reached = self.reached.min(timestamp.max(1) - 1);
                 }
             };
             visit_times(&block, &mut decompressor, visit).map_err(corrupt)?;

@@ -1,6 +1,6 @@
 //! Chooses the states to delete.
 //!
-//! Within the retention, all states of the last 15 minutes stay, the first of each hour for 48 hours, the first of each day for
+//! Within the retention, all states of the last 25 hours stay, the first of each hour for 48 hours, the first of each day for
 //! 60 days, and the first of each week beyond. Pinned and unreadable states stay for the whole retention. A state of an unknown
 //! version always stays, and so does the source of an unfinished restore.
 
@@ -8,12 +8,15 @@ use std::collections::BTreeSet;
 
 use ottla_tiering::StoreCause;
 
-use super::{HOUR_MS, RECENT_MS, named::Named};
+use super::{HOUR_MS, named::Named};
 
 const DAY_MS: i64 = 24 * HOUR_MS;
+/// The age up to which all states stay. Only a state has the transactions, compacted values and group offsets of its time, so
+/// `--until` needs each. The hour beyond a day leaves time to plan such a restore.
+const DENSE_MS: i64 = DAY_MS + HOUR_MS;
 /// The age up to which each tier applies, and the length of its periods, whose first state stays. Each length is a multiple
 /// of the previous one.
-const TIERS: [(i64, i64); 3] = [(RECENT_MS, 1), (2 * DAY_MS, HOUR_MS), (60 * DAY_MS, DAY_MS)];
+const TIERS: [(i64, i64); 3] = [(DENSE_MS, 1), (2 * DAY_MS, HOUR_MS), (60 * DAY_MS, DAY_MS)];
 const LAST_PERIOD_MS: i64 = 7 * DAY_MS;
 /// The most age that the time between two rounds can add, so that neither a jump of the clock nor an outage expires all states.
 pub(super) const MAX_STEP_MS: i64 = 2 * HOUR_MS;

@@ -4,6 +4,7 @@ use ottla_types::TopicId;
 
 use super::*;
 use crate::{
+    archive::Marker,
     restore::{
         origin::{IN_PROGRESS, Origin},
         target::ExistingTopic,
@@ -363,4 +364,54 @@ async fn segments_that_no_backup_lists_are_restored_only_by_an_unambiguous_name(
     site.refuses("--topic orders", &exact).await;
     site.refuses("--topic other", "has no topic other").await;
     assert!(site.choose(&exact).await.unwrap().is_none());
+}
+
+#[tokio::test]
+async fn a_point_in_time_may_be_missed_by_one_interval() {
+    // An older format does not record the interval.
+    for interval_ms in [1000, 0] {
+        let times = [
+            1000, 2000, 3100, 9000, 10_000, 11_000, 12_000, 13_000, 14_000, 15_000,
+        ];
+        let mut site = Site::with(&times.map(|it| {
+            (
+                1,
+                State {
+                    interval_ms,
+                    ..at(it)
+                },
+            )
+        }))
+        .await;
+        let archive = site.log.archive(1);
+        archive.put_marker(10_000, Marker::Erased).await.unwrap();
+        for (until, required, case) in [
+            (3105, 2000, "a round is a little late"),
+            (4200, 3200, "an outage"),
+            (10_001, 10_000, "an erased point"),
+            (16_100, 15_000, "the next round is running"),
+            (20_000, 19_000, "after the last point"),
+        ] {
+            let backup = site.backup(&format!("--until {until}")).await;
+            assert_eq!(backup.required, Some(required), "{case}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_stale_restore_point_after_an_outage_gives_way_to_the_next() {
+    let states = [at(1000), marked(at(8000), MarkKind::Stale), at(9000)];
+    let mut site = Site::with(&states.map(|it| (1, it))).await;
+    assert_eq!(site.backup("--until 5000").await.next.unwrap().time, 9000);
+}
+
+#[tokio::test]
+async fn a_long_search_finds_the_first_and_the_last_restore_point_of_a_topic() {
+    let state = |it| match it {
+        100..=135 => (1, at(it * 1000)),
+        _ => (1, empty(it * 1000)),
+    };
+    let mut site = Site::with(&Vec::from_iter((1..220).map(state))).await;
+    assert_eq!(site.time("--topic prices").await, 135_000);
+    assert_eq!(site.time("--topic prices --until 5").await, 100_000);
 }

@@ -56,7 +56,8 @@ async fn only_the_named_objects_are_restored() {
         },
     )
     .await;
-    assert_eq!((early.is_incomplete(), early.offsets), (false, 3..15));
+    assert!(early.damage[0].contains("before offset 3"), "{early:?}");
+    assert_eq!((early.reached, early.offsets), (Some(14), 3..15));
 }
 
 #[tokio::test]
@@ -154,7 +155,7 @@ async fn a_point_in_time_adds_only_records_that_keep_the_restore_point_consisten
             batch(&[(1, TIME), (2, TIME + 6), (3, TIME)]),
             0,
             2,
-            "offset 1.",
+            "earlier timestamps",
         ),
         (
             batch(&[(1, TIME), (2, 5), (3, TIME)]),
@@ -191,6 +192,63 @@ async fn a_point_in_time_adds_only_records_that_keep_the_restore_point_consisten
             (plan.is_incomplete(), plan.offsets),
             (false, 0..end),
             "{remark}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_partition_reaches_the_time_up_to_which_no_record_is_left_out() {
+    let marker = |time| {
+        [
+            transactional(1, TIME + 1),
+            abort_marker((7, 1), 2, TIME + time).unwrap(),
+        ]
+        .concat()
+    };
+    let records =
+        |all: &[(i64, i64)]| batch(&Vec::from_iter(all.iter().map(|it| (it.0, TIME + it.1))));
+    for (batches, next_read_at, reached, case) in [
+        (records(&[(1, 1), (2, 2), (3, 3)]), 90, 50, "all are added"),
+        (
+            records(&[(1, 1), (2, 2), (3, 3)]),
+            20,
+            20,
+            "the next backup is stale",
+        ),
+        (
+            records(&[(1, 1), (2, 60), (3, 61)]),
+            90,
+            50,
+            "later records",
+        ),
+        (records(&[(1, 1), (2, 60), (3, 30)]), 90, 29, "out of order"),
+        (
+            records(&[(1, 1), (2, 500), (3, 501)]),
+            90,
+            1,
+            "a clock is ahead",
+        ),
+        (records(&[(1, 7), (3, 60)]), 90, 7, "compacted"),
+        (records(&[(3, 60)]), 90, 0, "copied anew"),
+        (marker(40), 90, 39, "an earlier marker"),
+        (marker(60), 90, 50, "a later marker"),
+    ] {
+        let (log, mut listed) = (Log::new(), bounded(1, 1, 0));
+        let mut next = listed.clone();
+        log.append(&mut next, 4, &batches).await;
+        listed.bounds.as_mut().unwrap().read_at = TIME;
+        next.bounds.as_mut().unwrap().read_at = TIME + next_read_at;
+        let facts = Facts {
+            time: TIME,
+            until: Some(TIME + 50),
+            next: Some(&next),
+            next_cut_at: Some(TIME + 100),
+            ..log.facts(&listed)
+        };
+        assert_eq!(
+            plan(&log, facts).await.reached,
+            Some(TIME + reached),
+            "{case}"
         );
     }
 }

@@ -21,13 +21,17 @@ fn set(writer: &mut Writer, key: &str, value: &str) {
     settings.own.insert(key.to_owned(), value.to_owned());
 }
 
+/// Writes twelve states.
+async fn pass_a_day(writer: &mut Writer) {
+    for _ in 0..12 {
+        writer.round(2 * HOUR_MS).await;
+    }
+}
+
 #[tokio::test]
 async fn states_are_thinned_to_hours_and_days_and_do_not_expire_by_a_jump_of_the_clock() {
     let mut writer = Writer::new().await;
-    let other = Archive {
-        id: BackupId::new("c", id(2)),
-        ..writer.archive.clone()
-    };
+    let other = Archive::new(writer.archive.bucket.clone(), BackupId::new("c", id(2)));
     other.put_state(&full_state()).await.unwrap();
     writer.pruner.retention = hours(100);
     writer.round(MINUTE_MS).await;
@@ -59,7 +63,7 @@ async fn the_last_state_before_a_loss_stays_for_the_whole_retention() {
         "mark",
     ] {
         let mut writer = Writer::new().await;
-        writer.pruner.retention = hours(3);
+        writer.pruner.retention = hours(27);
         set(
             &mut writer,
             "retention.ms",
@@ -88,6 +92,7 @@ async fn the_last_state_before_a_loss_stays_for_the_whole_retention() {
         if event == "undelete" {
             writer.state.topics = before;
         }
+        pass_a_day(&mut writer).await;
         writer.round(HOUR_MS).await;
         let mut writer = writer.successor();
         writer.resume().await;
@@ -111,8 +116,10 @@ async fn a_topic_that_is_purged_in_every_round_pins_few_states() {
         writer.bounds().end += 10;
         writer.round(1000).await;
     }
-    writer.round(HOUR_MS).await;
-    assert_eq!(writer.times().await.len(), 18);
+    pass_a_day(&mut writer).await;
+    assert_eq!(writer.times().await.len(), 31 + 12, "all stay for a day");
+    writer.round(2 * HOUR_MS).await;
+    assert_eq!(writer.times().await.len(), 18 + 12);
 }
 
 #[tokio::test]
@@ -158,7 +165,7 @@ async fn a_state_of_version_1_keeps_its_chunks_and_the_segments_of_its_topics() 
         ..full_state()
     };
     let name = format!("0000000000900-{}-0-5-deadbeef", id(1));
-    let chunk = writer.archive.id.chunk_key(&name);
+    let chunk = writer.archive.id.key(format_args!("chunks/{name}"));
     old.topics[0].partitions[0].set.as_mut().unwrap().chunks[0].name = name;
     writer
         .archive
