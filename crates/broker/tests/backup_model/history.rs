@@ -15,7 +15,6 @@ use ottla_backup::{
 };
 use ottla_client::Admin;
 use ottla_types::{TopicId, WallMs};
-use tempfile::TempDir;
 
 use crate::{
     model::{Log, Model},
@@ -25,7 +24,7 @@ use crate::{
 };
 
 const STEPS: usize = 24;
-const HOUR_MS: i64 = 3_600_000;
+pub(crate) const HOUR_MS: i64 = 3_600_000;
 const RETENTION: Duration = Duration::from_hours(3);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,6 +51,10 @@ pub(crate) enum Step {
     Check,
     /// At the end, a backup turns out to be pruned.
     Pruned,
+    /// A topic is deleted and erased from the backups.
+    Purge,
+    /// At the end, a restore reports that it does not reach its point in time.
+    FallShort,
 }
 
 const WEIGHTS: [(Step, usize); 15] = [
@@ -105,16 +108,7 @@ struct History {
 
 /// Runs a history, and adds each step to `steps` before it begins.
 pub(crate) fn run(seed: u64, keys: &Path, steps: &mut Vec<Step>) {
-    // Syncs cost nothing in memory.
-    let home = TempDir::new_in("/dev/shm")
-        .or_else(|_| TempDir::new())
-        .unwrap();
-    let store = Store {
-        directory: home.path().join("bucket"),
-        keys: keys.to_owned(),
-        pairs: &[],
-    };
-    fs::create_dir(&store.directory).unwrap();
+    let (home, store) = Store::temporary(keys);
     let data = home.path().join("data");
     let choices = WEIGHTS.map(|(step, weight)| vec![step; weight]).concat();
     ottla_test_wait::block_on(Box::pin(async {
@@ -193,7 +187,9 @@ impl History {
                 return self.restart(step).await;
             }
             Step::LoseCluster => return self.restart(step).await.recover().await,
-            Step::Check | Step::Pruned => unreachable!("not among the choices"),
+            Step::Check | Step::Pruned | Step::Purge | Step::FallShort => {
+                unreachable!("not among the choices")
+            }
         }
         self
     }
@@ -310,7 +306,7 @@ impl History {
         for (point, limit) in self.points.iter().zip(limits) {
             if !self.store.times(&point.id).contains(&point.time) {
                 steps.push(Step::Pruned);
-                assert!(newest - point.time > HOUR_MS / 4, "a recent backup is gone");
+                assert!(newest - point.time > 3 * HOUR_MS, "a recent backup is gone");
                 continue;
             }
             steps.push(Step::Check);

@@ -1,5 +1,5 @@
 //! Generated histories of a broker with backups. At the end of a history, each kept backup is restored into a new cluster, which
-//! must then equal the model at the time of that backup.
+//! must then equal the model at the time of that backup. Other histories are restored to generated times.
 //!
 //! `OTTLA_HISTORIES=FIRST..END` selects the seeds. A seed fixes the steps, but not the timing of uploads and compaction.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
@@ -8,11 +8,14 @@ mod history;
 mod model;
 mod site;
 mod store;
+mod times;
 mod workload;
 
-use std::{collections::BTreeMap, ops::Range, panic, thread};
+use std::{collections::BTreeMap, ops::Range, panic, path::Path, thread};
 
 use parking_lot::Mutex;
+
+use self::history::Step;
 
 /// A history mostly waits for its broker.
 const THREADS: usize = 4;
@@ -26,12 +29,25 @@ fn seeds() -> Range<u64> {
 
 #[test]
 fn every_kept_backup_restores_the_state_at_its_cut() {
-    let (seeds, keys) = (Mutex::new(seeds()), store::key_pairs());
+    run_all(seeds(), history::run);
+}
+
+#[test]
+fn a_point_in_time_restores_the_state_at_the_time_that_its_plan_names() {
+    // These histories take longer, so they use a tenth of the seeds.
+    let Range { start, end } = seeds();
+    let seeds = start..start + ((end - start) / 10).max(2);
+    assert!(run_all(seeds, times::run).contains_key(&Step::Pruned));
+}
+
+/// Runs a history for each seed, and counts their steps.
+fn run_all(seeds: Range<u64>, history: fn(u64, &Path, &mut Vec<Step>)) -> BTreeMap<Step, usize> {
+    let (seeds, keys) = (Mutex::new(seeds), store::key_pairs());
     let (failed, counts) = (Mutex::new(Vec::new()), Mutex::new(BTreeMap::new()));
     let work = || {
         for seed in std::iter::from_fn(|| seeds.lock().next()) {
             let mut steps = Vec::new();
-            let run = || history::run(seed, keys.path(), &mut steps);
+            let run = || history(seed, keys.path(), &mut steps);
             if panic::catch_unwind(panic::AssertUnwindSafe(run)).is_err() {
                 println!("Seed {seed} has failed after {steps:?}");
                 failed.lock().push(seed);
@@ -48,5 +64,6 @@ fn every_kept_backup_restores_the_state_at_its_cut() {
     });
     println!("Steps: {:?}", counts.lock());
     assert_eq!(*failed.lock(), [0_u64; 0], "these seeds have failed");
-    assert!(counts.lock().contains_key(&history::Step::Check));
+    assert!(counts.lock().contains_key(&Step::Check));
+    counts.into_inner()
 }

@@ -1,6 +1,10 @@
 //! A bucket in a directory, and its key pairs.
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+};
 
 use aws_lc_rs::{
     encoding::AsDer as _,
@@ -38,6 +42,21 @@ pub(crate) struct Store {
 }
 
 impl Store {
+    /// An empty bucket without encryption, and the directory that contains it.
+    pub(crate) fn temporary(keys: &Path) -> (TempDir, Self) {
+        // Syncs cost nothing in memory.
+        let home = TempDir::new_in("/dev/shm")
+            .or_else(|_| TempDir::new())
+            .unwrap();
+        let store = Self {
+            directory: home.path().join("bucket"),
+            keys: keys.to_owned(),
+            pairs: &[],
+        };
+        fs::create_dir(&store.directory).unwrap();
+        (home, store)
+    }
+
     pub(crate) fn url(&self) -> String {
         format!("file://{}", self.directory.display())
     }

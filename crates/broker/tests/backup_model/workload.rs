@@ -36,6 +36,15 @@ pub(crate) fn now() -> i64 {
         .unwrap()
 }
 
+/// A millisecond that begins after this call and ends before its return.
+pub(crate) async fn instant() -> i64 {
+    let (time, mut polls) = (now() + 1, tokio::time::interval(Duration::from_millis(1)));
+    while now() <= time {
+        polls.tick().await;
+    }
+    time
+}
+
 /// The changes of an open transaction.
 #[derive(Default)]
 struct Pending {
@@ -53,6 +62,8 @@ pub(crate) struct Deleted {
 pub(crate) struct Workload {
     pub(crate) site: Site,
     pub(crate) model: Model,
+    /// The model after each change, by its time. If this is kept, records have the time of their writing.
+    pub(crate) timeline: Option<BTreeMap<i64, Model>>,
     random: SplitMix64,
     /// The producers, by the name of their group.
     producers: BTreeMap<&'static str, Producer>,
@@ -64,9 +75,16 @@ impl Workload {
         Self {
             site,
             model,
+            timeline: None,
             random: SplitMix64::new(seed),
             producers: BTreeMap::new(),
             open: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn note(&mut self, time: i64) {
+        if let Some(timeline) = &mut self.timeline {
+            timeline.insert(time, self.model.clone());
         }
     }
 
@@ -317,7 +335,10 @@ impl Workload {
         for _ in 0..=self.below(12) {
             let name = self.partition(|_| true).unwrap();
             let record = Record {
-                timestamp: now() - self.below(3_600_000),
+                timestamp: match self.timeline {
+                    Some(_) => instant().await,
+                    None => now() - self.below(3_600_000),
+                },
                 key: self.below(3).to_string(),
                 value: (self.below(5) > 0).then(|| self.below(1 << 30).to_string()),
             };
@@ -330,7 +351,12 @@ impl Workload {
                 ..ProduceRecord::default()
             };
             let written = producer.send(&sent).await.unwrap().wait().await.unwrap();
+            let time = record.timestamp;
             pending.records.push((name, written.offset, record));
+            if id == "plain" {
+                self.apply(std::mem::take(&mut pending));
+                self.note(time);
+            }
         }
         let name = self.partition(|_| true).unwrap();
         let offset = self.offset_in(&name);
@@ -368,7 +394,11 @@ impl Workload {
                 self.apply(pending);
             }
             Some(_) => self.producers[id].abort_transaction().await.unwrap(),
-            None => {}
+            None => return,
+        }
+        if self.timeline.is_some() {
+            self.close_producer(id).await;
+            self.note(instant().await);
         }
     }
 
@@ -385,11 +415,15 @@ impl Workload {
     pub(crate) async fn close_producers(&mut self) {
         for id in GROUPS {
             self.end_transaction(id).await;
-            if let Some(producer) = self.producers.remove(id) {
-                producer.close().await;
-                // A successor is initialized only when the markers are written.
-                self.connect(id).await.close().await;
-            }
+            self.close_producer(id).await;
+        }
+    }
+
+    async fn close_producer(&mut self, id: &str) {
+        if let Some(producer) = self.producers.remove(id) {
+            producer.close().await;
+            // A successor is initialized only when the markers are written.
+            self.connect(id).await.close().await;
         }
     }
 }
