@@ -5,6 +5,7 @@
 
 #[cfg(feature = "backup")]
 mod backup;
+mod backup_settings;
 mod balancer;
 mod controller_disks;
 #[cfg(feature = "linking")]
@@ -39,6 +40,9 @@ impl Services {
         services
             .others
             .push(disks.map_err(StartError::system("start the check of the controllers"))?);
+        let settings = backup_settings::start(shared, dispatch);
+        let settings = settings.map_err(StartError::system("start the check of the backup"))?;
+        services.others.push(settings);
         #[cfg(feature = "backup")]
         services.others.extend(backup::start(shared)?);
         #[cfg(feature = "linking")]

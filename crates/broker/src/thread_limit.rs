@@ -14,7 +14,7 @@ const FIXED: usize = 11;
 /// The threads of a log directory that its first requests start.
 const PER_DIRECTORY: usize = 4;
 /// The threads for the object store, its replies and the backup.
-const TIERING: usize = 6;
+const TIERING: usize = 7;
 
 /// The number of threads that a node needs to serve clients. Under load it starts more.
 pub(crate) fn needed(config: &BrokerConfig) -> usize {

@@ -54,6 +54,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: InitProducerIdRequest<'_>) ->
             })
         });
     }
+    if call.node.producer_ids().awaits_floor() {
+        return call.respond(refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
+    }
     if let Some(id) = call.node.producer_ids().take() {
         call.node.keep_producer_ids(call.out);
         return call.respond(granted(new(id)));

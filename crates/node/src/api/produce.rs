@@ -406,6 +406,7 @@ impl<'a> ProduceRequests<'a> {
             token: origin.token,
             verification,
             is_repeated,
+            may_share_id: self.node.producer_ids().may_be_shared(producer),
         };
         Ok((partition, append))
     }

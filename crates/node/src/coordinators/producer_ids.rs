@@ -2,6 +2,7 @@
 //!
 //! I1  each id is assigned once: blocks do not overlap, and a block is used from its start
 //! I2  no id below the floor of a restore is assigned, since producers of the lost cluster may still have it
+//! I3  a broker with a backup assigns no id before the cluster has a floor, since a restore may be yet to come
 
 use std::{
     collections::VecDeque,
@@ -22,6 +23,10 @@ pub(crate) struct ProducerIds {
     blocks: Mutex<VecDeque<(i64, i64)>>,
     /// The lowest id that may be assigned. Changed only with the lock of `blocks`.
     floor: AtomicI64,
+    /// Whether the metadata has the setting of the floor.
+    has_floor: AtomicBool,
+    /// Whether ids are assigned only with that setting (I3).
+    needs_floor: AtomicBool,
     /// Whether a block was requested that has not arrived.
     is_requested: AtomicBool,
     /// Whether the last request for a block has failed.
@@ -29,8 +34,25 @@ pub(crate) struct ProducerIds {
 }
 
 impl ProducerIds {
-    /// The next unused id. `None` if a new block is needed.
+    pub(crate) fn set_needs_floor(&self, needs_floor: bool) {
+        self.needs_floor.store(needs_floor, Ordering::Release);
+    }
+
+    /// Whether no id may be assigned yet (I3).
+    pub(crate) fn awaits_floor(&self) -> bool {
+        self.needs_floor.load(Ordering::Acquire) && !self.has_floor.load(Ordering::Acquire)
+    }
+
+    /// Whether another cluster may have assigned `id` too.
+    pub(crate) fn may_be_shared(&self, id: ProducerId) -> bool {
+        (0..self.floor.load(Ordering::Relaxed)).contains(&id.0)
+    }
+
+    /// The next unused id. `None` if a new block or the floor is needed.
     pub(crate) fn take(&self) -> Option<ProducerId> {
+        if self.awaits_floor() {
+            return None;
+        }
         take_first(&mut self.blocks.lock())
     }
 
@@ -53,11 +75,13 @@ impl ProducerIds {
         let floor = image
             .configs()
             .value(ConfigKind::BROKER, "", PRODUCER_ID_FLOOR);
+        let is_set = floor.is_some();
         let floor = floor.and_then(|it| it.trim().parse().ok());
         // A controller that does not know the setting would never allocate a usable block.
         if let Some(floor) = floor.filter(|it| *it <= image.producer_ids().next().0) {
             self.set_floor(floor);
         }
+        self.has_floor.fetch_or(is_set, Ordering::AcqRel);
     }
 
     fn set_floor(&self, floor: i64) {

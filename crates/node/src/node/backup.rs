@@ -1,10 +1,12 @@
 //! The state of the backup, which the program that runs the node writes and reports here.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
-use ottla_types::{Now, WallMs};
+use ottla_metadata::ConfigKind;
+use ottla_types::{BrokerId, Now, WallMs, extensions::cluster_settings::BACKUP_BROKERS};
 
 use super::Node;
+use crate::health::{Problem, Severity};
 
 /// The outcome of the latest backups, from the broker that writes them.
 #[derive(Clone, Debug)]
@@ -66,6 +68,48 @@ pub struct BackupStatus {
 }
 
 impl Node {
+    /// Chooses whether new producers wait until the cluster has a floor of producer ids. The caller has to set that floor.
+    #[doc(hidden)]
+    pub fn await_producer_id_floor(&self, is_awaited: bool) {
+        self.producer_ids().set_needs_floor(is_awaited);
+    }
+
+    /// The brokers in `ottla.backup.brokers`; `None` if the cluster is not meant to have a backup.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn backup_brokers(&self) -> Option<BTreeSet<BrokerId>> {
+        let image = self.image();
+        let value = image
+            .configs()
+            .value(ConfigKind::BROKER, "", BACKUP_BROKERS)?;
+        let ids = value.split(',').filter_map(|it| it.trim().parse().ok());
+        Some(ids.map(BrokerId).collect())
+    }
+
+    /// The problem of a cluster that has had a backup, if no running broker has it turned on.
+    pub(super) fn missing_backup(&self) -> Option<Problem> {
+        let (listed, image) = (self.backup_brokers()?, self.image());
+        let mut others = image
+            .cluster()
+            .brokers()
+            .filter(|it| it.id != self.node_id());
+        if self.config().tiering().is_backup_enabled
+            || others.any(|it| !it.fenced && listed.contains(&it.id))
+        {
+            return None;
+        }
+        let text = format!(
+            "The backup is turned off on all running brokers, so no restore points are written. Set \
+             ottla.backup.enable=true and restart them. If it is meant to be off, run ottla configs --alter \
+             --broker-defaults --delete-config {BACKUP_BROKERS}"
+        );
+        Some(Problem::new(
+            Severity::Degraded,
+            "the backup is turned off",
+            text,
+        ))
+    }
+
     /// Replaces the report. `None` says that this broker does not write the backup.
     pub fn report_backup(&self, report: Option<BackupReport>) {
         *self.backup.lock() = report;

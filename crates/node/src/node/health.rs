@@ -98,6 +98,7 @@ impl Node {
         let (mut problems, outside) = (Vec::new(), health_sources.lock().clone());
         self.report_missing_topics(now, &mut problems);
         self.report_missing_listeners(&mut problems);
+        problems.extend(self.missing_backup());
         for it in system_topics::deviations(&self.image(), &self.config()) {
             let problem = Problem::new(
                 Severity::Degraded,

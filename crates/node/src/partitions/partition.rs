@@ -37,6 +37,7 @@ mod role;
 mod schema_check;
 mod set_aside;
 mod share_read;
+mod shared_ids;
 mod stalls;
 mod stored_start;
 mod sync_turn;

@@ -67,6 +67,8 @@ pub(crate) struct Append<'a> {
     pub(crate) verification: Verification,
     /// Whether the batch only gets the outcome of the earlier append that it repeats, and must not be written.
     pub(crate) is_repeated: bool,
+    /// Whether a producer of a lost cluster may have the same producer id.
+    pub(crate) may_share_id: bool,
 }
 
 /// The properties of an append that the leader state machine needs.
@@ -422,7 +424,14 @@ impl Partition {
                 .unwrap_or(Err(AppendError::Empty))
                 .map_err(|error| ProduceRefusal::of_append(&error, self))
         };
-        appends.map(&mut take).collect()
+        let confirmed = appends.map(|append| {
+            let appended = take(append)?;
+            if appended.duplicate && append.may_share_id {
+                self.confirm_retry(&append.batch, &appended)?;
+            }
+            Ok(appended)
+        });
+        confirmed.collect()
     }
 
     /// Adds the accepted batches to the counters of the topic. A duplicate adds no records.
