@@ -82,7 +82,12 @@ pub(super) async fn plan(
 ) -> Result<(), Error> {
     record_facts(plan, target, options);
     report_finished(plan, target, backup, options);
-    let groups = ExistingGroups::read(admin, backup, options).await?;
+    if plan.topics.iter().any(|it| it.name == it.source_name) {
+        let text = "A restored topic has a new id. A mirror that has read the original copies it again from its beginning, \
+                    which duplicates the records in the mirror's target.";
+        plan.notes.push(text.to_owned());
+    }
+    let groups = ExistingGroups::read(admin, target, backup, options).await?;
     let inputs = Inputs {
         admin,
         target,

@@ -33,10 +33,7 @@ async fn earlier_schema_floor(plan: &mut Plan, inputs: &Inputs<'_>) -> Result<i3
         .into_iter()
         .filter(|it| inputs.target.backup_id.as_ref() != Some(it))
     {
-        let archive = Archive {
-            bucket: plan.source.bucket.clone(),
-            id,
-        };
+        let archive = Archive::new(plan.source.bucket.clone(), id);
         let read = async {
             match archive.state_times().await?.last() {
                 Some(time) => archive.root(*time).await.map(|it| it.schema_id_floor),
@@ -77,10 +74,17 @@ impl Floors {
                 .and_then(|it| it.trim().parse::<i64>().ok())
                 .unwrap_or(0)
         };
+        // Brokers with a backup set a floor before they give out their first id.
+        let has_own_ids = present(PRODUCER_ID_FLOOR) > 0;
         let floors = Self {
             producer: Some(producer.max(present(PRODUCER_ID_FLOOR))),
             schema: (i64::from(schema) > present(SCHEMA_ID_FLOOR)).then_some(schema),
         };
+        if !has_own_ids {
+            let text = "Restart any producer that has already used this cluster. It may share its id with a producer of \
+                        the source, and the brokers then refuse batches of one of them.";
+            plan.notes.push(text.to_owned());
+        }
         if let Err(error) = inputs
             .admin
             .validate_configs(&all_brokers(), &floors.changes())

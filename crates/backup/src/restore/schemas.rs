@@ -1,28 +1,23 @@
 //! Checks that the target's registry has the schemas of the restored records, under the same ids.
 //!
-//! A schema belongs to a topic if its subject is named after the topic, or if a sample of the records has its id.
+//! A schema belongs to a topic if its subject is named after the topic, or if a sample of the records has its id. If the target
+//! has another schema under that id, consumers would decode wrong values without an error, so the restore is refused.
 
 mod registry;
+mod sample;
 
 use std::collections::BTreeSet;
 
-use ottla_records::{AnyBatch, Decompressor, any_batches};
-use ottla_tiering::StoreError;
 use ottla_types::{TopicId, system_topics::DEFAULT_REGISTRY_TOPIC, text::abridged};
 
 pub(super) use self::registry::Registry;
-use self::registry::{Fault, Version};
-use super::{
-    Plan, Source,
-    batches::{BlockReader, Piece},
-    choice::Backup,
-    effects::Inputs,
-    partition::PartitionPlan,
+use self::{
+    registry::{Fault, Version},
+    sample::Sample,
 };
-use crate::{Context, Error, archive::corrupt};
+use super::{Plan, choice::Backup, effects::Inputs};
+use crate::{Context, Error};
 
-/// The number of partitions in a sample, which has the start of the first and the last object of each.
-const SAMPLED_PARTITIONS: usize = 4;
 /// The most ids in one sentence.
 const SHOWN_IDS: usize = 20;
 
@@ -30,10 +25,9 @@ const SHOWN_IDS: usize = 20;
 struct User<'a> {
     name: &'a str,
     source_name: &'a str,
-    /// The numbers in the sample that look like schema ids.
-    ids: BTreeSet<i32>,
-    /// The reason why a part of the sample could not be read.
-    failure: Option<Error>,
+    /// Whether an earlier run has restored it.
+    is_finished: bool,
+    sample: Sample,
 }
 
 impl User<'_> {
@@ -44,7 +38,7 @@ impl User<'_> {
             .and_then(|it| it.strip_prefix('-'));
         // The suffix is `key`, `value` or the name of a record type.
         suffix.is_some_and(|it| !it.contains('-'))
-            || version.context.is_empty() && self.ids.contains(&version.id)
+            || version.context.is_empty() && self.sample.ids.contains(&version.id)
     }
 }
 
@@ -52,10 +46,10 @@ impl User<'_> {
 pub(super) async fn check(plan: &mut Plan, inputs: &Inputs<'_>) -> i32 {
     let mut highest_id = 0;
     if let Err(error) = compare(plan, inputs, &mut highest_id).await {
-        let users = users(plan, inputs).await;
+        let users = users(plan, inputs, false).await;
         let has_ids = users
             .iter()
-            .any(|it| !it.ids.is_empty() || it.failure.is_some());
+            .any(|it| !it.sample.ids.is_empty() || it.sample.failure.is_some());
         let sentences = if has_ids {
             &mut plan.missing
         } else {
@@ -104,8 +98,10 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
     }
     let (present, remedy) = if target.topics.contains_key(name) {
         let present = Box::pin(Registry::of_cluster(inputs.admin, name)).await;
+        // Without the option, a restore would take this cluster's own topic of that name.
+        let point = inputs.backup.map(Backup::name).unwrap_or_default();
         let remedy = format!(
-            "Restore the source's schemas with --topic {source_name} --as NEW_NAME, and give the consumers an \
+            "Restore the source's schemas with --backup={point} --topic {source_name} --as NEW_NAME, and give the consumers an \
              `ottla schema-registry` on that topic."
         );
         (
@@ -127,18 +123,34 @@ async fn compare(plan: &mut Plan, inputs: &Inputs<'_>, highest_id: &mut i32) -> 
     if faults.is_empty() {
         return Ok(());
     }
-    let mut users = users(plan, inputs).await;
+    let has_collision = faults.iter().any(|it| it.1 == Fault::Different);
+    // With a copy of the source's schemas beside the registry, the operator has followed the remedy.
+    let mut others = target
+        .topics
+        .iter()
+        .filter(|it| it.0 != name && !it.1.is_in_progress);
+    let has_copy = others.any(|it| it.1.origin.as_ref().is_some_and(|it| it.topic == id));
+    let mut users = users(plan, inputs, has_collision).await;
     users.retain(|it| it.source_name != source_name);
-    let sentences = Vec::from_iter(users.iter().flat_map(|it| describe(it, &faults)));
-    if sentences.is_empty() && !users.is_empty() {
+    let (mut obstacles, mut missing) = (Vec::new(), Vec::new());
+    for user in &users {
+        for (fault, text) in describe(user, &source, &faults) {
+            if fault == Some(Fault::Different) && !has_copy && !user.is_finished {
+                obstacles.push(format!("{text} {remedy} Then run this command again."));
+            } else {
+                missing.push(format!("{text} {remedy}"));
+            }
+        }
+    }
+    if obstacles.is_empty() && missing.is_empty() && !users.is_empty() {
         plan.notes.push(format!(
             "This cluster's registry does not have the source's schemas with the ids {}. Neither their subjects nor a sample \
              of the records connects them with the restored topics.",
             listed(&faults.iter().map(|it| it.0.id).collect())
         ));
     }
-    plan.missing
-        .extend(sentences.iter().map(|it| format!("{it} {remedy}")));
+    plan.obstacles.extend(obstacles);
+    plan.missing.extend(missing);
     Ok(())
 }
 
@@ -177,15 +189,14 @@ async fn read_source(
     Ok(Some((topic.id, topic.name, registry)))
 }
 
-async fn users<'a>(plan: &'a Plan, inputs: &'a Inputs<'_>) -> Vec<User<'a>> {
+async fn users<'a>(plan: &'a Plan, inputs: &'a Inputs<'_>, is_thorough: bool) -> Vec<User<'a>> {
     let mut users = Vec::new();
     for topic in &plan.topics {
-        let (ids, failure) = sample(&plan.source, &topic.partitions).await;
         users.push(User {
             name: &topic.name,
             source_name: &topic.source_name,
-            ids,
-            failure,
+            is_finished: false,
+            sample: Sample::read(&plan.source, &topic.partitions, is_thorough).await,
         });
     }
     users.extend(plan.finished.iter().filter_map(|name| {
@@ -196,63 +207,20 @@ async fn users<'a>(plan: &'a Plan, inputs: &'a Inputs<'_>) -> Vec<User<'a>> {
         Some(User {
             name,
             source_name: &source.name,
-            ids: BTreeSet::new(),
-            failure: None,
+            is_finished: true,
+            sample: Sample::default(),
         })
     }));
     users
 }
 
-/// The schema ids in a sample of the records, and the reason why a part of it could not be read.
-async fn sample(source: &Source, partitions: &[PartitionPlan]) -> (BTreeSet<i32>, Option<Error>) {
-    let (mut ids, mut failure) = (BTreeSet::new(), None);
-    let pieces = partitions
-        .iter()
-        .filter_map(|it| it.pieces.split_first())
-        .take(SAMPLED_PARTITIONS);
-    for piece in
-        Vec::from_iter(pieces.flat_map(|(first, rest)| rest.last().into_iter().chain([first])))
-    {
-        if let Err(error) = add_ids(source, piece, &mut ids).await {
-            failure = Some(piece.unreadable(&error));
-        }
-    }
-    (ids, failure)
-}
-
-/// Adds the schema ids of the first block of `piece` that has a record.
-async fn add_ids(
-    source: &Source,
-    piece: &Piece,
-    ids: &mut BTreeSet<i32>,
-) -> Result<(), StoreError> {
-    let (mut reader, mut decompressor) = (BlockReader::new(source, piece), Decompressor::new());
-    let mut has_records = false;
-    while !has_records && let Some(block) = reader.next().await? {
-        for batch in any_batches(&block) {
-            let batch = batch.map_err(corrupt)?;
-            if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
-                continue;
-            }
-            for record in batch.records(&mut decompressor).map_err(corrupt)? {
-                let record = record.map_err(corrupt)?;
-                if piece.offsets.contains(&record.offset.0) {
-                    ids.extend([record.key, record.value].into_iter().filter_map(schema_id));
-                    has_records = true;
-                }
-            }
-        }
-    }
-    Ok(())
-}
-
-/// The id in the prefix of a key or value.
-fn schema_id(data: Option<&[u8]>) -> Option<i32> {
-    let id = data?.strip_prefix(&[0])?.first_chunk()?;
-    Some(i32::from_be_bytes(*id)).filter(|it| *it > 0)
-}
-
-fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
+/// The sentences about the schemas that a topic lacks. The fault is `None` if it is unknown.
+fn describe(
+    user: &User<'_>,
+    source: &Registry,
+    faults: &[(&Version, Fault)],
+) -> Vec<(Option<Fault>, String)> {
+    let (name, sample, mut sentences) = (user.name, &user.sample, Vec::new());
     let kinds = [
         (
             Fault::Different,
@@ -263,29 +231,37 @@ fn describe(user: &User<'_>, faults: &[(&Version, Fault)]) -> Vec<String> {
             "lacks them, so the records cannot be decoded",
         ),
     ];
-    let sentences = kinds.iter().filter_map(|(fault, result)| {
-        let ids = BTreeSet::from_iter(
-            faults
-                .iter()
-                .filter(|it| it.1 == *fault && user.uses(it.0))
-                .map(|it| it.0.id),
-        );
-        (!ids.is_empty()).then(|| {
-            format!(
-                "The topic {} uses the schema ids {}. This cluster's registry {result}.",
-                user.name,
+    for (fault, result) in kinds {
+        let versions = faults.iter().filter(|it| it.1 == fault).map(|it| it.0);
+        let used = versions.clone().filter(|it| user.uses(it));
+        let (mut ids, mut verb) = (BTreeSet::from_iter(used.map(|it| it.id)), "uses");
+        // The unread records of a topic that uses the registry may have any id.
+        if ids.is_empty()
+            && fault == Fault::Different
+            && !sample.is_whole
+            && source.has_any(&sample.ids)
+        {
+            (ids, verb) = (
+                versions.map(|it| it.id).collect(),
+                "is too large to check, and may use",
+            );
+        }
+        if !ids.is_empty() {
+            let text = format!(
+                "The topic {name} {verb} the schema ids {}. This cluster's registry {result}.",
                 listed(&ids)
-            )
-        })
-    });
-    let unknown = user.failure.iter().map(|error| {
-        format!(
-            "It is unknown whether the topic {} uses schemas that this cluster's registry does not have. {}.",
-            user.name,
+            );
+            sentences.push((Some(fault), text));
+        }
+    }
+    if let Some(error) = &sample.failure {
+        let text = format!(
+            "It is unknown whether the topic {name} uses schemas that this cluster's registry does not have. {}.",
             error.to_string().trim_end_matches('.')
-        )
-    });
-    sentences.chain(unknown).collect()
+        );
+        sentences.push((None, text));
+    }
+    sentences
 }
 
 fn listed(ids: &BTreeSet<i32>) -> String {

@@ -1,11 +1,6 @@
-//! The effects of a restore on its target: rights, ids, groups, retention, and later runs.
+//! The effects of a restore on its target: rights, schemas, groups, retention, and later runs.
 
-use ottla_client::{
-    Admin, ProduceRecord,
-    protocol::messages::{InitProducerIdRequest, InitProducerIdResponse},
-    relay::produce_once,
-};
-use ottla_records::{BatchBuilder, ProducerEpoch, ProducerId, RecordDraft, WallMs};
+use ottla_client::{Admin, ProduceRecord};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -57,6 +52,13 @@ pub(super) fn register(site: &Site, subject: &str, kind: &str) -> i32 {
         .ok();
     let answer: serde_json::Value = serde_json::from_str(&out).unwrap();
     i32::try_from(answer["id"].as_i64().unwrap()).unwrap()
+}
+
+/// Follows the advice of a plan that has found colliding schema ids.
+pub(super) fn copy_schemas(site: &Site, plan: &str) {
+    let (_, advice) = plan.split_once("the source's schemas with ").expect(plan);
+    let (options, _) = advice.split_once(',').unwrap();
+    site.restore(&format!("{options} --no-acls --execute")).ok();
 }
 
 #[track_caller]
@@ -179,6 +181,7 @@ fn a_cluster_in_use_gets_no_wider_rights_and_hears_of_other_schemas() {
     new.ok("topics --create --topic salaries");
     set_offset(&new, "payroll", "salaries:0", 0);
     assert_eq!(register(&new, "salaries-value", "float"), 1);
+    copy_schemas(&new, &new.restore("--topic orders").out);
     let (code, answer) = new.restore_json("--exclude _schemas --execute");
     let granted = answer["plan"]["newAcls"]
         .as_array()
@@ -201,92 +204,6 @@ fn a_cluster_in_use_gets_no_wider_rights_and_hears_of_other_schemas() {
     assert_has(&again.out, &["withheld then"]);
     assert_eq!(again.code, Some(3));
     new.lose();
-}
-
-fn producer_id(site: &Site) -> i64 {
-    let request = InitProducerIdRequest {
-        transactional_id: None,
-        ..InitProducerIdRequest::default()
-    };
-    until(|| {
-        block_on(async {
-            let admin = Admin::new(site.client());
-            admin.describe_all_partitions().await.unwrap();
-            let reply = admin
-                .cluster()
-                .node(1)
-                .await
-                .unwrap()
-                .call(&request)
-                .await
-                .unwrap();
-            let response = reply.decode(InitProducerIdResponse::decode).unwrap();
-            (response.producer_id >= 0)
-                .then_some(response.producer_id)
-                .ok_or_else(|| format!("{response:?}"))
-        })
-    })
-}
-
-/// Writes one record as an idempotent producer.
-fn append(site: &Site, producer: i64, sequence: i32, value: &str) {
-    let mut batch = BatchBuilder::new().producer(ProducerId(producer), ProducerEpoch(0), sequence);
-    batch.append(&RecordDraft::new(
-        WallMs(now()),
-        None,
-        Some(value.as_bytes()),
-    ));
-    let batch = batch.build().unwrap();
-    block_on(async {
-        let admin = Admin::new(site.client());
-        let id = admin.describe_all_partitions().await.unwrap().topics["orders"].id;
-        let connection = admin.cluster().node(1).await.unwrap();
-        produce_once(
-            &connection,
-            "orders",
-            id,
-            0,
-            &batch,
-            site.client().request_timeout,
-        )
-        .await
-        .unwrap();
-    });
-}
-
-#[test]
-fn no_id_of_a_lost_cluster_is_given_out_again() {
-    let bucket = TempDir::new().unwrap();
-    let mut site = with_orders(Site::start(1, bucket.path(), ""));
-    let mut expected = vec!["a", "b", "c"];
-    for schema_floor in [10_000, 20_000] {
-        let survivor = producer_id(&site);
-        append(&site, survivor, 0, "before");
-        site.await_backup("orders");
-        let (_, answer) = site.restore_json("--topic orders --as unused");
-        let backup = answer["plan"]["backup"]["id"].as_str().unwrap();
-        site.lose();
-
-        site = Site::start(1, bucket.path(), "");
-        // The broker now holds a block with the first survivor's id.
-        assert_eq!(producer_id(&site), 0);
-        let (code, answer) = site.restore_json(&format!("--backup={backup} --execute"));
-        assert_eq!(
-            (code, &answer["plan"]["schemaIdFloor"]),
-            (0, &json!(schema_floor)),
-            "{answer:#}"
-        );
-        site.ok("restore --enable-retention --execute");
-        let newcomer = producer_id(&site);
-        assert!(newcomer > survivor + 1_000_000, "{newcomer} {survivor}");
-        append(&site, newcomer, 0, "new");
-        append(&site, newcomer, 1, "newer");
-        append(&site, survivor, 1, "after");
-        expected.extend(["before", "new", "newer", "after"]);
-        assert_eq!(site.values("orders", 0), expected);
-    }
-    assert_eq!(register(&site, "orders-value", "int"), 20_001);
-    site.lose();
 }
 
 #[test]

@@ -134,11 +134,7 @@ impl fmt::Display for Effects {
             }
         }
         if let Some(floor) = self.floors.producer {
-            writeln!(
-                f,
-                "New producer ids: from {floor}. Restart any producer that has already used this cluster: if it shares its id \
-                 with a producer of the source, their records may be dropped as duplicates."
-            )?;
+            writeln!(f, "New producer ids: from {floor}")?;
         }
         if let Some(floor) = self.floors.schema {
             writeln!(f, "New schema ids: above {floor}")?;

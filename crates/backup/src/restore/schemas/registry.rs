@@ -148,6 +148,10 @@ impl Registry {
         timeout(READ_LIMIT, read).await.map_err(late)?
     }
 
+    pub(super) fn has_any(&self, ids: &BTreeSet<i32>) -> bool {
+        self.versions.values().any(|it| ids.contains(&it.id))
+    }
+
     /// The versions whose schemas `other` does not have under their ids.
     pub(super) fn faults_of(&self, other: &Self) -> Vec<(&Version, Fault)> {
         let contents = BTreeSet::from_iter(
