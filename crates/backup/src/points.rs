@@ -1,6 +1,8 @@
 //! The restore points in a bucket, for `ottla backup` and the console. Times are in ms since 1970.
 
 mod erase;
+mod stored;
+mod topics;
 mod verify;
 
 use std::{collections::BTreeMap, fmt};
@@ -15,8 +17,11 @@ use ottla_types::{
 
 pub use self::{
     erase::{Erasure, ErasureStep},
+    stored::Stored,
+    topics::topic_ids,
     verify::Verification,
 };
+pub use crate::pack::unpack;
 use crate::{
     BackupId, Context, Error,
     archive::{self, Archive, CONCURRENT_REQUESTS, Root, TopicEntry, is_unreadable},
@@ -231,6 +236,12 @@ impl RestorePoint {
                 }
                 _ => {}
             }
+            if topic.may_lack_tombstones {
+                let detail =
+                    "its copy took longer than delete.retention.ms, so deleted keys may return";
+                self.marks
+                    .push(PointMark::new("may-lack-tombstones", Some(topic), detail));
+            }
             self.topics += 1;
             self.bytes = self.bytes.saturating_add(topic.bytes);
             match topic.has_records {
@@ -260,10 +271,7 @@ pub(crate) async fn check_not_erased(bucket: &Bucket, name: Option<&str>) -> Res
     else {
         return Ok(());
     };
-    let archive = Archive {
-        bucket: bucket.clone(),
-        id: BackupId::new(cluster, incarnation),
-    };
+    let archive = Archive::new(bucket.clone(), BackupId::new(cluster, incarnation));
     let index = archive
         .index()
         .await
@@ -314,10 +322,7 @@ pub async fn newest(
         limit: Some(limit),
         ..Filter::default()
     };
-    let archive = Archive {
-        bucket: bucket.clone(),
-        id,
-    };
+    let archive = Archive::new(bucket.clone(), id);
     list_of(&archive, &filter, None)
         .await
         .context_at(&archive, "list the restore points")

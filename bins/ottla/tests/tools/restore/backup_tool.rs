@@ -71,6 +71,8 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
         "before-deletion",
     );
     let list: Value = serde_json::from_str(&list).unwrap();
+    assert!(list["stored"][0]["bytes"].as_u64() > Some(0), "{list}");
+    expect(&site, "backup list", 0, "also keeps 1 deleted segment");
     let mut points = list["restorePoints"].as_array().unwrap().iter();
     let point = points.rfind(|it| it["marks"][0].is_null()).unwrap();
     assert_eq!(point["backup"], list["ownBackup"]);
@@ -123,4 +125,28 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
     expect_page(&site, "backup verify", "salaries");
     site.ok("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster");
     expect_page(&site, "Describe on the cluster", "backup verify");
+}
+
+#[test]
+fn health_reports_a_backup_that_was_turned_off_until_that_is_confirmed() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "");
+    let expect = |line: &str, code, text: &str| {
+        until(|| match tool(&site.cluster, line) {
+            ran if ran.code == Some(code) && ran.out.contains(text) => Ok(()),
+            ran => Err(format!("{ran:?}")),
+        });
+    };
+    let describe = "configs --describe --broker-defaults";
+    expect(describe, 0, "ottla.backup.brokers=1");
+    site.cluster.control("down");
+    let path = site.cluster.directory().join("node-1.properties");
+    let settings = fs::read_to_string(&path).unwrap();
+    fs::write(&path, settings + "ottla.backup.enable=false\n").unwrap();
+    site.cluster.control("up");
+    expect("health", 3, "the backup is turned off");
+    expect(describe, 0, "ottla.backup.brokers=none");
+    site.ok("configs --alter --broker-defaults --delete-config ottla.backup.brokers");
+    expect("health", 0, "Healthy");
+    site.lose();
 }

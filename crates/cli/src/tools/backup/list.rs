@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use indicatif::HumanBytes;
-use ottla_backup::points::{self, PointMark, RestorePoint};
+use ottla_backup::points::{self, PointMark, RestorePoint, Stored};
 use ottla_types::text::{Escaped, counted, joined, utc_millis};
 use serde_json::{Value, json};
 
@@ -16,6 +16,9 @@ use crate::{
 
 /// The most marks and events that the text explains below one restore point.
 const SHOWN_MARKS: usize = 10;
+/// The number of the newest restore points that a table shows without a gap.
+const SHOWN_NEWEST: usize = 30;
+const HOUR_MS: i64 = 3_600_000;
 
 pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
     let store = options.open(false, io).await?;
@@ -23,19 +26,31 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
     let points = points::list(&store.bucket, &options.filter())
         .await
         .map_err(failure)?;
+    let mut backups = Vec::new();
+    for points in points.chunk_by(|a, b| a.backup == b.backup) {
+        let stored = Stored::count(&store.bucket, &points[0].backup).await;
+        backups.push((points, stored.map_err(failure)?));
+    }
+    backups.sort_by_key(|it| it.0.last().map(|it| it.time));
     if options.output == Format::Json {
+        let stored = Value::from_iter(backups.iter().map(|(points, stored)| {
+            json!({
+                "backup": points[0].backup.to_string(),
+                "objects": stored.objects,
+                "bytes": stored.bytes,
+                "heldSegments": stored.held_segments,
+            })
+        }));
         let all = Value::from_iter(points.iter().map(document));
         let own = own.map(|it| it.to_string());
         output::json(
             &io.out,
-            &json!({"bucket": store.location, "ownBackup": own, "restorePoints": all}),
+            &json!({"bucket": store.location, "ownBackup": own, "stored": stored, "restorePoints": all}),
         );
     } else {
         io.out
             .line(format_args!("Bucket: {}", Escaped(&store.location)));
-        let mut backups = Vec::from_iter(points.chunk_by(|a, b| a.backup == b.backup));
-        backups.sort_by_key(|it| it.last().map(|it| it.time));
-        for points in backups {
+        for (points, stored) in backups {
             let name = &points[0].backup;
             let whose = if Some(name) == own.as_ref() {
                 " (this cluster's)"
@@ -46,6 +61,7 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
                 "\nBackup {name}{whose}: {}",
                 counted(points.len(), "restore point")
             ));
+            write_stored(&io.out, stored);
             write_table(&io.out, points, options.topic.is_some());
         }
         io.out.line(match points.is_empty() {
@@ -55,6 +71,39 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
     }
     let is_read = points.iter().all(|it| it.version.is_some());
     Ok(if is_read { 0 } else { FAILED })
+}
+
+fn write_stored(out: &Sink, stored: Stored) {
+    let held = match stored.held_segments {
+        0 => String::new(),
+        count => format!(
+            " The backup also keeps {}.",
+            counted(count, "deleted segment")
+        ),
+    };
+    out.line(format_args!(
+        "Stored for all its topics: {} in {}, without the segments of tiered storage.{held}",
+        HumanBytes(stored.bytes),
+        counted(stored.objects, "object")
+    ));
+}
+
+/// The rows of a table: the newest restore points, the first of each hour, and those at an event or a change of the marks.
+fn notable(points: &[RestorePoint]) -> Vec<&RestorePoint> {
+    let is_notable = |index: usize, point: &RestorePoint| {
+        let previous = points[..index].last();
+        let differs = |it: &RestorePoint| {
+            (&it.marks, &it.events, it.topic_id, it.version)
+                != (&point.marks, &point.events, point.topic_id, point.version)
+        };
+        index + SHOWN_NEWEST >= points.len()
+            || previous.is_none_or(|it| it.time / HOUR_MS != point.time / HOUR_MS || differs(it))
+            || points.get(index + 1).is_some_and(differs)
+    };
+    let all = points.iter().enumerate();
+    all.filter(|it| is_notable(it.0, it.1))
+        .map(|it| it.1)
+        .collect()
 }
 
 /// Writes the restore points of one backup. A mark is explained below the first of the consecutive restore points that have it.
@@ -71,7 +120,8 @@ fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
     };
     row(["TIME", "DATE", heading, "OFFSETS", "SIZE", "MARKS"]);
     let mut explained = BTreeSet::new();
-    for point in points {
+    let shown = notable(points);
+    for point in &shown {
         let mut kinds = BTreeSet::from_iter(point.marks.iter().map(|it| it.kind));
         kinds.extend((point.version == Some(1)).then_some("format-1"));
         if point.topic_id.is_some() {
@@ -115,6 +165,12 @@ fn write_table(out: &Sink, points: &[RestorePoint], is_of_topic: bool) {
         }
         // Each deletion is an event of its own, even if its text is the same.
         explained = lines.filter(|it| !it.starts_with("  before-")).collect();
+    }
+    if shown.len() < points.len() {
+        out.line(format_args!(
+            "Not shown: {} between these. `ottla restore --until` finds them, and --output json lists them.",
+            counted(points.len() - shown.len(), "restore point")
+        ));
     }
     if let Some(newest) = points.last().filter(|it| it.topics_without_records > 0) {
         out.line(format_args!(
