@@ -1,4 +1,7 @@
-"""The scenario backup-drills: disasters under an exactly-once Streams counter, each repaired by the commands in backup.md."""
+"""The scenarios backup-drills and backup-upgrade: disasters under an exactly-once Streams counter.
+
+The policy of the bucket, its lifecycle rules and the commands of each repair come from backup.md.
+"""
 
 from __future__ import annotations
 
@@ -10,14 +13,16 @@ import signal
 import subprocess
 import time
 from collections import Counter, defaultdict
+from contextlib import closing
 from pathlib import Path
 
-from .. import process
+from .. import process, releases
 from ..apache import HERE, Apache
 from ..default_cluster import IDS, PATIENCE_S, Cluster, Place
 from ..process import Failure, Skipped
 from ..table import Table
-from .stores import Minio
+from ..upgrade import RELEASE
+from .stores import BUCKET, PREFIX, Minio
 
 GUIDE = HERE.parent / "docs" / "operate" / "backup.md"
 # The names in the guide. The input is tiered, the output is plain, and the changelog is compacted.
@@ -26,34 +31,49 @@ SETTINGS = ["ottla.backup.enable=true", "ottla.backup.all.topics=true", "ottla.t
             "auto.create.topics.enable=false", "log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0",
             "remote.log.manager.task.interval.ms=1000", "offsets.topic.num.partitions=6", "transaction.state.log.num.partitions=6",
             "rlmm.config.remote.log.metadata.topic.num.partitions=3"]
+# The release that begins the backup of each scenario, unless it is the binary under test.
+SCENARIOS = {"backup-drills": None, "backup-upgrade": RELEASE}
 
 
-def run(apache: Apache, ottla: Path | None, work: Path, table: Table) -> None:
-    with table.row("backup-drills", "cluster") as shown:
+def run(name: str, apache: Apache, ottla: Path | None, work: Path, table: Table) -> None:
+    with table.row(name, "cluster") as shown:
         if ottla is None:
             raise Skipped("it needs --ottla")
+        first = releases.binary(apache.cache, release) if (release := SCENARIOS[name]) else ottla
         store = Minio(apache.cache, work / "store")
-        drills = Drills(apache, ottla, work, [*SETTINGS, *store.settings()])
         try:
             store.start()
-            drills.begin()
-            for disaster in (drills.deleted_topic, drills.short_retention, drills.lost_disks):
-                with table.row("backup-drills", disaster.__name__.replace("_", " ")) as found:
-                    drills.load()
-                    found.append(drills.check(disaster()))
+            store.restrict(*(it.replace("my-bucket", BUCKET).replace("my-cluster/", PREFIX) for it in _blocks("An S3 bucket", "json")))
+            with closing(Drills(apache, first, ottla, work, [*SETTINGS, *store.settings()])) as drills:
+                drills.begin()
+                disasters = [drills.upgrade] if release else [drills.deleted_topic, drills.bad_deploy, drills.short_retention]
+                for disaster in (*disasters, drills.lost_disks):
+                    with table.row(name, disaster.__name__.replace("_", " ")) as found:
+                        drills.load()
+                        found.append(drills.check(disaster()))
         finally:
-            drills.close()
             store.kill()
-        shown.append("three nodes with MinIO")
+        if denied := [it.name for it in work.glob("*.log") if re.search("Access ?Denied", it.read_text())]:
+            raise Failure(f"the policy has denied a request; see {denied[0]}")
+        shown.append("three nodes with MinIO, under the guide's policy")
+
+
+def _blocks(heading: str, language: str) -> list[str]:
+    """The code blocks under a heading of the guide."""
+    section = GUIDE.read_text().partition(f"### {heading}\n")[2].partition("\n##")[0]
+    if not (blocks := re.findall(f"```{language}\n(.*?)```", section, re.DOTALL)):
+        raise Failure(f"{GUIDE.name} has no {language} block under {heading!r}")
+    return blocks
 
 
 class Drills:
     """Each disaster returns the input values that must have survived it."""
 
-    def __init__(self, apache: Apache, ottla: Path, work: Path, settings: list[str]) -> None:
+    def __init__(self, apache: Apache, first: Path, ottla: Path, work: Path, settings: list[str]) -> None:
+        """The nodes start with the binary `first`. The tools are those of `ottla`."""
         self._apache, self._ottla, self._work = apache, ottla, work
         places = {id: Place(_free_address(), _free_address(), "", work / f"data-{id}") for id in IDS}
-        self._cluster = Cluster(apache, ottla, work, places, settings)
+        self._cluster = Cluster(apache, first, work, places, settings)
         shutil.copy(work / "node-1.properties", work / "server.properties")
         self._clients: dict[str, subprocess.Popen[bytes]] = {}
         # The input values at the last check.
@@ -89,11 +109,39 @@ class Drills:
         process.wait_until(lambda: self._offsets(INPUT, "earliest") >= end, PATIENCE_S, "retention deletes the input", 1)
         self._await_backup()
         self._stop_applications()
-        self._follow("Lost or wrong records", TIME=str(before))
-        if lost := saved - {value for _, value in self._read(f"{INPUT}-copy")}:
-            raise Failure(f"the copy lacks {len(lost)} records")
+        self._restore_copy(before, saved)
         self._follow("An application that must go back", TIME=str(before))
         return saved
+
+    def bad_deploy(self) -> set[str]:
+        """The application goes back to a time before the deploy. The input since the fix must be in the export."""
+        saved = self._await_backup()
+        deployed = int(time.time() * 1000)
+        self._await_backup()
+        fixed = int(time.time() * 1000)
+        earlier = self._await_backup()
+        self._stop_applications()
+        self._follow("Good records since a bad deploy", FIXED=str(fixed))
+        exported = {json.loads(line)["value"] for line in (self._work / "good.jsonl").read_text().splitlines()}
+        # One record may have been under way at the time of the fix.
+        if not exported or len(self._acknowledged() - earlier - exported) > 1:
+            raise Failure(f"the export has {len(exported)} of {len(self._acknowledged() - earlier)} records")
+        self._follow("An application that must go back", TIME=str(deployed))
+        if later := exported & {value for _, value in self._read(INPUT)}:
+            raise Failure(f"the restored input has {len(later)} records from after the deploy")
+        return saved
+
+    def upgrade(self) -> set[str]:
+        """This version continues the backup of the release, and restores a point that the release has written."""
+        saved = self._await_backup()
+        before = int(time.time() * 1000)
+        self._await_backup()
+        self._kill_clients()
+        self._cluster.switch_to(self._ottla)
+        self._await_backup()
+        self._tool("backup", "verify", "--server-config", str(self._work / "server.properties"))
+        self._restore_copy(before, saved)
+        return self._acknowledged()
 
     def lost_disks(self) -> set[str]:
         saved = self._await_backup()
@@ -129,12 +177,15 @@ class Drills:
         self._checked = values
         return f"the counts agree with {len(records)} input records, which include all {len(saved)} that had to survive"
 
+    def _restore_copy(self, before: int, saved: set[str]) -> None:
+        self._follow("Lost or wrong records", TIME=str(before))
+        if lost := saved - {value for _, value in self._read(f"{INPUT}-copy")}:
+            raise Failure(f"the copy lacks {len(lost)} records")
+
     def _follow(self, heading: str, **variables: str) -> None:
         """Runs the first block of commands under a heading of the guide. Each must exit with 0 or `ALLOWED_EXIT`."""
-        section = GUIDE.read_text().partition(f"### {heading}\n")[2].partition("\n##")[0]
-        if not (block := re.search(r"```sh\n(.*?)```", section, re.DOTALL)):
-            raise Failure(f"{GUIDE.name} has no commands under {heading!r}")
-        script = f'ottla() {{ echo "\\$ ottla $*"; "$OTTLA" "$@" || {{ code=$?; [ $code = "${{ALLOWED_EXIT:-}}" ] || return $code; }}; }}\n{block[1]}'
+        block = _blocks(heading, "sh")[0]
+        script = f'ottla() {{ echo "\\$ ottla $*" >> guide.log; "$OTTLA" "$@" || {{ code=$?; [ $code = "${{ALLOWED_EXIT:-}}" ] || return $code; }}; }}\n{block}'
         environment = os.environ | variables | {"B": self._cluster.bootstrap, "OTTLA": str(self._ottla)}
         with (self._work / "guide.log").open("ab") as log:
             process.run(["bash", "-ec", script], PATIENCE_S, stdout=log, env=environment, cwd=self._work)

@@ -9,7 +9,7 @@ from pathlib import Path
 from .. import process
 from ..process import Failure, Skipped
 
-MINIO, AZURITE = "2025.01.20.14.49.07", "3.37.0"
+MINIO, MINIO_CLIENT, AZURITE = "2025.01.20.14.49.07", "2025.08.13.08.35.41", "3.37.0"
 
 
 def plugin(cache: Path) -> Path:
@@ -21,9 +21,11 @@ def plugin(cache: Path) -> Path:
 
 
 def minio(cache: Path) -> Path:
-    home = cache / f"minio-{MINIO}"
-    _install(home, ["micromamba", "create", "--yes", "--quiet", "--prefix", home, "--channel", "conda-forge", f"minio-server={MINIO}"])
-    return home / "bin" / "minio"
+    return _from_conda(cache / f"minio-{MINIO}", f"minio-server={MINIO}") / "minio"
+
+
+def minio_client(cache: Path) -> Path:
+    return _from_conda(cache / f"minio-client-{MINIO_CLIENT}", f"minio-client={MINIO_CLIENT}") / "mc"
 
 
 def azurite(cache: Path) -> Path:
@@ -31,6 +33,12 @@ def azurite(cache: Path) -> Path:
     home = cache / f"azurite-{AZURITE}"
     _install(home, ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home, f"azurite@{AZURITE}"])
     return home / "node_modules" / ".bin" / "azurite-blob"
+
+
+def _from_conda(home: Path, package: str) -> Path:
+    """The folder with the programs of a package."""
+    _install(home, ["micromamba", "create", "--yes", "--quiet", "--prefix", home, "--channel", "conda-forge", package])
+    return home / "bin"
 
 
 def _install(home: Path, argv: list[str | Path]) -> None:

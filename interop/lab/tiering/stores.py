@@ -104,11 +104,31 @@ class Minio(Store):
 
     def __init__(self, cache: Path, home: Path) -> None:
         self._binary = programs.minio(cache)
+        # The user in the brokers' settings.
+        self._cache, self._user = cache, USER
         super().__init__(home)
+
+    def restrict(self, policy: str, lifecycle: str) -> None:
+        """Turns versioning on with these lifecycle rules, and gives later `settings` a user who has only this policy."""
+        self._user = "broker"
+        policy_file, rules_file = self.home / "policy.json", self.home / "lifecycle.json"
+        policy_file.write_text(policy)
+        rules_file.write_text(lifecycle)
+        client = [programs.minio_client(self._cache), "--quiet", "--config-dir", self.home / "client"]
+        variables = os.environ | {f"MC_HOST_{it}": f"http://{it}:{SECRET}@127.0.0.1:{self.port}" for it in (USER, self._user)}
+        for command in (["admin", "user", "add", USER, self._user, SECRET], ["admin", "policy", "create", USER, "guide", str(policy_file)],
+                        ["admin", "policy", "attach", USER, "guide", "--user", self._user], ["version", "enable", f"{USER}/{BUCKET}"]):
+            process.run([*client, *command], PATIENCE_S, env=variables)
+        with rules_file.open("rb") as rules:
+            process.run([*client, "ilm", "rule", "import", f"{USER}/{BUCKET}"], PATIENCE_S, stdin=rules, env=variables)
+        # The policy must be in force, so a write outside the prefix fails.
+        answer = process.run([*client, "--json", "cp", policy_file, f"{self._user}/{BUCKET}/other"], PATIENCE_S, env=variables, codes=(0, 1))
+        if "Insufficient permissions" not in answer:
+            raise Failure(f"a write outside the prefix was not denied: {answer}")
 
     def settings(self, port: int | None = None) -> list[str]:
         storage = [f"s3.endpoint.url=http://127.0.0.1:{port or self.port}", f"s3.region={REGION}", "s3.path.style.access.enabled=true",
-                   f"s3.multipart.upload.part.size={PART_BYTES}", f"aws.access.key.id={USER}", f"aws.secret.access.key={SECRET}"]
+                   f"s3.multipart.upload.part.size={PART_BYTES}", f"aws.access.key.id={self._user}", f"aws.secret.access.key={SECRET}"]
         return [f"ottla.tiering.url=s3://{BUCKET}/{PREFIX}", *(f"rsm.config.storage.{line}" for line in storage)]
 
     def objects(self) -> dict[str, int]:
