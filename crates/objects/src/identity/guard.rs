@@ -13,6 +13,8 @@ use crate::{Bucket, ObjectName, error::StoreResult};
 /// The time for which a check of a cloud store counts for single objects. A directory can be unmounted at any moment.
 const RECENT: Duration = Duration::from_secs(1);
 const WATCH_INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two checks of a cloud store that has its marker. Each is a billed request.
+const CLOUD_WATCH_INTERVAL: Duration = Duration::from_secs(30);
 /// The longest pause between two attempts to record the setting.
 const MAX_RECORD_PAUSE: Duration = Duration::from_secs(3600);
 
@@ -50,7 +52,11 @@ impl Guard {
                 return Some(UNUSED.to_owned());
             }
         }
-        if let Err(error) = self.check().await {
+        let confirmed_at = *self.confirmed_at.lock();
+        let is_settled = !self.bucket.is_directory()
+            && self.identity.expected().as_deref() == Some(setting)
+            && confirmed_at.is_some_and(|it| it.elapsed() < CLOUD_WATCH_INTERVAL);
+        if !is_settled && let Err(error) = self.check().await {
             tracing::debug!("The identity of the bucket is not confirmed: {error}");
         }
         self.identity.expected()

@@ -109,14 +109,14 @@ async fn settings_and_variables_reach_the_requests() {
     .unwrap();
     std::fs::write(&gcs_file, r#"{"access_token": "filed"}"#).unwrap();
     let aws = "AWS_ACCESS_KEY_ID=env AWS_SECRET_ACCESS_KEY=hush AWS_REGION=eu-west-9 AWS_ENDPOINT_URL=SERVER";
-    let refined = "storage.s3.region=r storage.s3.storage.class=STANDARD_IA storage.aws.checksum.check.enabled=true storage.aws.session.token=t";
+    let refined = "storage.s3.region=r storage.s3.storage.class=INTELLIGENT_TIERING storage.aws.checksum.check.enabled=true storage.aws.session.token=t";
     let gcs = "url=gs://b/p storage.gcs.endpoint.url=SERVER storage.gcs.credentials";
     let cases: [(String, String, &[&str]); 8] = [
         ("url=s3://b/p".into(), aws.into(), &["PUT /b/p/k ", "Credential=env/", "/eu-west-9/s3/"]),
         (
             format!("{S3} {refined}"),
             format!("{aws}/other"),
-            &["PUT /b/p/k ", "Credential=id/", "/r/s3/", "storage-class: STANDARD_IA", "checksum-sha256: ", "security-token: t\r"],
+            &["PUT /b/p/k ", "Credential=id/", "/r/s3/", "storage-class: INTELLIGENT_TIERING", "checksum-sha256: ", "security-token: t\r"],
         ),
         (format!("url=s3://b storage.aws.credentials.file={}", aws_file.display()), aws.into(), &["Credential=filed/"]),
         (format!(r#"{gcs}.json={{"access_token":"inline"}}"#), String::new(), &["PUT /b/p", "Bearer inline"]),
@@ -146,6 +146,22 @@ async fn settings_and_variables_reach_the_requests() {
             "{settings}\n{head}"
         );
         assert!(!format!("{store:?}").contains("hush"));
+    }
+}
+
+#[tokio::test]
+async fn only_the_large_objects_of_segments_get_a_cold_class() {
+    let server = Server::start(|_| (200, ""));
+    let settings = format!("{S3} storage.s3.storage.class=GLACIER_IR");
+    let (bucket, _) = server.open(&settings, "").unwrap();
+    for (key, size, is_cold) in [
+        ("t/0/s.log", 128 << 10, true),
+        ("t/0/s.log", 1000, false),
+        ("t/0/s.rsm-manifest", 1000, false),
+        ("ottla/backup/c/i/packs/1-2", 128 << 10, false),
+    ] {
+        bucket.put(key, vec![0; size].into()).await.unwrap();
+        assert_eq!(server.last().contains("GLACIER_IR"), is_cold, "{key}");
     }
 }
 

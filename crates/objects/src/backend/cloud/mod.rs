@@ -20,10 +20,14 @@ use ottla_types::Saturate;
 use self::{checksums::Fallback, errors::convert, listing::Dialect};
 use super::{Backend, ListQuery, Page, Pieces, Reply, timed_out, too_large, too_short};
 use crate::{
-    SettingsError,
+    ObjectKind, SettingsError,
     error::{StoreResult, unavailable},
     settings::cloud::{CloudSettings, Service},
 };
+
+/// The storage classes in which S3 bills each object for a minimum time, and for at least [`MIN_COLD_BYTES`].
+const COLD_CLASSES: [&str; 3] = ["STANDARD_IA", "ONEZONE_IA", "GLACIER_IR"];
+const MIN_COLD_BYTES: usize = 128 << 10;
 
 trait Client: ObjectStore + PaginatedListStore {}
 
@@ -33,8 +37,7 @@ pub(crate) struct Cloud {
     client: Arc<dyn Client>,
     fallback: Option<Fallback>,
     dialect: Dialect,
-    /// The attributes of new objects.
-    attributes: Attributes,
+    storage_class: Option<String>,
     part_size: usize,
     timeout: Duration,
 }
@@ -59,20 +62,31 @@ impl Cloud {
         settings: &CloudSettings,
         environment: &clients::Environment,
     ) -> Result<Self, SettingsError> {
-        let mut attributes = Attributes::new();
-        if let Service::S3(s3) = &settings.service
-            && let Some(class) = &s3.storage_class
-        {
-            attributes.insert(Attribute::StorageClass, class.clone().into());
-        }
+        let storage_class = match &settings.service {
+            Service::S3(s3) => s3.storage_class.clone(),
+            Service::Gcs(_) | Service::Azure(_) => None,
+        };
         Ok(Self {
             client: clients::build(settings, environment)?,
             fallback: Fallback::of(settings, environment)?,
             dialect: Dialect::of(settings),
-            attributes,
+            storage_class,
             part_size: settings.part_size.saturate(),
             timeout: settings.call_timeout,
         })
+    }
+
+    /// The attributes of a new object of at least `size` bytes. Only the large objects of segments get a cold class, since the
+    /// backup replaces and rereads its objects.
+    fn attributes(&self, key: &str, size: usize) -> Attributes {
+        let is_of_segment = ObjectKind::ALL.iter().any(|it| key.ends_with(it.suffix()));
+        let mut attributes = Attributes::new();
+        if let Some(class) = &self.storage_class
+            && (is_of_segment && size >= MIN_COLD_BYTES || !COLD_CLASSES.contains(&class.as_str()))
+        {
+            attributes.insert(Attribute::StorageClass, class.clone().into());
+        }
+        attributes
     }
 }
 

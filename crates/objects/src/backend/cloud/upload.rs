@@ -29,7 +29,7 @@ pub(super) async fn put(
         is_at_end: false,
     };
     let first = parts.next().await?;
-    let attributes = cloud.attributes.clone();
+    let attributes = cloud.attributes(path.as_ref(), first.content_length());
     if parts.is_at_end {
         let options = PutOptions {
             attributes,
