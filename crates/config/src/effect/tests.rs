@@ -139,6 +139,7 @@ const DERIVED: &[(&str, &str)] = &[
     ("ottla.backup.brokers", "BACKUP_BROKERS"),
     ("ottla.backup.enable", ".is_backup_enabled"),
     ("ottla.backup.all.topics", ".backs_up_all_topics"),
+    ("ottla.backup.interval.ms", ".backup_interval"),
     ("ottla.backup.retention.ms", ".backup_retention"),
     // `ottla.restore.source` is a note that `ottla restore` keeps for itself.
     ("ottla.restore.*", ".is_being_restored"),

@@ -18,6 +18,7 @@ const ENABLE: &str = "remote.log.storage.system.enable";
 const URL: &str = "ottla.tiering.url";
 const BACKUP: &str = "ottla.backup.enable";
 const BACKUP_ALL_TOPICS: &str = "ottla.backup.all.topics";
+const BACKUP_INTERVAL: &str = "ottla.backup.interval.ms";
 const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
 const STORE_PREFIX: &str = "remote.log.storage.manager.impl.prefix";
 const METADATA_PREFIX: &str = "remote.log.metadata.manager.impl.prefix";
@@ -104,6 +105,8 @@ pub struct TieringConfig {
     pub backs_up_all_topics: bool,
     /// `ottla.backup.retention.ms`
     pub backup_retention: Duration,
+    /// `ottla.backup.interval.ms`, or its default
+    pub backup_interval: Duration,
 }
 
 /// A limit on the traffic between a broker and the remote store (KIP-956).
@@ -158,6 +161,13 @@ pub(super) fn enable_by_url(values: &mut Values, given: &ConfigMap) {
     }
 }
 
+/// Half of the upload delay, so that the other half is left for writing a restore point.
+fn default_backup_interval(max_upload_delay: Option<Duration>) -> Duration {
+    max_upload_delay.map_or(Duration::from_secs(30), |it| {
+        (it / 2).clamp(Duration::from_millis(250), Duration::from_secs(300))
+    })
+}
+
 impl TieringConfig {
     pub(super) fn of(values: &Values, given: &ConfigMap) -> Self {
         let millis = |key| Duration::from_millis(unsigned(values, key));
@@ -195,6 +205,10 @@ impl TieringConfig {
             is_backup_enabled,
             backs_up_all_topics: values.get(BACKUP_ALL_TOPICS),
             backup_retention: millis(BACKUP_RETENTION),
+            backup_interval: match values.millis(&[BACKUP_INTERVAL]) {
+                Some(_) => millis(BACKUP_INTERVAL),
+                None => default_backup_interval(max_upload_delay),
+            },
         }
     }
 }
@@ -320,7 +334,10 @@ impl BrokerConfig {
             outcomes.push(refuse(BACKUP, "true", reason));
         }
         let all_topics = tiering.backs_up_all_topics.then_some(BACKUP_ALL_TOPICS);
-        for key in all_topics.into_iter().chain([BACKUP_RETENTION]) {
+        for key in all_topics
+            .into_iter()
+            .chain([BACKUP_RETENTION, BACKUP_INTERVAL])
+        {
             if let Some(value) = self.layers().fixed.get(key)
                 && !tiering.is_backup_enabled
             {

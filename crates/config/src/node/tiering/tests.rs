@@ -39,6 +39,16 @@ fn a_url_alone_turns_tiered_storage_on() {
 }
 
 #[test]
+fn the_interval_of_the_backup_follows_the_upload_delay_unless_it_is_set() {
+    let interval = |more: &str| tiering(&format!("{ON} {BACKUP}=true {more}")).backup_interval;
+    let delay = "ottla.tiering.max.upload.delay.ms";
+    assert_eq!(interval(&format!("{delay}=-1")).as_secs(), 30);
+    assert_eq!(interval(&format!("{delay}=4000")).as_secs(), 2);
+    let both = format!("{delay}=4000 {BACKUP_INTERVAL}=600000");
+    assert_eq!(interval(&both).as_secs(), 600);
+}
+
+#[test]
 fn backups_limit_the_upload_delay_unless_it_is_set() {
     let delay = |more: &str| tiering(&format!("{ON} {more}")).max_upload_delay;
     let key = "ottla.tiering.max.upload.delay.ms";
@@ -113,6 +123,7 @@ fn contradictions_and_other_plugins_are_refused() {
     for (base, setting) in [
         ("", "ottla.backup.enable=true"),
         (ON, "ottla.backup.all.topics=true"),
+        (ON, "ottla.backup.interval.ms=1000"),
         (ON, "ottla.backup.retention.ms=3600000"),
         (ON, "remote.log.storage.system.enable=false"),
         (ON, "remote.log.storage.manager.class.name=a.Store"),

@@ -101,6 +101,8 @@ rows! {
         "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
     Boolean "ottla.backup.all.topics" = "false", Unchecked, Medium ReadOnly hidden,
         "Whether the backup also copies the records of topics that are neither uploaded nor compacted. Needs `ottla.backup.enable`. Must be the same on all brokers.";
+    Long "ottla.backup.interval.ms" = null, Between(250, 3_600_000), Medium ClusterWide hidden,
+        "Time between two restore points of the backup. The default is 30 seconds, or half of `ottla.tiering.max.upload.delay.ms`, up to 5 minutes, if that is set. Needs `ottla.backup.enable`.";
     Long "ottla.backup.retention.ms" = "172800000", AtLeast(1), Medium ReadOnly hidden,
         "Time for which backups are kept, with all records that they name. Needs `ottla.backup.enable`. Must be the same on all brokers.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
