@@ -3,21 +3,25 @@
 //! ```text
 //! ottla/backup/CLUSTER_ID/INCARNATION/
 //!     states/TIME                                    a root
-//!     cluster/TIME.DIGEST                            ACLs, quotas or groups
-//!     topics/TOPIC_ID/TIME.DIGEST                    the part of a topic, or a page
-//!     topics/TOPIC_ID/TIME-PARTITION-OFFSET-RANDOM   a chunk
+//!     parts/TIME-NUMBER                              a pack of parts and pages
+//!     packs/TIME-NUMBER                              a pack of small chunks
+//!     topics/TOPIC_ID/TIME-PARTITION-OFFSET-RANDOM   a large chunk, or any chunk of version 2
+//!     topics/TOPIC_ID/TIME.DIGEST                    the part of a topic, or a page, of version 2
+//!     cluster/TIME.DIGEST                            ACLs, quotas or groups of version 2
 //!     chunks/TIME-TOPIC_ID-PARTITION-OFFSET-CRC      a chunk of version 1
 //! ```
 //! `TIME` is in ms since 1970, with 13 digits. [`index`] and [`ottla_objects::holds`] describe the other keys.
 //!
-//! A job of a release that knows only version 1 deletes no root of version 2, no chunk while such a root exists, and nothing
-//! in the other folders.
+//! A job of an earlier release deletes no root of a later version, no part, chunk or segment while such a root exists, and
+//! nothing in folders that it does not know.
 
+mod cache;
 mod draft;
 mod index;
 mod load;
+mod packs;
 
-use std::{collections::BTreeSet, fmt, ops::Range};
+use std::{collections::BTreeSet, fmt, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_client::relay::Endpoint;
@@ -30,15 +34,18 @@ use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{Saturate, TopicId, Uuid, text::Escaped};
 use tokio::task::spawn_blocking;
 
+use self::cache::Cache;
 pub(crate) use self::{
-    draft::{Draft, Links, NewPart, Parts, chunk_hash, segment_hash},
+    draft::{Draft, Parts},
     index::{Index, Marker, Stamp},
     load::Loaded,
+    packs::{CONCURRENT_PACKS, Entries},
 };
 pub(crate) use crate::manifest::{Root, TopicEntry};
 use crate::{
-    format::{self, Kind, Stored},
-    manifest::{Folder, PartName, digest},
+    format::{self, Kind},
+    manifest::{Folder, PartName, Place},
+    pack::PackId,
     state::{Chunk, Version},
 };
 
@@ -75,17 +82,20 @@ impl BackupId {
         self.key(format_args!("states/{time:013}"))
     }
 
-    pub(crate) fn part_key(
-        &self,
-        (folder, PartName { time, digest }): (Folder, PartName),
-    ) -> String {
+    pub(crate) fn part_key(&self, (folder, PartName { time, digest, slot }): Place) -> String {
+        if let Some(slot) = slot {
+            return self.key(slot.pack);
+        }
         match folder {
             Some(topic) => self.key(format_args!("topics/{topic}/{time:013}.{digest}")),
             None => self.key(format_args!("cluster/{time:013}.{digest}")),
         }
     }
 
-    pub(crate) fn chunk_key(&self, name: &str) -> String {
+    pub(crate) fn chunk_key(&self, Chunk { name, slot, .. }: &Chunk) -> String {
+        if let Some(slot) = slot {
+            return self.key(slot.pack);
+        }
         let folder = if is_v1_chunk(name) {
             "chunks"
         } else {
@@ -94,11 +104,12 @@ impl BackupId {
         self.key(format_args!("{folder}/{name}"))
     }
 
-    /// The part, chunk or note of these backups that has this key.
+    /// The pack, part, chunk or note of these backups that has this key.
     pub(crate) fn object(&self, key: &str) -> Option<Object> {
         let (folder, name) = key.strip_prefix(&self.key(""))?.split_once('/')?;
         let (topic, file) = match folder {
             "deleted" => return Note::parse(key).map(Object::Note),
+            "packs" | "parts" => return PackId::parse(folder, name).map(Object::Pack),
             "cluster" => (None, name),
             "topics" => name.split_once('/').map(|it| (Some(it.0), it.1))?,
             "chunks" => (name.split_once('-')?.1.get(..ID_LENGTH), name),
@@ -107,7 +118,14 @@ impl BackupId {
         let topic = topic.map(str::parse).transpose().ok()?;
         if let Some((time, digest)) = file.split_once('.') {
             let (time, digest) = (time.parse().ok()?, digest.parse().ok()?);
-            return Some(Object::Part(topic, PartName { time, digest }));
+            return Some(Object::Part(
+                topic,
+                PartName {
+                    time,
+                    digest,
+                    slot: None,
+                },
+            ));
         }
         Some(Object::Chunk {
             topic: topic?,
@@ -126,6 +144,7 @@ fn is_v1_chunk(name: &str) -> bool {
 /// An object that stays while a state needs it.
 #[derive(Debug)]
 pub(crate) enum Object {
+    Pack(PackId),
     Part(Folder, PartName),
     Chunk {
         topic: TopicId,
@@ -156,7 +175,7 @@ pub(crate) const fn is_unreadable(error: &StoreError) -> bool {
 }
 
 /// Adds the key to an error about the contents of an object.
-fn about(key: &str, error: &StoreError) -> StoreError {
+pub(crate) fn about(key: &str, error: &StoreError) -> StoreError {
     StoreError::because(
         error.reason(),
         format_args!("Cannot use {}: {error}", Escaped(key)),
@@ -167,7 +186,7 @@ fn unavailable(reason: impl fmt::Display) -> StoreError {
     StoreError::new(StoreErrorKind::Unavailable, reason)
 }
 
-fn random_id() -> Result<Uuid, StoreError> {
+pub(crate) fn random_id() -> Result<Uuid, StoreError> {
     let mut id = Uuid::default();
     getrandom::fill(&mut id.0).map_err(unavailable)?;
     Ok(id)
@@ -182,7 +201,7 @@ pub(crate) async fn archives(bucket: &Bucket) -> Result<Vec<Archive>, StoreError
             let (cluster, rest) = folder.strip_prefix(BACKUPS)?.split_once('/')?;
             let id = BackupId::new(cluster, rest.strip_suffix('/')?.parse().ok()?);
             let bucket = bucket.clone();
-            (id.key("") == *folder).then_some(Archive { bucket, id })
+            (id.key("") == *folder).then(|| Archive::new(bucket, id))
         }));
     }
     Ok(archives)
@@ -207,6 +226,7 @@ pub(crate) fn corrupt(reason: impl fmt::Display) -> StoreError {
 pub(crate) struct Archive {
     pub(crate) bucket: Bucket,
     pub(crate) id: BackupId,
+    cache: Arc<Cache>,
 }
 
 impl From<&Archive> for Endpoint {
@@ -216,6 +236,27 @@ impl From<&Archive> for Endpoint {
 }
 
 impl Archive {
+    pub(crate) fn new(bucket: Bucket, id: BackupId) -> Self {
+        Self {
+            bucket,
+            id,
+            cache: Arc::default(),
+        }
+    }
+
+    /// The same archive with a cache for the chunks of the topics that it loads.
+    pub(crate) fn caching(self) -> Self {
+        Self {
+            cache: Arc::new(Cache::of_chunks()),
+            ..self
+        }
+    }
+
+    /// The same archive with nothing cached, so that reads also check the stored data keys.
+    pub(crate) fn uncached(&self) -> Self {
+        Self::new(self.bucket.clone(), self.id.clone())
+    }
+
     /// A failure of the bucket that has its own wording.
     pub(crate) fn failure(&self, cause: &StoreError, text: String) -> crate::Error {
         crate::Error::of(cause.clone()).at(self).reworded(text)
@@ -260,47 +301,46 @@ impl Archive {
         }
     }
 
-    /// The bytes of a part, if they have the digest in its name.
-    pub(crate) async fn part_contents(
-        &self,
-        salt: Uuid,
-        place: (Folder, PartName),
-    ) -> Result<Bytes, StoreError> {
-        let key = self.id.part_key(place);
-        let (_, contents) = self.get(Kind::Part, &key).await?;
-        if digest(salt, &contents) != place.1.digest {
-            return Err(about(&key, &corrupt("it has the contents of another part")));
-        }
-        Ok(contents)
-    }
-
-    pub(crate) async fn part<T: Stored>(
-        &self,
-        salt: Uuid,
-        place: (Folder, PartName),
-    ) -> Result<T, StoreError> {
-        let decoded = format::decode(&self.part_contents(salt, place).await?, Version::V2);
-        decoded.map_err(|error| about(&self.id.part_key(place), &corrupt(error)))
-    }
-
     /// Whether `chunk` is stored and sealed as a new one would be.
     pub(crate) fn is_current(&self, chunk: &Chunk) -> bool {
-        !is_v1_chunk(&chunk.name) && chunk.key_pair.as_deref() == self.bucket.key_pair_id()
+        (chunk.slot.is_some() || !is_v1_chunk(&chunk.name))
+            && chunk.key_pair.as_deref() == self.bucket.key_pair_id()
     }
 
     /// The batches of a chunk, if they are those that the state names.
     pub(crate) async fn chunk(&self, chunk: &Chunk) -> Result<Bytes, StoreError> {
-        let key = self.id.chunk_key(&chunk.name);
-        let (_, batches) = self.get(Kind::Chunk, &key).await?;
+        if let Some(slot) = chunk.slot {
+            return self.checked(chunk, Box::pin(self.entry(slot)).await?);
+        }
+        let (key, cell) = (self.id.chunk_key(chunk), self.cache.chunk(chunk));
+        let read = || async { self.checked(chunk, self.get(Kind::Chunk, &key).await?.1) };
+        Box::pin(cell.get_or_try_init(read)).await.cloned()
+    }
+
+    fn checked(&self, chunk: &Chunk, batches: Bytes) -> Result<Bytes, StoreError> {
         if (batches.len().saturate(), crc32c(&batches)) != (chunk.size, chunk.checksum) {
             return Err(about(
-                &key,
-                &corrupt("it has the contents of another chunk"),
+                &self.id.chunk_key(chunk),
+                &corrupt("the checksum of a chunk is wrong"),
             ));
         }
         Ok(batches)
     }
 
+    /// The description of `batches`, as yet without a name or a slot.
+    pub(crate) fn new_chunk(&self, offsets: Range<i64>, batches: &[u8]) -> Chunk {
+        Chunk {
+            name: String::new(),
+            slot: None,
+            start: offsets.start,
+            end: offsets.end,
+            size: batches.len().saturate(),
+            checksum: crc32c(batches),
+            key_pair: self.bucket.key_pair_id().map(str::to_owned),
+        }
+    }
+
+    /// Writes a chunk to an object of its own, whose form is the same as in version 2.
     pub(crate) async fn put_chunk(
         &self,
         time: i64,
@@ -308,18 +348,15 @@ impl Archive {
         offsets: Range<i64>,
         batches: &[u8],
     ) -> Result<Chunk, StoreError> {
-        let (start, checksum) = (offsets.start, crc32c(batches));
-        let name = format!("{topic}/{time:013}-{partition}-{start}-{}", random_id()?);
-        self.put(Kind::Chunk, &self.id.chunk_key(&name), batches)
-            .await?;
-        Ok(Chunk {
-            name,
-            start,
-            end: offsets.end,
-            size: batches.len().saturate(),
-            checksum,
-            key_pair: self.bucket.key_pair_id().map(str::to_owned),
-        })
+        let mut chunk = self.new_chunk(offsets, batches);
+        chunk.name = format!(
+            "{topic}/{time:013}-{partition}-{}-{}",
+            chunk.start,
+            random_id()?
+        );
+        let object = format::wrap(Kind::Chunk, Version::V2, batches);
+        self.put(&self.id.chunk_key(&chunk), object).await?;
+        Ok(chunk)
     }
 
     /// Deletes the object with this key, and for a note also its segment.
@@ -344,10 +381,7 @@ impl Archive {
         Ok((version, object.slice_ref(contents)))
     }
 
-    async fn put(&self, kind: Kind, key: &str, contents: &[u8]) -> Result<(), StoreError> {
-        let object = self
-            .bucket
-            .seal(format::wrap(kind, Version::V2, contents).into())?;
-        self.bucket.put(key, object).await
+    async fn put(&self, key: &str, object: Vec<u8>) -> Result<(), StoreError> {
+        self.bucket.put(key, self.bucket.seal(object.into())?).await
     }
 }

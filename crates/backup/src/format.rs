@@ -3,9 +3,9 @@
 //! ```text
 //! 0 "OTBK" | 4 CRC-32C of all that follows | 8 version i16 | 10 kind u8 | 11 contents
 //! ```
-//! A chunk contains record batches. The other objects contain the fields in the lists below, as types of Kafka's protocol in
-//! the compact form. A change of these lists needs a new version. A state is a whole [`State`] in version 1, and a [`Root`] in
-//! version 2.
+//! A chunk contains record batches, and [`crate::pack`] describes packs. The other objects contain the fields in the lists
+//! below, as types of Kafka's protocol in the compact form. A change of these lists needs a new version.
+//! A state is a whole [`State`] in version 1, and a [`Root`] in later versions.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -18,20 +18,26 @@ use ottla_wire::{DecodeError, DecodeErrorKind, EncodeError, Reader, Writer};
 
 use crate::{
     archive::corrupt,
-    manifest::{GroupsPart, Page, PartName, Root, Run, TopicEntry, TopicOffsets, TopicPart},
+    manifest::{
+        Departed, GroupsPart, Page, PartName, Predecessor, Root, Run, TopicEntry, TopicOffsets,
+        TopicPart,
+    },
+    pack::{self, Directory, Entry, PackId, Slot},
     state::{
-        Anchor, Bounds, Chunk, ChunkSet, Group, GroupOffset, Mark, MarkKind, NamedSegment, Part,
-        Partition, Quota, Settings, State, Topic, Version,
+        Anchor, Bounds, Chunk, ChunkSet, Group, GroupOffset, Mark, MarkKind, NamedSegment,
+        PackInfo, Part, Partition, Quota, Settings, State, Topic, Version, Window,
     },
 };
 
 const MAGIC: &[u8; 4] = b"OTBK";
+pub(crate) const HEADER_BYTES: u64 = 11;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind {
     State = 1,
     Chunk = 2,
     Part = 3,
+    Pack = 4,
 }
 
 /// Adds the header to `contents`.
@@ -56,9 +62,10 @@ pub(crate) fn open(kind: Kind, bytes: &[u8]) -> Result<(Version, &[u8]), StoreEr
         return Err(corrupt("its checksum is wrong"));
     };
     match i16::from_be_bytes([*high, *low]) {
-        1 | 2 if *stored_kind != kind as u8 => Err(corrupt("it is an object of another kind")),
+        1..=3 if *stored_kind != kind as u8 => Err(corrupt("it is an object of another kind")),
         1 => Ok((Version::V1, contents)),
         2 => Ok((Version::V2, contents)),
+        3 => Ok((Version::V3, contents)),
         other => Err(StoreError::because(
             StoreCause::UnknownVersion,
             format_args!("it has version {other}, which needs a later release of Ottla"),
@@ -92,8 +99,8 @@ pub(crate) fn decode<T: Stored>(contents: &[u8], version: Version) -> Result<T, 
 }
 
 pub(crate) fn decode_root(contents: &[u8], version: Version) -> Result<Root, DecodeError> {
-    if version == Version::V2 {
-        return decode(contents, version);
+    if version != Version::V1 {
+        return decode(contents, version).map(|root| Root { version, ..root });
     }
     let mut state: State = decode(contents, version)?;
     (state.version, state.cut_ended_at) = (version, state.last_read());
@@ -113,12 +120,15 @@ pub(crate) fn fuzz(bytes: &[u8]) {
     drop(open(Kind::State, bytes));
     drop(decode_root(bytes, Version::V1));
     check::<State>(bytes, Version::V1);
-    check::<Root>(bytes, Version::V2);
-    check::<GroupsPart>(bytes, Version::V2);
-    check::<Page>(bytes, Version::V2);
-    if let Some(mut part) = check::<TopicPart>(bytes, Version::V2) {
-        drop(part.assemble(Vec::new()));
+    for version in [Version::V2, Version::V3] {
+        check::<Root>(bytes, version);
+        check::<GroupsPart>(bytes, version);
+        check::<Page>(bytes, version);
+        if let Some(mut part) = check::<TopicPart>(bytes, version) {
+            drop(part.assemble(Vec::new()));
+        }
     }
+    pack::fuzz(bytes, check(bytes, Version::V3));
 }
 
 pub(crate) trait Stored: Sized {
@@ -141,16 +151,20 @@ macro_rules! primitives {
     )*};
 }
 
-/// The fields after `since_v2` are not stored in version 1, and those after `unstored` in no version. They get their defaults.
+/// The fields after `since_v2` and `since_v3` are not stored in earlier versions, and those after `unstored` in none. They get
+/// their defaults.
 macro_rules! structs {
     ($($type:ident $(<$generic:ident>)? {
-        $($field:ident),* $(; since_v2 $($added:ident),*)? $(; unstored $($unstored:ident),*)?
+        $($field:ident),* $(; since_v2 $($added:ident),*)? $(; since_v3 $($late:ident),*)? $(; unstored $($unstored:ident),*)?
     })*) => {$(
         impl $(<$generic: Stored>)? Stored for $type $(<$generic>)? {
             fn write(&self, writer: &mut Writer, version: Version) -> Result<(), EncodeError> {
                 $(self.$field.write(writer, version)?;)*
                 $(if version != Version::V1 {
                     $(self.$added.write(writer, version)?;)*
+                })?
+                $(if version >= Version::V3 {
+                    $(self.$late.write(writer, version)?;)*
                 })?
                 Ok(())
             }
@@ -160,7 +174,11 @@ macro_rules! structs {
                     $($field: Stored::read(reader, version)?,)*
                     $($($added: match version {
                         Version::V1 => Default::default(),
-                        Version::V2 => Stored::read(reader, version)?,
+                        Version::V2 | Version::V3 => Stored::read(reader, version)?,
+                    },)*)?
+                    $($($late: match version {
+                        Version::V1 | Version::V2 => Default::default(),
+                        Version::V3 => Stored::read(reader, version)?,
                     },)*)?
                     $($($unstored: Default::default(),)*)?
                 })
@@ -210,16 +228,29 @@ segment! { start_offset, end_offset, max_timestamp, broker, started_at, size, ep
 structs! {
     State {
         time, topics, acls, quotas, groups_listed_at, groups;
-        unstored version, cut_ended_at, marks, next_producer_id, schema_id_floor, coordinator_anchors, group_settings
+        unstored version, cut_ended_at, marks, next_producer_id, schema_id_floor, coordinator_anchors, group_settings,
+        interval_ms, round, packs
     }
     Root {
         time, cut_ended_at, marks, next_producer_id, schema_id_floor, coordinator_anchors, topics, acls, quotas, groups,
         key_pair, salt, running_ms, pins;
+        since_v3 interval_ms, round, packs, nonce, predecessor, departed;
         unstored version, whole
     }
-    TopicEntry { name, id, is_registry, has_records, partitions, offsets, bytes, before_removal, shortened_at, pins_free_at, part }
+    TopicEntry {
+        name, id, is_registry, has_records, partitions, offsets, bytes, before_removal, shortened_at, pins_free_at, part;
+        since_v3 may_lack_tombstones
+    }
     Mark { kind, topic, partition, since, last_good, detail }
-    PartName { time, digest }
+    Predecessor { time, nonce, dropped }
+    Departed { name, id, time }
+    PackId { has_parts, time, number }
+    PackInfo { window, bytes }
+    Window { level, first_round }
+    Slot { pack, key_length, position, length }
+    Directory { pack, key_length, entries }
+    Entry { folder, length, is_erased }
+    PartName { time, digest; since_v3 slot }
     GroupsPart { listed_at, groups, settings }
     TopicPart { topic, runs, offsets }
     TopicOffsets { group, is_share, offsets }
@@ -233,7 +264,7 @@ structs! {
     Anchor { base_offset, last_offset, leader_epoch, crc, records }
     NamedSegment { segment, start, end }
     ChunkSet { started_at, read_at, compacted_at, next_offset, last_epoch, checked_epoch, may_lack_tombstones, full_size, chunks }
-    Chunk { name, start, end, size, checksum; since_v2 key_pair }
+    Chunk { name, start, end, size, checksum; since_v2 key_pair; since_v3 slot }
     Quota { entity, values }
     Group { id, is_share, offsets }
     GroupOffset { topic, partition, offset, metadata }
@@ -404,7 +435,7 @@ mod tests {
     #[test]
     fn a_later_version_is_refused() {
         let mut object = wrap(Kind::State, Version::V2, b"");
-        object[9] = 3;
+        object[9] = 4;
         let checksum = crc32c(&object[8..]);
         object[4..8].copy_from_slice(&checksum.to_be_bytes());
         assert!(

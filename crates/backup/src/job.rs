@@ -10,6 +10,8 @@ mod history;
 mod log;
 mod losses;
 mod marks;
+mod merge;
+mod packer;
 mod partition;
 mod parts;
 mod prune;
@@ -21,13 +23,13 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::Admin;
 use ottla_objects::Bucket;
-use ottla_types::{TopicId, WallMs};
+use ottla_types::{Saturate, TopicId, WallMs};
 
-use self::{cut::Key, prune::Pruner, round::Round};
+use self::{cut::Key, merge::Merge, packer::Packer, prune::Pruner, round::Round};
 use crate::{
     BackupId, Context, Error,
     archive::Archive,
-    state::{Mark, MarkKind, State},
+    state::{Mark, MarkKind, State, Window},
     utc,
 };
 
@@ -120,6 +122,7 @@ pub struct Job {
     complete_at: Option<i64>,
     pruner: Pruner,
     options: Options,
+    interval: Duration,
     /// The value of [`Round::next_checks`] after the last round that wrote a state.
     next_checks: BTreeMap<Key, usize>,
 }
@@ -129,12 +132,13 @@ impl Job {
     #[must_use]
     pub fn new(bucket: Bucket, id: BackupId) -> Self {
         Self {
-            archive: Archive { bucket, id },
+            archive: Archive::new(bucket, id),
             previous: State::default(),
             newest_seen: None,
             complete_at: None,
             pruner: Pruner::default(),
             options: Options::default(),
+            interval: Duration::from_secs(30),
             next_checks: BTreeMap::new(),
         }
     }
@@ -142,6 +146,11 @@ impl Job {
     /// Sets how long backups are kept. The default is 48 hours.
     pub const fn set_retention(&mut self, retention: Duration) {
         self.pruner.retention = retention;
+    }
+
+    /// Sets the time between two rounds that the backups record. The caller starts the rounds. The default is 30 seconds.
+    pub const fn set_interval(&mut self, interval: Duration) {
+        self.interval = interval;
     }
 
     /// Sets whether the records of topics that are neither uploaded nor compacted are copied too. By default they are not.
@@ -167,12 +176,13 @@ impl Job {
     /// # Errors
     /// When the states cannot be listed.
     pub async fn has_other_writer(&mut self) -> Result<bool, Error> {
-        let times = self.archive.state_times().await;
-        let newest = times.context_at(&self.archive, "list the backups")?.pop();
+        let index = self.archive.index_from(self.newest_seen.unwrap_or(0)).await;
+        let mut states = index.context_at(&self.archive, "list the backups")?.states;
+        let newest = states.pop_last().map(|it| it.0);
         Ok(std::mem::replace(&mut self.newest_seen, newest) < newest)
     }
 
-    /// Writes one backup of `topics`, and of the topics that are created meanwhile. Copies and the rewriting of chunks each
+    /// Writes one backup of `topics`, and of the topics that are created meanwhile. Copies, rewrites and merges each
     /// get about `budget`; what is left continues in the next round.
     ///
     /// # Errors
@@ -185,35 +195,25 @@ impl Job {
         clock: &dyn Fn() -> WallMs,
     ) -> Result<Outcome, Error> {
         let (listed_at, mut problems) = (clock().0, Vec::new());
-        let index = self.archive.index().await;
-        let index = index.context_at(&self.archive, "list the backups")?;
-        let mut times = Vec::from_iter(index.states.keys().copied());
-        if let Some(state) = self
-            .pruner
-            .resume(&self.archive, &times, &mut problems)
-            .await?
-        {
-            self.previous = state;
-            self.next_checks.clear();
-        }
-        let undeleted = topics.iter().filter(|it| it.is_undeleted).map(|it| it.id);
-        let recalled = self
-            .pruner
-            .recall(&self.archive, undeleted.collect(), &times);
-        if let Some(state) = Box::pin(recalled).await? {
-            self.previous = state;
-        }
+        let times = self.resume(topics, &mut problems).await?;
+        let time = listed_at.max(times.last().map_or(0, |it| it.saturating_add(1)));
+        let window = Window {
+            level: 0,
+            first_round: self.previous.round.saturating_add(1),
+        };
+        let packer = Packer::new(&self.archive, time, window).context("begin the backup")?;
         let connector = admin.cluster().connector();
         let mut round = Round {
             archive: &self.archive,
+            packer: &packer,
             admin,
             fetcher: log::fetcher(connector, log::FETCH_BYTES),
             prefetcher: log::fetcher(connector, log::PREFETCH_BYTES),
             options: &self.options,
             clock,
             budget,
-            time: listed_at.max(times.last().map_or(0, |it| it.saturating_add(1))),
-            erased: index.erased_topics(),
+            time,
+            erased: self.pruner.index.erased_topics(),
             lost_chunks: &self.pruner.lost,
             lost_segments: &self.pruner.lost_segments,
             next_checks: self.next_checks.clone(),
@@ -226,13 +226,28 @@ impl Job {
                 utc(times.last().copied().unwrap_or_default())
             )));
         }
-        let state = Box::pin(round.read(&self.previous, topics, &times)).await;
+        let mut state = Box::pin(round.read(&self.previous, topics, &times)).await;
         problems.append(round.problems.get_mut());
-        let next_checks = round.next_checks;
+        let (deadline, next_checks) = (round.deadline(), round.next_checks);
+        let packs = packer.finish().await;
+        if self.recall_unlisted(&state, topics, &times).await? {
+            return Box::pin(self.round(admin, topics, budget, clock)).await;
+        }
+        state
+            .packs
+            .extend(packs.context_at(&self.archive, "write the records of the backup")?);
+        (state.round, state.interval_ms) =
+            (window.first_round, self.interval.as_millis().saturate());
+        let merge = Merge {
+            archive: &self.archive,
+            oldest: self.pruner.oldest_shared(time),
+            is_late: &|| clock().0 > deadline,
+            lost: &mut self.pruner.lost,
+        };
+        problems.extend(Box::pin(merge.run(&mut state)).await);
         self.pruner.commit(&self.archive, &state).await?;
-        times.push(state.time);
         (self.newest_seen, self.next_checks) = (Some(state.time), next_checks);
-        problems.extend(self.pruner.run(&self.archive, &state, &times).await);
+        problems.extend(self.pruner.run(&self.archive, &state).await);
         let now = clock().0;
         self.complete_at = match complete_at(&state) {
             // This round has read all parts.
@@ -244,6 +259,47 @@ impl Job {
         let outcome = self.outcome(&state, problems);
         self.previous = state;
         Ok(outcome)
+    }
+
+    /// Finds the state to continue from. Returns the times of all states.
+    async fn resume(
+        &mut self,
+        topics: &[ListedTopic],
+        problems: &mut Vec<Error>,
+    ) -> Result<Vec<i64>, Error> {
+        let (archive, pruner) = (&self.archive, &mut self.pruner);
+        let listed = archive.refresh(&mut pruner.index, i64::MAX).await;
+        listed.context_at(archive, "list the backups")?;
+        let times = Vec::from_iter(pruner.index.states.keys().copied());
+        if let Some(state) = pruner.resume(archive, &times, problems).await? {
+            self.previous = state;
+            self.next_checks.clear();
+        }
+        let undeleted = topics.iter().filter(|it| it.is_undeleted).map(|it| it.id);
+        if let Some(state) = Box::pin(pruner.recall(archive, undeleted.collect(), &times)).await? {
+            self.previous = state;
+        }
+        Ok(times)
+    }
+
+    /// Adds the last backups of topics that were undeleted during a round to the previous state. Returns whether there are any.
+    /// The round must then be repeated, since it could not notice records that they have lost.
+    async fn recall_unlisted(
+        &mut self,
+        state: &State,
+        listed: &[ListedTopic],
+        times: &[i64],
+    ) -> Result<bool, Error> {
+        let marks = state.marks.iter();
+        let unproved = marks.filter(|it| it.kind == MarkKind::UnprovedCut);
+        let ids = unproved.filter_map(|it| it.topic);
+        let ids = ids.filter(|id| listed.iter().all(|it| it.id != *id));
+        let recalled = Box::pin(self.pruner.recall(&self.archive, ids.collect(), times)).await?;
+        let Some(state) = recalled.filter(|it| it.topics.len() > self.previous.topics.len()) else {
+            return Ok(false);
+        };
+        self.previous = state;
+        Ok(true)
     }
 
     fn outcome(&self, state: &State, problems: Vec<Error>) -> Outcome {
@@ -326,6 +382,8 @@ mod tests {
             State {
                 time: 5000,
                 cut_ended_at: 5000,
+                interval_ms: 30_000,
+                round: 1,
                 marks: after.marks.clone(),
                 ..before
             }

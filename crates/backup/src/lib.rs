@@ -13,9 +13,11 @@ mod archive;
 mod format;
 mod job;
 mod manifest;
+mod pack;
 #[doc(hidden)]
 pub mod points;
 pub mod restore;
+mod shares;
 mod state;
 #[cfg(test)]
 mod testing;
@@ -36,6 +38,10 @@ fn endpoint_of(bucket: &ottla_objects::Bucket) -> Endpoint {
 pub fn fuzz(bytes: &[u8]) {
     format::fuzz(bytes);
     restore::fuzz(bytes);
+    drop(shares::parse(
+        &String::from_utf8_lossy(bytes),
+        &(0..i64::MAX),
+    ));
 }
 
 #[cfg(test)]

@@ -4,30 +4,40 @@
 //! Root ─┬─► ACLs, quotas, GroupsPart
 //!       └─► TopicPart ─► Page ─► segments and chunks
 //! ```
-//! A part is named by the digest of its contents, and by the time of the backup that wrote it. Later backups share it until
-//! its contents change. If they return, they get a new name, so no backup revives an object that is being pruned.
+//! A part is named by the digest of its contents, and by its slot in a pack. Later backups share it until its contents change.
+//! If they return, they get a new slot, so no backup revives an object that is being pruned.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_types::{Saturate, TopicId, Uuid};
 use sha2::{Digest as _, Sha256};
 
-use crate::state::{
-    Anchor, Chunk, Group, GroupOffset, GroupSettings, Mark, NamedSegment, Part, State, Topic,
-    Version,
+use crate::{
+    pack::{PackId, Slot},
+    state::{
+        Anchor, Chunk, Group, GroupOffset, GroupSettings, Mark, NamedSegment, PackInfo, Part,
+        State, Topic, Version,
+    },
 };
 
 /// The stored value of a `read_at` that is not before the time of its state.
 pub(crate) const THIS_ROUND: i64 = -1;
 
-/// The topic under whose prefix an object lies; `None` for the parts of the cluster.
+/// The topic to which something belongs; `None` for the cluster.
 pub(crate) type Folder = Option<TopicId>;
+pub(crate) type Place = (Folder, PartName);
+/// An object as the pruner knows it: its topic, unless it is shared, and the hash of its name. A collision only keeps an object
+/// for longer.
+pub(crate) type ObjectHash = (Folder, u64);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Root {
     pub(crate) time: i64,
     pub(crate) version: Version,
     pub(crate) cut_ended_at: i64,
+    pub(crate) interval_ms: i64,
+    pub(crate) round: u64,
+    pub(crate) packs: BTreeMap<PackId, PackInfo>,
     pub(crate) marks: Vec<Mark>,
     pub(crate) next_producer_id: Option<i64>,
     pub(crate) schema_id_floor: i32,
@@ -44,8 +54,31 @@ pub(crate) struct Root {
     pub(crate) running_ms: i64,
     /// The times of earlier backups that thinning must not remove.
     pub(crate) pins: Vec<i64>,
+    /// A random number, which tells it from another job's root of the same time.
+    pub(crate) nonce: Uuid,
+    /// The backup that it continues; `None` if that could not be read whole.
+    pub(crate) predecessor: Option<Predecessor>,
+    pub(crate) departed: Vec<Departed>,
     /// The contents of a state of version 1, which has no parts.
     pub(crate) whole: Option<Arc<State>>,
+}
+
+/// The difference from the previous backup. It saves the pruner from reading the parts of that one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Predecessor {
+    pub(crate) time: i64,
+    pub(crate) nonce: Uuid,
+    /// The objects that it names and its successor does not.
+    pub(crate) dropped: Vec<ObjectHash>,
+}
+
+/// A deleted topic whose bytes may still be in packs of the backup. An erasure finds its id here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Departed {
+    pub(crate) name: String,
+    pub(crate) id: TopicId,
+    /// The time of the first backup without it.
+    pub(crate) time: i64,
 }
 
 /// The summary of a topic.
@@ -68,12 +101,16 @@ pub(crate) struct TopicEntry {
     /// The time from which its mass removals may again pin the full number of backups in a row.
     pub(crate) pins_free_at: i64,
     pub(crate) part: PartName,
+    /// Whether the copy of a partition may lack tombstones; false in version 2.
+    pub(crate) may_lack_tombstones: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PartName {
     pub(crate) time: i64,
     pub(crate) digest: Uuid,
+    /// `None` in version 2, where each part is an object.
+    pub(crate) slot: Option<Slot>,
 }
 
 /// The groups without their offsets, which are in the parts of the topics.
@@ -132,6 +169,9 @@ impl Root {
             time: state.time,
             version: state.version,
             cut_ended_at: state.cut_ended_at,
+            interval_ms: state.interval_ms,
+            round: state.round,
+            packs: state.packs.clone(),
             marks: state.marks.clone(),
             next_producer_id: state.next_producer_id,
             schema_id_floor: state.schema_id_floor,
@@ -142,7 +182,7 @@ impl Root {
     }
 
     /// The parts that it names itself.
-    pub(crate) fn parts(&self) -> impl Iterator<Item = (Folder, PartName)> {
+    pub(crate) fn parts(&self) -> impl Iterator<Item = Place> {
         let access = self.acls.iter().chain(&self.quotas).map(|it| it.value);
         let cluster = access.chain([self.groups]).map(|it| (None, it));
         let topics = self.topics.iter().map(|it| (Some(it.id), it.part));
@@ -165,6 +205,9 @@ impl TopicEntry {
             has_records: !topic.is_unprotected(),
             partitions: topic.partitions.len().saturate(),
             offsets: offsets.fold(0, i64::saturating_add),
+            may_lack_tombstones: partitions()
+                .flat_map(|it| &it.set)
+                .any(|it| it.may_lack_tombstones),
             bytes: sizes.fold(0, u64::saturating_add),
             ..Self::default()
         }

@@ -9,6 +9,8 @@ use ottla_client::admin::acls::Acl;
 use ottla_tiering::RemoteSegment;
 use ottla_types::TopicId;
 
+use crate::pack::{PackId, Slot};
+
 /// A cluster at one time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct State {
@@ -17,6 +19,12 @@ pub(crate) struct State {
     pub(crate) version: Version,
     /// The time by which the group offsets and log ends had been read.
     pub(crate) cut_ended_at: i64,
+    /// The configured time between two backups; 0 before version 3.
+    pub(crate) interval_ms: i64,
+    /// The number of the round that wrote it; 0 before version 3.
+    pub(crate) round: u64,
+    /// The packs that have its chunks.
+    pub(crate) packs: BTreeMap<PackId, PackInfo>,
     pub(crate) marks: Vec<Mark>,
     /// No producer of the cluster had this id or a higher one.
     pub(crate) next_producer_id: Option<i64>,
@@ -37,12 +45,31 @@ pub(crate) struct State {
 pub(crate) type GroupSettings = BTreeMap<String, BTreeMap<String, String>>;
 
 /// The format in which a state was stored.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Version {
     /// One object, which names no segments and has no marks.
     V1 = 1,
-    #[default]
+    /// An object for each part and each chunk.
     V2 = 2,
+    /// Parts and small chunks share packs.
+    #[default]
+    V3 = 3,
+}
+
+/// The rounds whose records are merged with each other. Each level has four times as many as the level below.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Window {
+    /// The level, which is 0 for a single round.
+    pub(crate) level: u32,
+    pub(crate) first_round: u64,
+}
+
+/// The facts about a pack of chunks that decide when it is merged.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PackInfo {
+    pub(crate) window: Window,
+    /// The size of all chunks that were written to it.
+    pub(crate) bytes: u64,
 }
 
 /// A reason why a backup is not a complete and consistent copy of a healthy cluster.
@@ -109,6 +136,14 @@ pub(crate) struct Topic {
 }
 
 impl Topic {
+    pub(crate) fn chunks(&self) -> impl Iterator<Item = &Chunk> {
+        let sets = self
+            .partitions
+            .iter()
+            .flat_map(|it| it.set.iter().chain(&it.next_set));
+        sets.flat_map(|it| &it.chunks)
+    }
+
     /// Whether its new records are known to reach the bucket neither as segments nor as chunks.
     pub(crate) fn is_unprotected(&self) -> bool {
         let settings = self.settings.as_ref();
@@ -236,10 +271,12 @@ impl ChunkSet {
     }
 }
 
-/// An object with all batches that the log had from `start` up to `end`.
+/// All batches that the log had from `start` up to `end`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Chunk {
+    /// The name of its own object; empty if it is in a pack.
     pub(crate) name: String,
+    pub(crate) slot: Option<Slot>,
     pub(crate) start: i64,
     pub(crate) end: i64,
     pub(crate) size: u64,
@@ -247,6 +284,16 @@ pub(crate) struct Chunk {
     pub(crate) checksum: u32,
     /// The id of the key pair that sealed it; `None` if it is not encrypted, or was written in version 1.
     pub(crate) key_pair: Option<String>,
+}
+
+impl Chunk {
+    /// The name of its own object, or its pack and its position there.
+    pub(crate) fn label(&self) -> String {
+        self.slot.map_or_else(
+            || self.name.clone(),
+            |it| format!("{}@{}", it.pack, it.position),
+        )
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -277,9 +324,7 @@ impl State {
     }
 
     pub(crate) fn chunks(&self) -> impl Iterator<Item = &Chunk> {
-        let partitions = self.topics.iter().flat_map(|it| &it.partitions);
-        let sets = partitions.flat_map(|it| it.set.iter().chain(&it.next_set));
-        sets.flat_map(|it| &it.chunks)
+        self.topics.iter().flat_map(Topic::chunks)
     }
 
     pub(crate) fn segments(&self) -> impl Iterator<Item = &NamedSegment> {

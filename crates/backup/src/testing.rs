@@ -29,10 +29,7 @@ pub(crate) fn store(directory: &TempDir) -> (Bucket, Segments) {
 
 pub(crate) fn archive(cluster: &str, incarnation: u8) -> (TempDir, Archive) {
     let directory = TempDir::new().unwrap();
-    let archive = Archive {
-        bucket: store(&directory).0,
-        id: BackupId::new(cluster, id(incarnation)),
-    };
+    let archive = Archive::new(store(&directory).0, BackupId::new(cluster, id(incarnation)));
     (directory, archive)
 }
 
@@ -77,6 +74,7 @@ pub(crate) fn full_state() -> State {
         full_size: 70,
         chunks: vec![Chunk {
             name: "0000000000900-chunk".to_owned(),
+            slot: None,
             start: 5,
             end: 20,
             size: 80,

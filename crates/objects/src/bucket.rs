@@ -120,6 +120,15 @@ impl Bucket {
         self.read(&self.full_key(key), MAX_OBJECT_BYTES).await
     }
 
+    /// Reads exactly `range` of an object.
+    ///
+    /// # Errors
+    /// As for [`Self::get`], and `Corrupt` if the object ends before the range does.
+    #[doc(hidden)]
+    pub async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        self.read_range(&self.full_key(key), range).await
+    }
+
     /// Deletes an object. A missing object is no error.
     ///
     /// # Errors

@@ -7,6 +7,7 @@
 
 mod backend;
 mod bucket;
+mod cipher;
 mod error;
 #[doc(hidden)]
 pub mod holds;
@@ -23,6 +24,8 @@ mod tests;
 mod threads;
 
 pub use bucket::{Bucket, ObjectInfo};
+#[doc(hidden)]
+pub use cipher::Cipher;
 pub use error::SettingsError;
 pub use layout::name::{ObjectKind, ObjectName};
 #[doc(hidden)]

@@ -109,6 +109,24 @@ fn a_topic_that_is_undeleted_during_a_round_may_have_unended_transactions() {
 }
 
 #[test]
+fn a_loss_in_an_undelete_during_a_round_is_marked() {
+    let (mut site, mut job) = Site::start();
+    site.ok(&format!("{KEEP_DELETED}=86400000"));
+    site.ok("topics --create --topic short");
+    site.produce("short", "k:a");
+    assert_sound(&site.round(&mut job, &now));
+    site.ok("topics --delete --topic short");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_files("nothing", "data", |it| it.contains("/short-0."));
+    let found = marks(&overtaken_round(&site, &mut job, || {
+        site.ends_with(3, "topics --undelete --topic short --accept-loss --execute");
+    }));
+    let expected = "records-lost short-0: the log end fell from offset 1 to 0";
+    assert!(found.contains(expected), "{found}");
+    assert_eq!(marks(&site.round(&mut job, &now)), expected);
+}
+
+#[test]
 fn a_topic_that_is_undeleted_with_a_loss_is_marked() {
     let (mut site, mut job) = Site::start();
     site.ok(&format!("{KEEP_DELETED}=86400000"));
@@ -263,11 +281,13 @@ fn an_idle_topic_is_not_copied_again_but_a_damaged_chunk_is() {
 
     fs::write(&chunks[0], "x").unwrap();
     site.produce("plain", "k:second");
+    let next_month = || WallMs(next_month().0 + 2 * 3_600_000);
     let outcome = site.round(&mut job, &next_month);
     assert!(
         outcome.marks.is_empty() && !outcome.problems.is_empty(),
         "{outcome:?}"
     );
+    assert_sound(&site.round(&mut job, &next_month));
     assert_eq!(site.restored(&job, "plain", 2), (0, "first second".into()));
 
     job.set_all_topics(false);

@@ -1,84 +1,68 @@
 //! [`Draft`]: a [`State`] taken apart into a root, shared parts and new ones.
 
-use std::{collections::BTreeMap, mem::take};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem::take,
+};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_tiering::StoreError;
 use ottla_types::{TopicId, Uuid};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Archive, CONCURRENT_REQUESTS, corrupt, random_id};
+use super::{Archive, CONCURRENT_PACKS, corrupt, random_id};
 use crate::{
     format::{self, Kind, Stored},
     manifest::{
         Folder, GroupsPart, Page, PartName, Root, Run, THIS_ROUND, TopicOffsets, TopicPart, digest,
     },
+    pack::{NewPack, PACK_BYTES, PackBuilder, PackId},
     state::{Chunk, Part, State, Topic, Version},
 };
 
 /// The mean number of items in a page. Their hashes choose its end, so that a change at the ends of a list keeps the other pages.
 const MEAN_PAGE_ITEMS: u64 = 128;
 /// The most items of a run that is stored in the part of its topic, and not in a page.
-const MAX_INLINE_ITEMS: usize = 8;
+const MAX_INLINE_ITEMS: usize = 2;
+/// The most packs, of those that are less than half in use, that a state shares with the previous one.
+const MAX_SMALL_PACKS: usize = 3;
 
-/// The parts of a state: the time in the name of each, by its folder and digest.
-pub(crate) type Parts = BTreeMap<(Folder, Uuid), i64>;
-
-/// The hash by which the pruner knows a chunk. A collision only keeps an object for longer.
-pub(crate) fn chunk_hash(name: &str) -> u64 {
-    xxh3_64(name.as_bytes())
-}
-
-/// The hash by which the pruner knows a segment.
-pub(crate) fn segment_hash(id: Uuid) -> u64 {
-    xxh3_64(&id.0)
-}
-
-/// The objects that a part names.
-#[derive(Debug, Default)]
-pub(crate) struct Links {
-    pub(crate) pages: Box<[PartName]>,
-    /// The hashes of segments and chunks.
-    pub(crate) data: Box<[u64]>,
-}
-
-impl Page {
-    pub(crate) fn links(&self) -> Links {
-        let segments = self.segments.iter().map(|it| segment_hash(it.segment.id));
-        let chunks = self.chunks.iter().map(|it| chunk_hash(&it.name));
-        Links {
-            pages: Box::default(),
-            data: segments.chain(chunks).collect(),
-        }
-    }
-}
-
-impl TopicPart {
-    pub(crate) fn links(&self) -> Links {
-        Links {
-            pages: self.runs.iter().filter_map(|it| it.page).collect(),
-            data: self
-                .runs
-                .iter()
-                .flat_map(|it| it.inline.links().data)
-                .collect(),
-        }
-    }
-}
+/// The parts of a state, by their folders and digests.
+pub(crate) type Parts = BTreeMap<(Folder, Uuid), PartName>;
 
 #[derive(Debug)]
-pub(crate) struct NewPart {
-    pub(crate) place: (Folder, PartName),
-    pub(crate) contents: Vec<u8>,
-    pub(crate) links: Links,
-}
-
-#[derive(Debug)]
-pub(crate) struct Draft<'a> {
+pub(crate) struct Draft {
     pub(crate) root: Root,
     pub(crate) parts: Parts,
-    pub(crate) new: Vec<NewPart>,
-    shared: Option<&'a Parts>,
+    pub(crate) packs: PackBuilder,
+    shared: Parts,
+}
+
+/// The parts that stay in their packs. Those in packs from before the time `oldest` are written again, and so are those in the
+/// smallest packs if there are many, so that a state loads with few requests.
+fn shareable(parts: &Parts, oldest: i64) -> Parts {
+    let mut used = BTreeMap::<PackId, u64>::new();
+    for slot in parts
+        .values()
+        .filter_map(|it| it.slot)
+        .filter(|it| it.pack.time >= oldest)
+    {
+        *used.entry(slot.pack).or_default() += slot.length;
+    }
+    let small = used.iter().filter(|it| *it.1 < PACK_BYTES / 2);
+    let mut small = BTreeSet::from_iter(small.map(|(pack, bytes)| (*bytes, *pack)));
+    if small.len() > MAX_SMALL_PACKS {
+        let mut moved = 0;
+        while let Some((bytes, pack)) = small.pop_first()
+            && (small.len() + 1 >= MAX_SMALL_PACKS || bytes <= moved)
+        {
+            used.remove(&pack);
+            moved += bytes;
+        }
+    }
+    let mut parts = parts.clone();
+    parts.retain(|_, name| name.slot.is_some_and(|it| used.contains_key(&it.pack)));
+    parts
 }
 
 fn hide_times<'a>(times: impl Iterator<Item = &'a mut i64>, time: i64) {
@@ -87,12 +71,13 @@ fn hide_times<'a>(times: impl Iterator<Item = &'a mut i64>, time: i64) {
         .for_each(|it| *it = THIS_ROUND);
 }
 
-impl<'a> Draft<'a> {
-    /// Shares the parts of `base`, unless they were sealed in another way than `archive` seals now.
+impl Draft {
+    /// Shares the parts of `base`, unless they are from before the time `oldest`, or sealed in another way than `archive` seals now.
     pub(crate) fn new(
         archive: &Archive,
         state: &State,
-        base: Option<(&Root, &'a Parts)>,
+        base: Option<(&Root, &Parts)>,
+        oldest: i64,
     ) -> Result<Self, StoreError> {
         let key_pair = archive.bucket.key_pair_id().map(str::to_owned);
         let base = base.filter(|(root, _)| root.key_pair == key_pair);
@@ -103,14 +88,15 @@ impl<'a> Draft<'a> {
         };
         let mut draft = Self {
             root: Root {
-                version: Version::V2,
+                version: Version::V3,
+                nonce: random_id()?,
                 key_pair,
                 salt,
                 ..Root::of(state)
             },
             parts: Parts::new(),
-            new: Vec::new(),
-            shared: base.map(|it| it.1),
+            packs: PackBuilder::new(&archive.bucket, true, state.time)?,
+            shared: base.map(|it| shareable(it.1, oldest)).unwrap_or_default(),
         };
         draft.root.acls = draft.add_dated(state.acls.as_ref())?;
         draft.root.quotas = draft.add_dated(state.quotas.as_ref())?;
@@ -119,27 +105,22 @@ impl<'a> Draft<'a> {
             let offsets = offsets.remove(&topic.id).unwrap_or_default();
             draft.root.topics[index].part = draft.add_topic(topic.clone(), offsets)?;
         }
+        draft.packs.close()?;
         Ok(draft)
     }
 
-    fn add<T: Stored>(
-        &mut self,
-        folder: Folder,
-        value: &T,
-        links: fn(&T) -> Links,
-    ) -> Result<PartName, StoreError> {
-        let contents = format::encode(value, Version::V2).map_err(corrupt)?;
-        let digest = digest(self.root.salt, &contents);
-        let shared = self.shared.and_then(|it| it.get(&(folder, digest)));
-        let time = shared.copied().unwrap_or(self.root.time);
-        let name = PartName { time, digest };
-        if self.parts.insert((folder, digest), time).is_none() && shared.is_none() {
-            self.new.push(NewPart {
-                place: (folder, name),
-                contents,
-                links: links(value),
-            });
-        }
+    fn add(&mut self, folder: Folder, value: &impl Stored) -> Result<PartName, StoreError> {
+        let contents = format::encode(value, Version::V3).map_err(corrupt)?;
+        let key @ (_, digest) = (folder, digest(self.root.salt, &contents));
+        let name = match self.shared.get(&key).or_else(|| self.parts.get(&key)) {
+            Some(name) => *name,
+            None => PartName {
+                time: self.root.time,
+                digest,
+                slot: Some(self.packs.add(folder, &contents)?),
+            },
+        };
+        self.parts.insert(key, name);
         Ok(name)
     }
 
@@ -150,7 +131,7 @@ impl<'a> Draft<'a> {
         let Some(part) = part else { return Ok(None) };
         Ok(Some(Part {
             read_at: part.read_at.min(self.root.time),
-            value: self.add(None, &part.value, |_| Links::default())?,
+            value: self.add(None, &part.value)?,
         }))
     }
 
@@ -178,7 +159,7 @@ impl<'a> Draft<'a> {
             }
         }
         hide_times(part.read_times(), state.time);
-        self.root.groups = self.add(None, &part, |_| Links::default())?;
+        self.root.groups = self.add(None, &part)?;
         Ok(by_topic)
     }
 
@@ -190,7 +171,7 @@ impl<'a> Draft<'a> {
         let (folder, mut runs) = (Some(topic.id), take_runs(&mut topic));
         for run in &mut runs {
             if run.inline.segments.len() + run.inline.chunks.len() > MAX_INLINE_ITEMS {
-                run.page = Some(self.add(folder, &take(&mut run.inline), Page::links)?);
+                run.page = Some(self.add(folder, &take(&mut run.inline))?);
             }
         }
         let mut part = TopicPart {
@@ -199,7 +180,7 @@ impl<'a> Draft<'a> {
             offsets,
         };
         hide_times(part.read_times(), self.root.time);
-        self.add(folder, &part, TopicPart::links)
+        self.add(folder, &part)
     }
 }
 
@@ -216,12 +197,16 @@ fn take_runs(topic: &mut Topic) -> Vec<Run> {
             });
         };
         let segments = take(&mut partition.segments);
-        for items in segments.split_inclusive(|it| is_last(segment_hash(it.segment.id))) {
+        for items in segments.split_inclusive(|it| is_last(xxh3_64(&it.segment.id.0))) {
             add(false, items.to_vec(), Vec::new());
         }
         for (is_next, set) in [(false, &mut partition.set), (true, &mut partition.next_set)] {
             let chunks: Vec<Chunk> = set.iter_mut().flat_map(|it| take(&mut it.chunks)).collect();
-            for items in chunks.split_inclusive(|it| is_last(chunk_hash(&it.name))) {
+            // The packed chunks at the end change often, so they share no page with the others.
+            let settled = chunks.iter().rposition(|it| it.slot.is_none());
+            let (settled, recent) = chunks.split_at(settled.map_or(0, |it| it + 1));
+            let pages = settled.split_inclusive(|it| is_last(xxh3_64(it.label().as_bytes())));
+            for items in pages.chain([recent]).filter(|it| !it.is_empty()) {
                 add(is_next, Vec::new(), items.to_vec());
             }
         }
@@ -230,26 +215,21 @@ fn take_runs(topic: &mut Topic) -> Vec<Run> {
 }
 
 impl Archive {
-    pub(crate) async fn put_parts(&self, parts: &[NewPart]) -> Result<(), StoreError> {
-        let puts = stream::iter(parts).map(|part| async {
-            let key = self.id.part_key(part.place);
-            self.put(Kind::Part, &key, &part.contents).await
-        });
-        puts.buffer_unordered(CONCURRENT_REQUESTS)
-            .try_collect()
-            .await
+    pub(crate) async fn put_packs(&self, packs: &[NewPack]) -> Result<(), StoreError> {
+        let puts = stream::iter(packs).map(|it| self.put_pack(it));
+        puts.buffer_unordered(CONCURRENT_PACKS).try_collect().await
     }
 
     pub(crate) async fn put_root(&self, root: &Root) -> Result<(), StoreError> {
-        let contents = format::encode(root, Version::V2).map_err(corrupt)?;
-        self.put(Kind::State, &self.id.state_key(root.time), &contents)
-            .await
+        let contents = format::encode(root, Version::V3).map_err(corrupt)?;
+        let object = format::wrap(Kind::State, Version::V3, &contents);
+        self.put(&self.id.state_key(root.time), object).await
     }
 
     #[cfg(test)]
     pub(crate) async fn put_state(&self, state: &State) -> Result<(), StoreError> {
-        let draft = Draft::new(self, state, None)?;
-        self.put_parts(&draft.new).await?;
+        let draft = Draft::new(self, state, None, 0)?;
+        self.put_packs(&draft.packs.closed).await?;
         self.put_root(&draft.root).await
     }
 

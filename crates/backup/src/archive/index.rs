@@ -10,6 +10,9 @@ use ottla_types::{TopicId, WallMs};
 
 use super::Archive;
 
+/// The number of known states that [`Archive::refresh`] lists again. They fit in one response.
+const RELISTED_STATES: usize = 100;
+
 /// The size and the time of an object, which change if it is overwritten.
 pub(crate) type Stamp = (u64, WallMs);
 
@@ -79,6 +82,27 @@ impl Index {
 impl Archive {
     pub(crate) async fn index(&self) -> Result<Index, StoreError> {
         self.index_from(0).await
+    }
+
+    /// Lists the newest states and markers again, and all from the time `needed` on. Older entries stay as they are.
+    pub(crate) async fn refresh(&self, index: &mut Index, needed: i64) -> Result<(), StoreError> {
+        let first = index
+            .states
+            .keys()
+            .nth_back(RELISTED_STATES)
+            .map_or(0, |it| needed.min(*it));
+        let new = self.index_from(first).await?;
+        if first > 0 && (new.states.is_empty() || new.is_erased(0)) {
+            *index = self.index().await?;
+            return Ok(());
+        }
+        index.states.retain(|time, _| *time < first);
+        index.states.extend(new.states);
+        index.withdrawn.retain(|time, _| *time < first);
+        index.withdrawn.extend(new.withdrawn);
+        index.markers.retain(|it| it.0 < first);
+        index.markers.extend(new.markers);
+        Ok(())
     }
 
     /// The states and markers from the time `first` on.

@@ -5,19 +5,22 @@ use std::{
     sync::Arc,
 };
 
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
 use ottla_tiering::StoreError;
-use ottla_types::{TopicId, text::Quoted};
+use ottla_types::{TopicId, Uuid, text::Quoted};
 
-use super::{Archive, CONCURRENT_REQUESTS, corrupt, is_unreadable};
+use super::{Archive, CONCURRENT_REQUESTS, about, corrupt, is_unreadable};
 use crate::{
-    format::Stored,
-    manifest::{Folder, GroupsPart, Page, PartName, Root, THIS_ROUND, TopicEntry, TopicPart},
-    state::{Part, State},
+    format::{self, Kind, Stored},
+    manifest::{
+        GroupsPart, Page, PartName, Place, Root, THIS_ROUND, TopicEntry, TopicPart, digest,
+    },
+    state::{Part, State, Version},
 };
 
-/// The number of pages of one topic that are read at once.
-const CONCURRENT_PAGES: usize = 4;
+/// The contents of parts, or the reasons why they are unreadable.
+type Contents = BTreeMap<Place, Result<Bytes, StoreError>>;
 
 /// A part that is missing, damaged or refused.
 #[derive(Clone, Debug)]
@@ -33,28 +36,27 @@ pub(crate) struct Loaded {
     pub(crate) state: State,
     pub(crate) unreadable: Vec<Unreadable>,
     /// The parts and pages that were read.
-    pub(crate) parts: Vec<(Folder, PartName)>,
+    pub(crate) parts: Vec<Place>,
 }
 
 impl Loaded {
-    /// Notes the result of reading a part. Fails if the error is not about that part.
+    /// Notes the result of reading a part.
     fn accept<T>(
         &mut self,
-        (topic, name): (Folder, PartName),
+        place @ (topic, _): Place,
         what: &str,
         result: Result<T, StoreError>,
-    ) -> Result<Option<T>, StoreError> {
+    ) -> Option<T> {
         match result {
             Ok(value) => {
-                self.parts.push((topic, name));
-                Ok(Some(value))
+                self.parts.push(place);
+                Some(value)
             }
-            Err(error) if is_unreadable(&error) => {
+            Err(error) => {
                 let what = what.to_owned();
                 self.unreadable.push(Unreadable { topic, what, error });
-                Ok(None)
+                None
             }
-            Err(error) => Err(error),
         }
     }
 }
@@ -88,6 +90,7 @@ impl Archive {
     ) -> Result<(State, Vec<Unreadable>), StoreError> {
         let chosen = Vec::from_iter(root.topics.iter().filter(|it| is_chosen(it)));
         let loaded = Box::pin(self.load_parts(root, chosen)).await?;
+        self.cache.add_extents(&loaded.state);
         Ok((loaded.state, loaded.unreadable))
     }
 
@@ -101,27 +104,27 @@ impl Archive {
             loaded.state = narrowed(whole, &chosen);
             return Ok(loaded);
         }
-        loaded.state = self.load_cluster(root, &mut loaded).await?;
+        let mut wanted = Vec::from_iter(root.parts().filter(|it| it.0.is_none()));
+        wanted.extend(chosen.iter().map(|it| (Some(it.id), it.part)));
+        let contents = self.part_contents(root.salt, wanted).await?;
+        loaded.state = self.decode_cluster(root, &contents, &mut loaded);
+        let parts = Vec::from_iter(chosen.iter().map(|it| self.decode_topic(&contents, it)));
+        let wanted = Vec::from_iter(parts.iter().flatten().flat_map(TopicPart::pages));
+        let pages = self.part_contents(root.salt, wanted).await?;
         let groups = loaded.state.groups.iter();
         let places = BTreeMap::from_iter(groups.map(|it| (it.id.clone(), it.is_share)).zip(0..));
-        let reads = stream::iter(0..chosen.len()).map(|it| self.load_topic(root, chosen[it]));
-        let results: Vec<_> = reads
-            .map(|read| async {
-                match read.await {
-                    Err(error) if !is_unreadable(&error) => Err(error),
-                    result => Ok(result),
-                }
-            })
-            .buffered(CONCURRENT_REQUESTS)
-            .try_collect()
-            .await?;
-        for (entry, result) in chosen.iter().zip(results) {
-            let (folder, what) = (Some(entry.id), format!("the topic {}", Quoted(&entry.name)));
-            let Some(part) = loaded.accept((folder, entry.part), &what, result)? else {
+        for (entry, part) in chosen.iter().zip(parts) {
+            let result = part.and_then(|mut part| {
+                let own: Result<_, _> = part.pages().map(|it| self.decode(&pages, it)).collect();
+                part.assemble(own?)?;
+                restore_times(part.read_times(), root.time);
+                Ok(part)
+            });
+            let what = format!("the topic {}", Quoted(&entry.name));
+            let Some(part) = loaded.accept((Some(entry.id), entry.part), &what, result) else {
                 continue;
             };
-            let pages = part.runs.iter().filter_map(|it| Some((folder, it.page?)));
-            loaded.parts.extend(pages);
+            loaded.parts.extend(part.pages());
             for stored in part.offsets {
                 let place: Option<&usize> = places.get(&(stored.group, stored.is_share));
                 if let Some(group) = place.and_then(|it| loaded.state.groups.get_mut(*it)) {
@@ -133,78 +136,113 @@ impl Archive {
         Ok(loaded)
     }
 
-    async fn load_cluster(&self, root: &Root, loaded: &mut Loaded) -> Result<State, StoreError> {
-        let read = self.part(root.salt, (None, root.groups)).await;
-        let groups = loaded.accept((None, root.groups), "the groups", read)?;
+    /// Reads parts, and checks their digests. Fails only if the fault is that of the store as a whole.
+    pub(crate) async fn part_contents(
+        &self,
+        salt: Uuid,
+        places: Vec<Place>,
+    ) -> Result<Contents, StoreError> {
+        let slots = BTreeSet::from_iter(places.iter().filter_map(|it| it.1.slot));
+        let entries = &self.entries(slots).await?;
+        let reads = stream::iter(places).map(|place: Place| async move {
+            let read = match place.1.slot {
+                Some(slot) => entries.get(slot),
+                None => self
+                    .get(Kind::Part, &self.id.part_key(place))
+                    .await
+                    .map(|it| it.1),
+            };
+            (place, read)
+        });
+        let (mut reads, mut contents) =
+            (reads.buffer_unordered(CONCURRENT_REQUESTS), Contents::new());
+        while let Some((place, read)) = reads.next().await {
+            let checked = match read {
+                Err(error) if !is_unreadable(&error) => return Err(error),
+                Ok(bytes) if digest(salt, &bytes) != place.1.digest => Err(about(
+                    &self.id.part_key(place),
+                    &corrupt("the checksum of a part is wrong"),
+                )),
+                read => read,
+            };
+            contents.insert(place, checked);
+        }
+        Ok(contents)
+    }
+
+    fn decode<T: Stored>(&self, contents: &Contents, place: Place) -> Result<T, StoreError> {
+        let bytes = contents
+            .get(&place)
+            .ok_or_else(|| corrupt("a part was not read"))?
+            .clone()?;
+        let version = place.1.slot.map_or(Version::V2, |_| Version::V3);
+        format::decode(&bytes, version)
+            .map_err(|error| about(&self.id.part_key(place), &corrupt(error)))
+    }
+
+    fn decode_cluster(&self, root: &Root, contents: &Contents, loaded: &mut Loaded) -> State {
+        let place = (None, root.groups);
+        let groups = loaded.accept(place, "the groups", self.decode(contents, place));
         let mut groups: GroupsPart = groups.unwrap_or_default();
         restore_times(groups.read_times(), root.time);
-        Ok(State {
+        State {
             time: root.time,
             version: root.version,
             cut_ended_at: root.cut_ended_at,
+            interval_ms: root.interval_ms,
+            round: root.round,
+            packs: root.packs.clone(),
             marks: root.marks.clone(),
             next_producer_id: root.next_producer_id,
             schema_id_floor: root.schema_id_floor,
             coordinator_anchors: root.coordinator_anchors.clone(),
             topics: Vec::new(),
-            acls: self
-                .load_dated(root, &root.acls, "the ACLs", loaded)
-                .await?,
-            quotas: self
-                .load_dated(root, &root.quotas, "the quotas", loaded)
-                .await?,
+            acls: self.decode_dated(contents, root.acls.as_ref(), "the ACLs", loaded),
+            quotas: self.decode_dated(contents, root.quotas.as_ref(), "the quotas", loaded),
             groups_listed_at: groups.listed_at,
             groups: groups.groups,
             group_settings: groups.settings,
-        })
+        }
     }
 
-    async fn load_dated<T: Stored>(
+    fn decode_dated<T: Stored>(
         &self,
-        root: &Root,
-        name: &Option<Part<PartName>>,
+        contents: &Contents,
+        name: Option<&Part<PartName>>,
         what: &str,
         loaded: &mut Loaded,
-    ) -> Result<Option<Part<T>>, StoreError> {
-        let Some(Part { read_at, value }) = *name else {
-            return Ok(None);
-        };
-        let read = self.part(root.salt, (None, value)).await;
-        let value = loaded.accept((None, value), what, read)?;
-        Ok(value.map(|value| Part { read_at, value }))
+    ) -> Option<Part<T>> {
+        let Part { read_at, value } = *name?;
+        let value = loaded.accept((None, value), what, self.decode(contents, (None, value)))?;
+        Some(Part { read_at, value })
     }
 
-    /// The part of a topic, with all segments and chunks in their partitions.
-    pub(crate) async fn load_topic(
+    /// The part of a topic. Fails if it repeats a page, so that memory stays linear in the stored bytes.
+    fn decode_topic(
         &self,
-        root: &Root,
+        contents: &Contents,
         entry: &TopicEntry,
     ) -> Result<TopicPart, StoreError> {
-        let folder = Some(entry.id);
-        let mut part: TopicPart = self.part(root.salt, (folder, entry.part)).await?;
+        let part: TopicPart = self.decode(contents, (Some(entry.id), entry.part))?;
         if (part.topic.id, &part.topic.name) != (entry.id, &entry.name) {
             return Err(corrupt("it has the contents of another topic"));
         }
-        let names = part.page_names()?;
-        let reads = stream::iter(names).map(|it| self.part::<Page>(root.salt, (folder, it)));
-        part.assemble(reads.buffered(CONCURRENT_PAGES).try_collect().await?)?;
-        restore_times(part.read_times(), root.time);
+        let uses = part
+            .runs
+            .iter()
+            .filter_map(|it| Some((it.page?.digest, it.is_next)));
+        if BTreeSet::from_iter(uses).len() < part.pages().count() {
+            return Err(corrupt("it names a page twice"));
+        }
         Ok(part)
     }
 }
 
 impl TopicPart {
-    /// The names of the pages. Fails if one is repeated, so that memory stays linear in the stored bytes.
-    fn page_names(&self) -> Result<Vec<PartName>, StoreError> {
-        let uses = self
-            .runs
+    fn pages(&self) -> impl Iterator<Item = Place> {
+        self.runs
             .iter()
-            .filter_map(|it| Some((it.page?, it.is_next)));
-        let names = Vec::from_iter(uses.clone().map(|it| it.0));
-        if BTreeSet::from_iter(uses).len() < names.len() {
-            return Err(corrupt("it names a page twice"));
-        }
-        Ok(names)
+            .filter_map(|it| Some((Some(self.topic.id), it.page?)))
     }
 
     /// Moves the items of all runs into the partitions. `pages` are in the order of their runs.

@@ -12,15 +12,11 @@ use super::log::{BatchSummary, FETCH_BYTES, Fetched, Log};
 use crate::{
     Context, Error,
     archive::is_unreadable,
-    state::{Anchor, Bounds, Chunk, ChunkSet, NamedSegment},
+    state::{Anchor, Bounds, ChunkSet, NamedSegment},
 };
 
 /// The size at which a chunk is closed.
 pub(super) const CHUNK_BYTES: u64 = 8 << 20;
-/// The size below which the last chunk is written again with the next batches, so that a slow topic gains no chunk per round.
-const SMALL_CHUNK_BYTES: u64 = 128 << 10;
-/// The number of adjacent chunks that are merged if they fit into one.
-const MERGED_CHUNKS: usize = 16;
 /// The age at which the set of a compacted topic is replaced. It is also replaced at twice its first size plus [`GROWTH_BYTES`].
 const SET_AGE_MS: i64 = 7 * 24 * 3_600_000;
 const GROWTH_BYTES: u64 = 1 << 20;
@@ -111,7 +107,8 @@ impl ChunkSet {
                 }
                 chunk.start = segment.end;
             }
-            chunk.start.max(bounds.start) < chunk.end && !lost.contains(&chunk.name)
+            chunk.start.max(bounds.start) < chunk.end
+                && (lost.is_empty() || !lost.contains(&chunk.label()))
         });
     }
 
@@ -144,16 +141,6 @@ impl ChunkSet {
         increment.has_holes
             && self.chunks.first().is_some_and(|it| it.start < start)
             && now.saturating_sub(since) >= keep_ms
-    }
-
-    /// The positions of the first chunks that are to be merged.
-    fn mergeable(&self) -> Option<Range<usize>> {
-        let first = self.chunks.windows(MERGED_CHUNKS).position(|run| {
-            run.iter()
-                .all(|it| it.size < CHUNK_BYTES / MERGED_CHUNKS as u64)
-                && run.is_sorted_by(|a, b| a.end == b.start)
-        });
-        first.map(|it| it..it + MERGED_CHUNKS)
     }
 }
 
@@ -213,9 +200,7 @@ impl Copier<'_> {
             let is_done = increment.offsets.end >= gap.end;
             let is_late = round.wall() >= self.deadline;
             if is_done || is_late || increment.bytes.len() as u64 >= CHUNK_BYTES {
-                if !self.store(&increment).await.at(round.archive)? {
-                    return Ok(Progress::Broken);
-                }
+                self.store(&increment).await.at(round.archive)?;
                 increment = Increment::at(increment.offsets.end);
             }
             if is_done {
@@ -226,91 +211,76 @@ impl Copier<'_> {
         }
     }
 
-    /// Adds a chunk to the set. Returns false if the chunk before it turns out to be damaged.
-    async fn store(&mut self, increment: &Increment) -> Result<bool, StoreError> {
+    /// Adds a chunk to the set.
+    async fn store(&mut self, increment: &Increment) -> Result<(), StoreError> {
         let (set, offsets) = (&mut *self.set, &increment.offsets);
         let position = set.chunks.partition_point(|it| it.start < offsets.start);
-        let before = position.checked_sub(1).and_then(|it| set.chunks.get(it));
-        let is_small =
-            before.is_some_and(|it| it.end == offsets.start && it.size < SMALL_CHUNK_BYTES);
-        let replaced = position - usize::from(is_small)..position;
-        if !self
+        let stored = self
             .log
-            .replace(&mut set.chunks, replaced, increment)
-            .await?
-        {
-            return Ok(false);
-        }
+            .round
+            .packer
+            .store(self.log.key, offsets.clone(), &increment.bytes);
+        set.chunks.insert(position, stored.await?);
         set.next_offset = set.next_offset.max(offsets.end);
         if increment.has_holes {
             set.compacted_at = self.log.round.now();
         }
         let anchors = self.anchor.iter().chain(&increment.last);
         *self.anchor = anchors.copied().max_by_key(|it| it.last_offset);
-        Ok(true)
+        Ok(())
     }
 }
 
+/// Appends the batches of `stored` that end at or after the offset `start`.
+pub(super) fn append_batches(
+    out: &mut Vec<u8>,
+    stored: &[u8],
+    start: i64,
+) -> Result<(), StoreError> {
+    for batch in any_batches(stored) {
+        let batch = batch.map_err(crate::archive::corrupt)?;
+        if batch.header().last_offset().0 >= start {
+            out.extend_from_slice(batch.bytes());
+        }
+    }
+    Ok(())
+}
+
 impl Log<'_> {
-    /// Rewrites the chunks that have an earlier key pair or format, and merges small ones. An unreadable chunk is removed.
+    /// Rewrites the chunks outside of packs that have an earlier key pair or format. An unreadable chunk is removed.
     pub(super) async fn rewrite(
         &self,
         set: &mut ChunkSet,
         deadline: i64,
     ) -> Result<(), StoreError> {
-        while self.round.wall() <= deadline {
-            let outdated = set
+        let (round, archive) = (self.round, self.round.archive);
+        while round.wall() <= deadline
+            && let Some(position) = set
                 .chunks
                 .iter()
-                .position(|it| !self.round.archive.is_current(it));
-            let Some(run) = outdated.map(|it| it..it + 1).or_else(|| set.mergeable()) else {
-                break;
-            };
-            let end = set.chunks.get(run.end - 1).map_or(0, |it| it.end);
-            self.replace(&mut set.chunks, run, &Increment::at(end))
-                .await?;
-        }
-        Ok(())
-    }
-
-    /// Replaces the adjacent chunks at the positions `run` with one that also has `increment`. If one of them is
-    /// unreadable, only removes that one, and returns false.
-    async fn replace(
-        &self,
-        chunks: &mut Vec<Chunk>,
-        run: Range<usize>,
-        increment: &Increment,
-    ) -> Result<bool, StoreError> {
-        let archive = self.round.archive;
-        let (mut offsets, mut bytes) = (increment.offsets.clone(), Vec::new());
-        for (position, chunk) in chunks.iter().enumerate().take(run.end).skip(run.start) {
-            let stored = match archive.chunk(chunk).await {
+                .position(|it| it.slot.is_none() && !archive.is_current(it))
+        {
+            let chunk = &mut set.chunks[position];
+            match archive.chunk(chunk).await {
                 Err(error) if is_unreadable(&error) => {
                     let text = format!(
                         "A chunk of {} is unreadable, and is copied again: {error}",
                         self.name
                     );
-                    self.round.report(archive.failure(&error, text));
-                    chunks.remove(position);
-                    return Ok(false);
+                    round.report(archive.failure(&error, text));
+                    set.chunks.remove(position);
                 }
-                result => result?,
-            };
-            let start = chunk.start.max(self.bounds.start);
-            offsets.start = offsets.start.min(start);
-            for batch in any_batches(&stored) {
-                let batch = batch.map_err(crate::archive::corrupt)?;
-                if batch.header().last_offset().0 >= start {
-                    bytes.extend_from_slice(batch.bytes());
+                stored => {
+                    let (start, mut batches) = (chunk.start.max(self.bounds.start), Vec::new());
+                    append_batches(&mut batches, &stored?, start)?;
+                    *chunk = round
+                        .packer
+                        .store(self.key, start..chunk.end, &batches)
+                        .await?;
                 }
             }
         }
-        bytes.extend_from_slice(&increment.bytes);
-        let chunk = archive
-            .put_chunk(self.round.now(), self.key, offsets, &bytes)
-            .await?;
-        chunks.splice(run, [chunk]);
-        Ok(true)
+        Ok(())
     }
 }
 
@@ -322,11 +292,15 @@ mod tests {
     use ottla_types::PartitionIndex;
 
     use super::*;
-    use crate::testing::{batch, id};
+    use crate::{
+        state::Chunk,
+        testing::{batch, id},
+    };
 
     fn set(ranges: &[(i64, i64)]) -> ChunkSet {
         let chunk = |&(start, end): &(i64, i64)| Chunk {
             name: start.to_string(),
+            slot: None,
             start,
             end,
             size: 80,
@@ -344,10 +318,11 @@ mod tests {
 
     /// The increment for `wanted` of a log whose batches have these offsets.
     fn read(wanted: Range<i64>, batches: &[&[i64]]) -> Increment {
+        let end = batches.concat().last().unwrap() + 1;
         let batches = batches
             .iter()
             .flat_map(|it| batch(&Vec::from_iter(it.iter().map(|it| (*it, 0)))));
-        let fetched = Fetched::parse(wanted.start, &Vec::from_iter(batches), 0);
+        let fetched = Fetched::parse(wanted.start, &Vec::from_iter(batches), end);
         let mut increment = Increment::at(wanted.start);
         increment.add(&fetched.unwrap().unwrap(), wanted.end);
         increment
@@ -411,12 +386,22 @@ mod tests {
     }
 
     #[test]
-    fn only_small_adjacent_chunks_are_merged() {
-        let mut set = set(&Vec::from_iter((0..18).map(|it| (it, it + 1))));
-        set.chunks[0].size = CHUNK_BYTES / 4;
-        assert_eq!(set.mergeable(), Some(1..17));
-        set.chunks.remove(9);
-        assert_eq!(set.mergeable(), None);
+    fn a_batch_with_a_wrong_base_offset_is_not_copied() {
+        let parse = |offsets: &[i64]| {
+            let bytes = Vec::from_iter(offsets.iter().flat_map(|it| batch(&[(*it, 0)])));
+            Fetched::parse(4, &bytes, 100)
+                .map(|it| it.unwrap().batches_from(0).count())
+                .ok()
+        };
+        for offsets in [&[4, 21, 6][..], &[4, 1, 6], &[4, 4], &[4, 133]] {
+            assert_eq!(parse(offsets), None, "{offsets:?}");
+        }
+        assert_eq!(
+            parse(&[4, 21]),
+            Some(1),
+            "only its successor can confirm a batch after a gap"
+        );
+        assert_eq!((parse(&[21, 22]), parse(&[4, 99])), (Some(2), Some(2)));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use ottla_client::{
     admin::OffsetQuery,
     relay::{BatchFetcher, FetchOutcome, PartitionReader},
 };
-use ottla_records::{AnyBatch, BatchError, BatchHeader, any_batches};
+use ottla_records::{AnyBatch, BatchHeader, any_batches};
 
 use super::{Key, Round};
 use crate::{
@@ -36,7 +36,7 @@ pub(super) fn fetcher(connector: &Connector, max_partition_fetch_bytes: i32) -> 
     BatchFetcher::new(connector.clone(), config)
 }
 
-/// Consecutive batches of a log with valid checksums. There is at least one.
+/// Consecutive batches of a log with valid checksums and ascending offsets. There is at least one.
 #[derive(Clone, Debug)]
 pub(super) struct Fetched {
     from: i64,
@@ -47,21 +47,38 @@ pub(super) struct Fetched {
 
 impl Fetched {
     /// `None` if `bytes` has no whole batch at or after the offset `from`.
+    ///
+    /// The checksum of a batch does not cover its offset, so a gap may be damage. If the last of several batches follows a gap,
+    /// it is left for the next fetch, which also returns its successor.
     pub(super) fn parse(
         from: i64,
         bytes: &[u8],
         high_watermark: i64,
-    ) -> Result<Option<Self>, BatchError> {
-        let mut next_offset = from;
+    ) -> Result<Option<Self>, ClientError> {
+        let damaged = |reason: String| ClientError::Records(reason.into());
+        let (mut next_offset, mut length, mut before_gap) = (0, 0, None);
         for batch in any_batches(bytes) {
-            let batch = batch?;
-            batch.check_crc()?;
-            next_offset = batch.header().last_offset().next().0;
+            let batch = batch.and_then(|it| it.check_crc().map(|()| it));
+            let batch = batch.map_err(|it| damaged(it.to_string()))?;
+            let Anchor {
+                base_offset,
+                last_offset,
+                ..
+            } = BatchSummary::of(&batch).anchor;
+            if !(next_offset..high_watermark).contains(&base_offset) {
+                return Err(damaged(format!("the offset {base_offset} is out of order")));
+            }
+            before_gap =
+                (from < next_offset && next_offset < base_offset).then_some((next_offset, length));
+            (next_offset, length) = (last_offset.saturating_add(1), length + batch.bytes().len());
+        }
+        if let Some(confirmed) = before_gap.filter(|_| next_offset < high_watermark) {
+            (next_offset, length) = confirmed;
         }
         Ok((next_offset > from).then(|| Self {
             from,
             next_offset,
-            bytes: Bytes::copy_from_slice(bytes),
+            bytes: Bytes::copy_from_slice(&bytes[..length]),
             high_watermark,
         }))
     }
@@ -69,7 +86,6 @@ impl Fetched {
     fn of(from: i64, outcome: &FetchOutcome) -> Result<Option<Self>, ClientError> {
         let bytes = outcome.batches.as_ref().map_or(&[][..], |it| it.bytes());
         Self::parse(from, bytes, outcome.high_watermark.unwrap_or(i64::MAX))
-            .map_err(|error| ClientError::Records(error.to_string().into()))
     }
 
     /// The batches that end at or after `offset`.

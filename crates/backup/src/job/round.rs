@@ -17,6 +17,7 @@ use super::{
     Key, ListedTopic, Options,
     cut::{self, Cut, Wanted},
     marks::Marks,
+    packer::Packer,
     records::Copied,
     topics::Scope,
 };
@@ -32,6 +33,7 @@ const MAX_CUTS: usize = 3;
 
 pub(super) struct Round<'a> {
     pub(super) archive: &'a Archive,
+    pub(super) packer: &'a Packer<'a>,
     pub(super) admin: &'a Admin,
     pub(super) fetcher: BatchFetcher,
     /// The fetcher for requests with many partitions.
@@ -96,7 +98,7 @@ impl Round<'_> {
     ) -> State {
         let mut state = State {
             time: self.time,
-            version: Version::V2,
+            version: Version::V3,
             ..previous.clone()
         };
         let mut marks = Marks::new(previous, kept, self.time);

@@ -5,6 +5,7 @@
 //! E3  an interrupted erasure continues when it is planned again
 
 mod history;
+mod packs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,10 +17,15 @@ use ottla_types::{
     text::{Escaped, Quoted, joined, shell_word},
 };
 
+use self::packs::{PackErasure, unreadable_pack};
 use super::Filter;
 use crate::{
     Context, Error,
-    archive::{Archive, CONCURRENT_REQUESTS, Index, Marker, Object, is_unreadable},
+    archive::{
+        Archive, CONCURRENT_PACKS, CONCURRENT_REQUESTS, Index, Marker, Object, is_lasting,
+        is_unreadable,
+    },
+    pack::PackId,
 };
 
 /// The number of intervals after its newest state for which a backup counts as being written, within the bounds below.
@@ -53,6 +59,9 @@ pub struct ErasureStep {
     /// The marker to write, with its time; `None` if the bucket has it already.
     marker: Option<(i64, Marker)>,
     keys: Vec<String>,
+    shared: PackErasure,
+    /// The erased topics at the time of the plan.
+    erased: BTreeMap<TopicId, i64>,
 }
 
 impl ErasureStep {
@@ -64,13 +73,15 @@ impl ErasureStep {
             archive: archive.clone(),
             marker: Some(marker).filter(|it| !index.markers.contains(it)),
             keys,
+            shared: PackErasure::default(),
+            erased: index.erased_topics(),
         }
     }
 
-    /// The number of the backup's own objects.
+    /// The number of the backup's own objects that are deleted or rewritten.
     #[must_use]
     pub const fn objects(&self) -> usize {
-        self.keys.len()
+        self.keys.len() + self.shared.packs.len()
     }
 
     /// The number of segments that only the backup has kept.
@@ -94,13 +105,20 @@ struct Found {
     is_current: bool,
 }
 
-fn is_active(index: &Index, now: i64) -> bool {
+async fn is_active(archive: &Archive, index: &Index, now: i64) -> Result<bool, StoreError> {
     let mut times = index.states.keys().rev();
-    times.next().is_some_and(|newest| {
-        let interval = times.next().map_or(MAX_ACTIVE_MS, |it| newest - it);
-        let limit = interval.saturating_mul(ACTIVE_INTERVALS);
-        now.saturating_sub(*newest) < limit.clamp(MIN_ACTIVE_MS, MAX_ACTIVE_MS)
-    })
+    let Some(&newest) = times.next() else {
+        return Ok(false);
+    };
+    let configured = match archive.root(newest).await {
+        Err(error) if is_unreadable(&error) => 0,
+        root => root?.interval_ms.saturating_mul(ACTIVE_INTERVALS),
+    };
+    let interval = times.next().map_or(MAX_ACTIVE_MS, |it| newest - it);
+    let observed = interval
+        .saturating_mul(ACTIVE_INTERVALS)
+        .clamp(MIN_ACTIVE_MS, MAX_ACTIVE_MS);
+    Ok(now.saturating_sub(newest) < observed.max(configured))
 }
 
 /// Whether `archive` is the backup of the cluster that has the `existing` topics. Its name ends with the id of one of them.
@@ -140,7 +158,9 @@ impl Erasure {
                 .index()
                 .await
                 .context_at(archive, "list the backups")?;
-            let is_active = is_active(&index, now);
+            let is_active = is_active(archive, &index, now)
+                .await
+                .context_at(archive, "read the newest restore point")?;
             match (&filter.topic, time) {
                 (Some(_), Some(_)) => {
                     return Err(Error::new(
@@ -294,6 +314,14 @@ impl Erasure {
                             root.topics.iter().map(|it| it.id).collect(),
                         );
                     }
+                    for gone in root
+                        .departed
+                        .into_iter()
+                        .filter(|it| filter.matches(&it.name, it.id))
+                    {
+                        let found = topics.entry(gone.id).or_default();
+                        (found.name, found.is_current) = (gone.name, current.contains(&gone.id));
+                    }
                     for topic in root
                         .topics
                         .into_iter()
@@ -335,8 +363,11 @@ impl Erasure {
             Some(Object::Part(_, name)) => is_old(name.time),
             Some(Object::Chunk { topic, time, .. }) => topic == id && is_old(time),
             Some(Object::Note(_)) => true,
-            None => false,
+            Some(Object::Pack(_)) | None => false,
         });
+        let is_chosen = |pack: PackId| is_old(pack.time);
+        let shared =
+            PackErasure::plan(archive, id, BTreeSet::new(), is_chosen, &mut self.remaining).await?;
         let step = ErasureStep::new(archive, index, (newest, Marker::TopicErased(id)), all);
         let (noted, stored) = (step.segment_ids(), keys(archive, &directory).await?);
         if stored
@@ -354,21 +385,24 @@ impl Erasure {
         self.steps.push(ErasureStep {
             topic: Some((found.name, id)),
             restore_points: found.restore_points,
+            shared,
             ..step
         });
         Ok(())
     }
 
-    /// Erases. Objects that the store refuses to delete are added to [`Self::remaining`].
+    /// Erases. Objects that the store refuses to delete or to replace are added to [`Self::remaining`].
     ///
     /// # Errors
     /// When the store fails.
     pub async fn run(&mut self) -> Result<(), Error> {
         let (mut refused, mut refusal) = (0_usize, None);
+        let mut damage = None;
         for ErasureStep {
             archive,
             marker,
             keys,
+            shared,
             ..
         } in &self.steps
         {
@@ -379,12 +413,16 @@ impl Erasure {
                     .context_at(archive, "mark the erasure")?;
             }
             let deletions = stream::iter(keys).map(|key| archive.delete(key));
-            let mut results = deletions.buffer_unordered(CONCURRENT_REQUESTS);
+            let rewrites = stream::iter(&shared.packs).map(|it| shared.erase(archive, *it));
+            let mut results = deletions
+                .buffer_unordered(CONCURRENT_REQUESTS)
+                .chain(rewrites.buffer_unordered(CONCURRENT_PACKS));
             while let Some(result) = results.next().await {
                 match result {
                     Err(error) if error.reason() == StoreCause::Refused => {
                         (refused, refusal) = (refused + 1, Some(error))
                     }
+                    Err(error) if is_lasting(&error) => damage = Some(error),
                     result => result.context_at(archive, "finish the erasure")?,
                 }
             }
@@ -392,6 +430,32 @@ impl Erasure {
         self.remaining.extend(refusal.map(|error| {
             format!("The store has refused {refused} of the deletions. Run the command again when it allows them. {error}")
         }));
+        self.remaining.extend(damage.as_ref().map(unreadable_pack));
+        self.report_overlap().await
+    }
+
+    /// Reports an erasure that began meanwhile. If two rewrite a pack at once, one brings back what the other has erased.
+    async fn report_overlap(&mut self) -> Result<(), Error> {
+        let own = BTreeSet::from_iter(
+            self.steps
+                .iter()
+                .filter_map(|it| Some(it.topic.as_ref()?.1)),
+        );
+        for step in self.steps.iter().filter(|it| !it.shared.packs.is_empty()) {
+            let index = step.archive.index().await;
+            let erased = index
+                .context_at(&step.archive, "finish the erasure")?
+                .erased_topics();
+            if erased
+                .iter()
+                .any(|(id, time)| !own.contains(id) && step.erased.get(id) != Some(time))
+            {
+                self.remaining.push(format!(
+                    "Another erasure ran in {} at the same time, and each may have undone a part of the other. Run both again, one after the other.",
+                    step.backup
+                ));
+            }
+        }
         Ok(())
     }
 }

@@ -50,10 +50,7 @@ impl Verification {
         own: Option<&BackupId>,
     ) -> Result<Self, Error> {
         let point = choose(bucket, filter, own).await?;
-        let archive = Archive {
-            bucket: bucket.clone(),
-            id: point.backup.clone(),
-        };
+        let archive = Archive::new(bucket.clone(), point.backup.clone()).caching();
         let mut found = Self {
             point,
             segments: Vec::new(),
@@ -101,7 +98,7 @@ impl Verification {
                 .context_at(&self.archive, "list the backups")?;
             if !times.contains(&self.point.time) {
                 return Err(Error::new(format!(
-                    "The restore point {} was removed while it was read. The first one of an hour stays for longer.",
+                    "The restore point {} was removed while it was read. Choose a newer one.",
                     self.point.name()
                 )));
             }
@@ -262,5 +259,8 @@ mod tests {
         archive.put_state(&state).await.unwrap();
         let found = Verification::start(&archive.bucket, &Filter::default(), None).await;
         assert!(found.unwrap().damaged.concat().contains("tombstones"));
+        let listed = list(&archive.bucket, &Filter::default()).await.unwrap();
+        let mut marks = listed[0].marks.iter();
+        assert!(marks.any(|it| it.kind == "may-lack-tombstones"));
     }
 }

@@ -77,7 +77,7 @@ impl Piece {
     pub(super) fn name(&self) -> String {
         match &self.object {
             Object::Segment(segment) => format!("segment {}", segment.id),
-            Object::Chunk(_, chunk) => format!("chunk {}", chunk.name),
+            Object::Chunk(_, chunk) => format!("chunk {}", chunk.label()),
         }
     }
 }
@@ -158,8 +158,11 @@ fn check_batches(bytes: &[u8], last_offset: &mut i64, end: i64) -> Result<usize,
 
 /// Reads a chunk, and checks its batches as a restore does.
 pub(crate) async fn check_chunk(archive: &Archive, chunk: &Chunk) -> Result<(), StoreError> {
-    let bytes = archive.chunk(chunk).await?;
-    match check_batches(&bytes, &mut -1, chunk.end)? < bytes.len() {
+    check_chunk_batches(chunk, &archive.chunk(chunk).await?)
+}
+
+pub(crate) fn check_chunk_batches(chunk: &Chunk, bytes: &[u8]) -> Result<(), StoreError> {
+    match check_batches(bytes, &mut -1, chunk.end)? < bytes.len() {
         true => Err(corrupt(CUT_BATCH)),
         false => Ok(()),
     }

@@ -40,9 +40,8 @@ use crate::{
 
 /// The time between two looks at the node's metadata and settings.
 const STEP_INTERVAL: Duration = Duration::from_millis(250);
-/// The time between two backups if the upload delay is not limited.
-const DEFAULT_INTERVAL: Duration = Duration::from_secs(30);
-const MAX_INTERVAL: Duration = Duration::from_secs(300);
+/// The most time that a round spends on each kind of work that can wait.
+const MAX_BUDGET: Duration = Duration::from_secs(150);
 /// A writer's first failed rounds are repeated sooner, since a cluster that has just started may still lack leaders.
 const EARLY_RETRIES: u64 = 3;
 const EARLY_RETRY_INTERVAL: Duration = Duration::from_secs(2);
@@ -100,20 +99,13 @@ impl View {
         Some(Self {
             rank: lower.count().saturate(),
             id: catalogue.map(|it| BackupId::new(node.cluster_id(), it)),
-            interval: interval(node.config().tiering().max_upload_delay),
+            interval: node.config().tiering().backup_interval,
         })
     }
 
     fn max_age(&self) -> Duration {
         (self.interval * 4).max(MIN_MAX_AGE)
     }
-}
-
-/// The time between two backups. The other half of the delay is left for writing one.
-fn interval(max_upload_delay: Option<Duration>) -> Duration {
-    max_upload_delay.map_or(DEFAULT_INTERVAL, |it| {
-        (it / 2).clamp(STEP_INTERVAL, MAX_INTERVAL)
-    })
 }
 
 /// The topics of the users. Of the internal ones, the backup has only the offsets of groups.
@@ -247,9 +239,10 @@ impl<'a> Writer<'a> {
         let (job, topics) = self.job.as_mut().zip(topics(shared)).ok_or_else(stopped)?;
         job.cover_cluster(&shared.config.admin.registry_topic);
         job.set_all_topics(shared.config.tiering().backs_up_all_topics);
+        job.set_interval(view.interval);
         job.set_retention(shared.config.tiering().backup_retention);
         let clock = || shared.parts.clock.now().wall;
-        let budget = (view.interval / 2).max(Duration::from_secs(1));
+        let budget = (view.interval / 2).clamp(Duration::from_secs(1), MAX_BUDGET);
         let outcome = job.round(&admin, &topics, budget, &clock).await;
         outcome.map_err(|error| error.to_string())
     }

@@ -8,7 +8,7 @@ use ottla_tiering::{StoreCause, StoreError};
 
 use crate::{
     error::{StoreResult, corrupt},
-    keys::{KeyRing, WrappedKey},
+    keys::{DataKey, KeyRing, WrappedKey},
 };
 
 const MAGIC: &[u8] = b"\0ottla-sealed\0";
@@ -23,29 +23,45 @@ pub(crate) fn seal(keys: Option<&KeyRing>, contents: Bytes) -> StoreResult<Bytes
         }
         return Ok(contents);
     };
+    let (key, mut out) = new_header(keys)?;
+    key.encrypt(&contents, &mut out)?;
+    Ok(out.into())
+}
+
+/// A new key, and the bytes before the contents that it encrypts.
+pub(crate) fn new_header(keys: &KeyRing) -> StoreResult<(DataKey, Vec<u8>)> {
     let (key, wrapped) = keys.new_key()?;
     let mut out = [MAGIC, &[VERSION]].concat();
     for field in [wrapped.pair_id.as_bytes(), &wrapped.key, &wrapped.aad] {
         out.extend_from_slice(&u16::try_from(field.len()).map_err(corrupt)?.to_be_bytes());
         out.extend_from_slice(field);
     }
-    key.encrypt(&contents, &mut out)?;
-    Ok(out.into())
+    Ok((key, out))
 }
 
 pub(crate) fn unseal(keys: Option<&KeyRing>, stored: Bytes) -> StoreResult<Bytes> {
-    let Some(mut rest) = stored.strip_prefix(MAGIC) else {
+    if !stored.starts_with(MAGIC) {
         return Ok(stored);
-    };
+    }
+    let (key, rest) = open_header(keys, &stored)?;
+    Ok(Bytes::copy_from_slice(key.decrypt(&mut rest.to_vec())?))
+}
+
+/// The key at the start of `stored`, and the bytes after it.
+pub(crate) fn open_header<'a>(
+    keys: Option<&KeyRing>,
+    stored: &'a [u8],
+) -> StoreResult<(DataKey, &'a [u8])> {
+    let damaged = || corrupt("its header is damaged");
+    let mut rest = stored.strip_prefix(MAGIC).ok_or_else(damaged)?;
     if rest.split_off_first() != Some(&VERSION) {
         return Err(StoreError::because(
             StoreCause::UnknownVersion,
             "it has an unknown version. A later release may have written it",
         ));
     }
-    let wrapped = read_key(&mut rest).ok_or_else(|| corrupt("its header is damaged"))?;
-    let key = KeyRing::open_key(keys, &wrapped)?;
-    Ok(Bytes::copy_from_slice(key.decrypt(&mut rest.to_vec())?))
+    let wrapped = read_key(&mut rest).ok_or_else(damaged)?;
+    Ok((KeyRing::open_key(keys, &wrapped)?, rest))
 }
 
 /// The id of the key pair of a sealed object.

@@ -167,8 +167,7 @@ impl Site {
     }
 
     pub(super) fn chunks(&self) -> Vec<PathBuf> {
-        let of_topics = self.objects("/topics/").into_iter();
-        of_topics.filter(|it| it.extension().is_none()).collect()
+        self.objects("/packs/")
     }
 
     pub(super) fn round(&self, job: &mut Job, clock: &dyn Fn() -> WallMs) -> Outcome {

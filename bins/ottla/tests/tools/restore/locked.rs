@@ -42,6 +42,11 @@ fn serve(mut stream: &TcpStream, bucket: &Path, is_locked: bool) -> io::Result<(
     let words = Vec::from_iter(line.split(' '));
     let path = bucket.join(words[1].trim_start_matches("/b/"));
     let error = |code| format!("<Error><Code>{code}</Code></Error>").into_bytes();
+    let range = head.iter().find_map(|line| {
+        let (first, last) = line.strip_prefix("range: bytes=")?.split_once('-')?;
+        first.parse::<usize>().ok().zip(last.parse::<usize>().ok())
+    });
+    let mut headers = String::new();
     let (status, body) = match (words[0], words[1].split_once('?')) {
         (_, Some((_, query))) => {
             let query = BTreeMap::from_iter(query.split('&').filter_map(|it| it.split_once('=')));
@@ -54,11 +59,17 @@ fn serve(mut stream: &TcpStream, bucket: &Path, is_locked: bool) -> io::Result<(
         }
         _ if !path.exists() => (404, error("NoSuchKey")),
         ("DELETE", _) => fs::remove_file(path).map(|()| (204, Vec::new()))?,
-        _ => (200, fs::read(path)?),
+        _ => match (range, fs::read(path)?) {
+            (Some((first, last)), object) => {
+                headers = format!("Content-Range: bytes {first}-{last}/{}\r\n", object.len());
+                (206, object[first..=last].to_vec())
+            }
+            (None, object) => (200, object),
+        },
     };
     let head = format!(
         "HTTP/1.1 {status} X\r\nContent-Length: {}\r\nETag: \"1\"\r\nLast-Modified: Thu, 01 Jan 2026 00:00:00 GMT\r\n\
-         Connection: close\r\n\r\n",
+         {headers}Connection: close\r\n\r\n",
         body.len()
     );
     stream.write_all(&[head.into_bytes(), body].concat())
@@ -108,6 +119,19 @@ fn refused_deletions_stop_no_backup_and_are_made_up_for() {
         marker.file_stem().unwrap().display(),
     );
     assert!(state.exists() && !backup("list").ok().contains(&format!("\n{time}")));
+
+    let options = settings
+        .lines()
+        .filter_map(|it| it.strip_prefix("rsm.config."));
+    let options = Vec::from_iter(options).join(" --bucket-property ");
+    let erase = format!(
+        "backup erase --topic prices --execute --bucket s3://b --bucket-property {options}"
+    );
+    site.ok("topics --delete --topic prices");
+    until(|| match tool(&site.cluster, &erase) {
+        ran if ran.code == Some(3) && ran.out.contains("has refused") => Ok(()),
+        ran => Err(format!("{ran:?}")),
+    });
 
     is_locked.store(false, Ordering::SeqCst);
     until(|| {

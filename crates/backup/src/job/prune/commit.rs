@@ -5,17 +5,20 @@ use std::collections::BTreeSet;
 use ottla_tiering::StoreError;
 use ottla_types::TopicId;
 
-use super::{HOUR_MS, MAX_LEAD_MS, Pruner, pins, thinning::MAX_STEP_MS};
+use super::{HOUR_MS, MAX_LEAD_MS, Pruner, named::objects_of, pins, thinning::MAX_STEP_MS};
 use crate::{
     Context, Error,
-    archive::{Archive, Draft, Loaded, Parts, chunk_hash, is_unreadable, segment_hash},
-    manifest::Root,
-    state::{MarkKind, State, Version},
+    archive::{Archive, Draft, Loaded, Parts, is_unreadable},
+    job::merge::packs_with_waste,
+    manifest::{Departed, ObjectHash, Predecessor, Root},
+    state::{Chunk, MarkKind, State, Version},
     utc,
 };
 
 /// The most earlier states that are searched for a topic whose part is unreadable.
 const MAX_FALLBACKS: usize = 8;
+/// The number of newest states that are searched for an undeleted topic, in addition to the pinned ones.
+const RECALLED_STATES: usize = 100;
 
 /// The state that the next one continues.
 #[derive(Debug)]
@@ -24,6 +27,8 @@ pub(super) struct Base {
     pub(super) state: State,
     /// The parts that may be shared.
     pub(super) parts: Parts,
+    /// The objects that its root names; `None` if they are not all known.
+    pub(super) objects: Option<BTreeSet<ObjectHash>>,
     /// The times of the states whose objects it names, in descending order (P1).
     sources: Vec<i64>,
 }
@@ -38,7 +43,7 @@ fn unreadable(archive: &Archive, what: &str, time: i64, error: &StoreError) -> E
 impl Pruner {
     /// The state to continue from, or `None` if that is the last one that was resumed or committed. `times` has all states.
     ///
-    /// It is the newest readable one of version 2, since a broker of an earlier release drops the marks.
+    /// It is the newest readable one of the latest version, since a broker of an earlier release drops the marks.
     pub(in crate::job) async fn resume(
         &mut self,
         archive: &Archive,
@@ -48,7 +53,7 @@ impl Pruner {
         self.find_lease(archive)
             .await
             .context_at(archive, "ask the brokers to keep deleted segments")?;
-        let mut chosen = None;
+        let mut chosen: Option<Root> = None;
         for time in times.iter().rev() {
             if self
                 .base
@@ -58,11 +63,15 @@ impl Pruner {
                 return Ok(None);
             }
             match archive.root(*time).await {
-                Ok(root) if root.version == Version::V2 => {
+                Ok(root) if root.version == Version::V3 => {
                     chosen = Some(root);
                     break;
                 }
-                Ok(root) => chosen = chosen.or(Some(root)),
+                Ok(root) => {
+                    chosen = chosen
+                        .filter(|it| it.version >= root.version)
+                        .or(Some(root))
+                }
                 Err(error) if is_unreadable(&error) => {
                     problems.push(unreadable(archive, "", *time, &error))
                 }
@@ -94,8 +103,12 @@ impl Pruner {
         if undeleted.is_empty() {
             return Ok(None);
         }
+        // The last state before the deletion of a topic is pinned.
+        let (old, recent) = times.split_at(times.len().saturating_sub(RECALLED_STATES));
+        let pinned = old.iter().filter(|it| base.root.pins.contains(it));
+        let times = Vec::from_iter(pinned.chain(recent).copied());
         let added = base
-            .add_earlier(archive, undeleted, times, times.len())
+            .add_earlier(archive, undeleted, &times, times.len())
             .await;
         let state = base.state.clone();
         // After a failure, the next round loads the base again.
@@ -142,11 +155,16 @@ impl Pruner {
             .await
             .context_at(archive, ACTION)?;
         let base = self.base.as_ref();
-        let draft = Draft::new(archive, state, base.map(|it| (&it.root, &it.parts)));
+        let draft = Draft::new(
+            archive,
+            state,
+            base.map(|it| (&it.root, &it.parts)),
+            self.oldest_shared(state.time),
+        );
         let Draft {
             mut root,
             parts,
-            new,
+            packs,
             ..
         } = draft.context(ACTION)?;
         // The other marks may come and go in every round, so they pin a backup only while a kept state has them.
@@ -155,7 +173,16 @@ impl Pruner {
             .iter()
             .filter(|it| it.kind == MarkKind::RecordsLost);
         let mut pinned = BTreeSet::from_iter(losses.filter_map(|it| it.last_good));
+        let objects = objects_of(state, parts.iter().map(|(key, name)| (key.0, *name)));
+        let known = base.and_then(|it| it.objects.as_ref());
+        let added = known.map_or(objects.len(), |it| objects.difference(it).count());
         if let Some(base) = base {
+            root.predecessor = known.map(|known| Predecessor {
+                time: base.root.time,
+                nonce: base.root.nonce,
+                dropped: known.difference(&objects).copied().collect(),
+            });
+            root.departed = departed(&base.root, state, &parts);
             let step = state
                 .time
                 .saturating_sub(base.root.time)
@@ -166,22 +193,29 @@ impl Pruner {
         }
         let oldest = self.named.roots.keys().next().copied().unwrap_or(0);
         root.pins = pinned.range(oldest..).copied().collect();
-        archive.put_parts(&new).await.context_at(archive, ACTION)?;
+        archive
+            .put_packs(&packs.closed)
+            .await
+            .context_at(archive, ACTION)?;
         self.check_rivals(archive, state.time, false).await?;
         archive.put_root(&root).await.context_at(archive, ACTION)?;
         if let Err(error) = self.check_rivals(archive, state.time, true).await {
             self.sweep.retire(archive, &[state.time]).await?;
             return Err(error);
         }
-        let known = BTreeSet::from_iter(base.iter().flat_map(|it| data_of(&it.state)));
-        self.added += new.len() + data_of(state).filter(|it| !known.contains(it)).count();
-        self.named.add_parts(new);
-        let lost = state.chunks().filter(|it| self.lost.contains(&it.name));
-        self.lost = lost.map(|it| it.name.clone()).collect();
+        self.added += added;
+        if !self.lost.is_empty() {
+            self.lost = state
+                .chunks()
+                .map(Chunk::label)
+                .filter(|it| self.lost.contains(it))
+                .collect();
+        }
         self.base = Some(Base {
             root,
             state: state.clone(),
             parts,
+            objects: Some(objects),
             sources: vec![state.time],
         });
         Ok(())
@@ -189,18 +223,19 @@ impl Pruner {
 
     /// Fails if another job may have pruned objects of the state at `time` (P3), or has taken its name.
     async fn check_rivals(
-        &self,
+        &mut self,
         archive: &Archive,
         time: i64,
         is_written: bool,
     ) -> Result<(), Error> {
         let sources = self.base.as_ref().map_or(&[][..], |it| &it.sources);
-        let index = archive
-            .index_from(sources.last().copied().unwrap_or(time))
+        let listed = archive
+            .refresh(&mut self.index, sources.last().copied().unwrap_or(time))
             .await;
-        let mut index = index.context_at(archive, "list the backups")?;
-        let is_taken = index.states.remove(&time).is_some() && !is_written;
-        let newest = index.states.keys().next_back();
+        listed.context_at(archive, "list the backups")?;
+        let index = &self.index;
+        let is_taken = index.states.contains_key(&time) && !is_written;
+        let newest = index.states.keys().rfind(|it| **it != time);
         let is_pruned = |source: &i64| {
             !index.states.contains_key(source)
                 && (newest > Some(source) || index.is_erased(*source))
@@ -216,10 +251,24 @@ impl Pruner {
     }
 }
 
-/// The hashes of all segments and chunks.
-fn data_of(state: &State) -> impl Iterator<Item = u64> {
-    let segments = state.segments().map(|it| segment_hash(it.segment.id));
-    segments.chain(state.chunks().map(|it| chunk_hash(&it.name)))
+/// The topics that `state` no longer has, and whose bytes may still be in its packs.
+fn departed(previous: &Root, state: &State, parts: &Parts) -> Vec<Departed> {
+    let ids = BTreeSet::from_iter(state.topics.iter().map(|it| it.id));
+    let gone = previous.topics.iter().filter(|it| !ids.contains(&it.id));
+    let mut all = previous.departed.clone();
+    all.extend(gone.map(|it| Departed {
+        name: it.name.clone(),
+        id: it.id,
+        time: state.time,
+    }));
+    if !all.is_empty() {
+        let packs = packs_with_waste(state).into_iter().map(|it| it.time);
+        let oldest = packs
+            .chain(parts.values().map(|it| it.time))
+            .fold(state.time, i64::min);
+        all.retain(|it| it.time > oldest && !ids.contains(&it.id));
+    }
+    all
 }
 
 impl Base {
@@ -248,14 +297,18 @@ impl Base {
                 &part.error,
             ));
         }
-        state.version = Version::V2;
+        state.version = Version::V3;
+        let objects = damaged
+            .is_empty()
+            .then(|| objects_of(&state, parts.iter().copied()));
         let parts = parts
             .into_iter()
-            .map(|(folder, it)| ((folder, it.digest), it.time));
+            .map(|(folder, it)| ((folder, it.digest), it));
         let mut base = Self {
             sources: vec![root.time],
             root,
             state,
+            objects,
             parts: parts.collect(),
         };
         let wanted = damaged.iter().filter_map(|it| it.topic).collect();
@@ -293,6 +346,7 @@ impl Base {
             wanted.retain(|it| found.topic(*it).is_none());
             self.sources.extend(found.topics.first().map(|_| *time));
             self.state.topics.extend(found.topics);
+            self.state.packs.extend(found.packs);
         }
         self.sources.sort_unstable_by(|a, b| b.cmp(a));
         Ok(())

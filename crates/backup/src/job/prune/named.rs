@@ -1,28 +1,73 @@
 //! [`Named`]: the objects that the kept states name.
 //!
-//! Each root and part is read at most once. Memory is linear in the number of distinct parts, with eight bytes for each segment
-//! or chunk in them.
+//! A state names what its successor names, and what the root of that successor lists as dropped. So only a state without a
+//! kept successor is loaded, once. Memory is linear in the number of objects in the bucket.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, stream};
 use ottla_tiering::{StoreCause, StoreError};
 use ottla_types::{TopicId, Uuid};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::{HOUR_MS, MAX_REQUESTS, RECENT_MS};
+use super::{HOUR_MS, RECENT_MS, commit::Base};
 use crate::{
     Context, Error,
-    archive::{
-        Archive, CONCURRENT_REQUESTS, Index, Links, NewPart, Object, Stamp, chunk_hash,
-        is_unreadable, segment_hash,
-    },
-    manifest::{Folder, Page, PartName, Root, TopicPart},
+    archive::{Archive, CONCURRENT_REQUESTS, Index, Object, Stamp, is_unreadable},
+    manifest::{Folder, ObjectHash, PartName, Place, Root},
+    pack::PackId,
+    state::State,
 };
 
 /// The longest time between the start of a round and the writing of its last chunk.
 const MAX_ROUND_MS: i64 = HOUR_MS;
+/// The most roots that one round reads.
+const MAX_ROOTS: usize = 500;
+/// The number of parts after which a pass loads no further state.
+const MAX_PARTS: usize = 5000;
 
-type Place = (Folder, PartName);
+// Roots store these hashes, so they are part of the format.
+
+fn pack_hash(pack: PackId) -> u64 {
+    xxh3_64_with_seed(&pack.time.to_be_bytes(), pack.number.into())
+}
+
+fn part_hash(name: PartName) -> u64 {
+    xxh3_64_with_seed(&name.digest.0, name.time.cast_unsigned())
+}
+
+fn chunk_hash(name: &str) -> u64 {
+    xxh3_64(name.as_bytes())
+}
+
+fn segment_hash(id: Uuid) -> u64 {
+    xxh3_64(&id.0)
+}
+
+/// The objects that have the records of `state`, and its `parts`.
+pub(super) fn objects_of(
+    state: &State,
+    parts: impl Iterator<Item = Place>,
+) -> BTreeSet<ObjectHash> {
+    let mut all = BTreeSet::from_iter(parts.map(|(folder, name)| {
+        name.slot.map_or_else(
+            || (folder, part_hash(name)),
+            |it| (None, pack_hash(it.pack)),
+        )
+    }));
+    for topic in &state.topics {
+        let folder = Some(topic.id);
+        all.extend(topic.chunks().map(|chunk| {
+            chunk.slot.map_or_else(
+                || (folder, chunk_hash(&chunk.name)),
+                |it| (None, pack_hash(it.pack)),
+            )
+        }));
+        let segments = topic.partitions.iter().flat_map(|it| &it.segments);
+        all.extend(segments.map(|it| (folder, segment_hash(it.segment.id))));
+    }
+    all
+}
 
 /// The times of the first and the last state that names something. All states between them name it too, unless two jobs ran
 /// at once; it then only stays longer.
@@ -37,7 +82,12 @@ fn widen<K: Ord>(spans: &mut BTreeMap<K, Span>, key: K, time: i64) {
 #[derive(Debug)]
 pub(super) struct KnownRoot {
     stamp: Stamp,
-    /// The value of [`Root::running_ms`]; `None` unless the root is readable and of version 2.
+    nonce: Uuid,
+    /// The time and the nonce of [`Root::predecessor`].
+    predecessor: Option<(i64, Uuid)>,
+    /// Whether [`Named::objects`] has all its objects.
+    is_loaded: bool,
+    /// The value of [`Root::running_ms`]; `None` unless the root is readable and of version 2 or later.
     pub(super) running_ms: Option<i64>,
     pub(super) error: Option<StoreError>,
 }
@@ -45,15 +95,14 @@ pub(super) struct KnownRoot {
 #[derive(Debug, Default)]
 pub(super) struct Named {
     pub(super) roots: BTreeMap<i64, KnownRoot>,
-    /// The parts that roots name, each with the salt of its digest.
-    parts: BTreeMap<(Place, Uuid), Span>,
-    /// The contents of topics' parts and of pages; `None` if one is unreadable.
-    links: BTreeMap<Place, Option<Links>>,
+    /// The objects of the loaded states, and those that roots list as dropped.
+    objects: BTreeMap<ObjectHash, Span>,
+    /// The topics whose parts are unreadable in loaded states.
+    unreadable: BTreeMap<TopicId, Span>,
     /// The topics of all states, and whether they have their records.
     topics: BTreeMap<(TopicId, bool), Span>,
-    /// The topics and the hashes of the chunks of states of version 1.
+    /// The topics of states of version 1.
     v1_topics: BTreeMap<TopicId, Span>,
-    v1_chunks: BTreeMap<u64, Span>,
     pins: BTreeSet<i64>,
     /// The states that marks name as the last good one.
     last_good: BTreeMap<i64, Span>,
@@ -64,23 +113,17 @@ pub(super) struct Named {
 /// The objects that must stay.
 #[derive(Debug, Default)]
 pub(super) struct Live {
-    /// Whether no part is left to read.
+    /// Whether no state is left to load.
     pub(super) is_complete: bool,
-    parts: BTreeSet<Place>,
-    /// The hashes of segments and chunks.
+    /// The hashes of the named objects.
     data: BTreeSet<u64>,
-    /// The times of the unread parts of each topic; under `None`, those of unreadable roots (P4).
+    /// The times of the states in which each topic is unreadable; under `None`, those of unread states (P4).
     unknown: BTreeMap<Folder, Span>,
     /// The time of the first state of version 1 that has each topic. It needs all segments that existed then.
     v1_topics: BTreeMap<TopicId, i64>,
 }
 
 impl Named {
-    pub(super) fn add_parts(&mut self, parts: Vec<NewPart>) {
-        self.links
-            .extend(parts.into_iter().map(|it| (it.place, Some(it.links))));
-    }
-
     /// The states that roots have pinned, and the last one with each topic.
     pub(super) fn pinned(&self) -> BTreeSet<i64> {
         let last = self.topics.values().map(|it| it.1);
@@ -101,7 +144,7 @@ impl Named {
         )))
     }
 
-    /// Brings the roots up to date with `index`. Returns false if some are left for the next pass.
+    /// Brings the roots up to date with `index`. Returns false if some are left for the next round.
     pub(super) async fn read_roots(
         &mut self,
         archive: &Archive,
@@ -121,33 +164,36 @@ impl Named {
             .iter()
             .filter(|it| it.1.error.as_ref().is_some_and(is_refused));
         let refused = Vec::from_iter(refused.filter_map(|it| index.states.get_key_value(it.0)));
-        let reads = stream::iter(new.iter().chain(&refused).take(MAX_REQUESTS));
+        let reads = stream::iter(new.iter().chain(&refused).take(MAX_ROOTS));
         let reads =
             reads.map(|(time, stamp)| async { (**time, **stamp, archive.root(**time).await) });
         let mut reads = reads.buffered(CONCURRENT_REQUESTS);
-        let mut is_complete = new.len() <= MAX_REQUESTS;
+        let mut is_complete = new.len() <= MAX_ROOTS;
         while let Some((time, stamp, result)) = reads.next().await {
-            let (running_ms, error) = match result {
+            let mut known = KnownRoot {
+                stamp,
+                nonce: Uuid::default(),
+                predecessor: None,
+                is_loaded: false,
+                running_ms: None,
+                error: None,
+            };
+            match result {
                 Ok(root) => {
                     self.add_root(&root);
-                    (root.whole.is_none().then_some(root.running_ms), None)
+                    (known.nonce, known.is_loaded) = (root.nonce, root.whole.is_some());
+                    known.running_ms = root.whole.is_none().then_some(root.running_ms);
+                    known.predecessor = root.predecessor.map(|it| (it.time, it.nonce));
                 }
                 // Another job has pruned it, and may have written a successor that the listing lacks.
                 Err(error) if error.reason() == StoreCause::Missing => {
                     is_complete = false;
                     continue;
                 }
-                Err(error) if is_unreadable(&error) => (None, Some(error)),
+                Err(error) if is_unreadable(&error) => known.error = Some(error),
                 Err(error) => return Err(error).context_at(archive, "read an earlier backup"),
-            };
-            self.roots.insert(
-                time,
-                KnownRoot {
-                    stamp,
-                    running_ms,
-                    error,
-                },
-            );
+            }
+            self.roots.insert(time, known);
         }
         Ok(is_complete)
     }
@@ -157,8 +203,8 @@ impl Named {
         for time in root.marks.iter().filter_map(|it| it.last_good) {
             widen(&mut self.last_good, time, root.time);
         }
-        for place in root.parts() {
-            widen(&mut self.parts, (place, root.salt), root.time);
+        if let Some(previous) = &root.predecessor {
+            self.add_objects(previous.dropped.iter().copied(), previous.time);
         }
         for topic in &root.topics {
             widen(&mut self.topics, (topic.id, topic.has_records), root.time);
@@ -167,9 +213,13 @@ impl Named {
             for topic in &state.topics {
                 widen(&mut self.v1_topics, topic.id, root.time);
             }
-            for chunk in state.chunks() {
-                widen(&mut self.v1_chunks, chunk_hash(&chunk.name), root.time);
-            }
+            self.add_objects(objects_of(state, root.parts()), root.time);
+        }
+    }
+
+    fn add_objects(&mut self, objects: impl IntoIterator<Item = ObjectHash>, time: i64) {
+        for object in objects {
+            widen(&mut self.objects, object, time);
         }
     }
 
@@ -180,23 +230,55 @@ impl Named {
             let last = index.states.range(span.0..=span.1).next_back();
             last.map(|it| it.0) > folder.and_then(|it| erased.get(&it))
         };
-        self.parts
-            .retain(|((folder, _), _), span| is_kept(*folder, span));
+        self.objects
+            .retain(|(folder, _), span| is_kept(*folder, span));
+        self.unreadable.retain(|id, span| is_kept(Some(*id), span));
         self.topics.retain(|(id, _), span| is_kept(Some(*id), span));
         self.v1_topics.retain(|id, span| is_kept(Some(*id), span));
-        self.v1_chunks.retain(|_, span| is_kept(None, span));
         self.last_good.retain(|_, span| is_kept(None, span));
         self.pins.retain(|it| index.states.contains_key(it));
     }
 
-    /// Reads the next unknown parts. All roots of `index` must have been read.
-    pub(super) async fn live(&mut self, archive: &Archive, index: &Index) -> Result<Live, Error> {
+    /// Loads the next states that have no kept successor. All roots of `index` must have been read.
+    pub(super) async fn live(
+        &mut self,
+        archive: &Archive,
+        index: &Index,
+        base: Option<&Base>,
+    ) -> Result<Live, Error> {
         self.forget(index);
-        let mut live = Live {
-            is_complete: true,
-            data: self.v1_chunks.keys().copied().collect(),
-            ..Live::default()
-        };
+        let mut live = Live::default();
+        let mut covered = BTreeSet::from_iter(self.roots.values().filter_map(|it| it.predecessor));
+        if let Some(Base {
+            root,
+            objects: Some(objects),
+            ..
+        }) = base
+        {
+            covered.insert((root.time, root.nonce));
+            live.data.extend(objects.iter().map(|it| it.1));
+        }
+        let unread = self.roots.iter().filter(|(time, it)| {
+            it.error.is_none() && !it.is_loaded && !covered.contains(&(**time, it.nonce))
+        });
+        let mut parts = 0;
+        for time in Vec::from_iter(unread.rev().map(|it| *it.0)) {
+            let loaded = if parts < MAX_PARTS {
+                Box::pin(self.load(archive, index, time))
+                    .await
+                    .context_at(archive, "read an earlier backup")?
+            } else {
+                None
+            };
+            match loaded {
+                Some(count) => parts += count,
+                None => widen(&mut live.unknown, None, time),
+            }
+        }
+        live.is_complete = live.unknown.is_empty();
+        live.data.extend(self.objects.keys().map(|it| it.1));
+        live.unknown
+            .extend(self.unreadable.iter().map(|(id, span)| (Some(*id), *span)));
         for (id, span) in &self.v1_topics {
             let first = index.states.range(span.0..).next();
             live.v1_topics.extend(first.map(|it| (*id, *it.0)));
@@ -208,54 +290,41 @@ impl Named {
                 Some(_) => widen(&mut live.unknown, None, *time),
             }
         }
-        let mut level = BTreeSet::from_iter(self.parts.keys().copied());
-        for is_page in [false, true] {
-            live.parts.extend(level.iter().map(|it| it.0));
-            level.retain(|((folder, _), _)| folder.is_some());
-            live.is_complete &= self.read_parts(archive, &level, is_page).await?;
-            for (place @ (folder, name), salt) in std::mem::take(&mut level) {
-                if let Some(Some(links)) = self.links.get(&place) {
-                    live.data.extend(&links.data);
-                    level.extend(links.pages.iter().map(|it| ((folder, *it), salt)));
-                } else {
-                    widen(&mut live.unknown, folder, name.time);
-                }
-            }
-        }
-        self.links.retain(|place, _| live.parts.contains(place));
         Ok(live)
     }
 
-    /// Reads the links of the `parts` that are not known yet. Returns false if some are left for the next pass.
-    async fn read_parts(
+    /// Adds the objects of a state, and returns the number of its parts; `None` if its root has become unreadable.
+    async fn load(
         &mut self,
         archive: &Archive,
-        parts: &BTreeSet<(Place, Uuid)>,
-        is_page: bool,
-    ) -> Result<bool, Error> {
-        let new = Vec::from_iter(parts.iter().filter(|it| !self.links.contains_key(&it.0)));
-        let reads = stream::iter(new.iter().take(MAX_REQUESTS)).map(|&&(place, salt)| async move {
-            let links = match is_page {
-                true => archive.part::<Page>(salt, place).await.map(|it| it.links()),
-                false => archive
-                    .part::<TopicPart>(salt, place)
-                    .await
-                    .map(|it| it.links()),
-            };
-            (place, links)
-        });
-        let mut reads = reads.buffer_unordered(CONCURRENT_REQUESTS);
-        while let Some((place, result)) = reads.next().await {
-            let links = match result {
-                Err(error) if is_unreadable(&error) => {
-                    self.damage = Some(error);
-                    None
-                }
-                result => Some(result.context_at(archive, "read an earlier backup")?),
-            };
-            self.links.insert(place, links);
+        index: &Index,
+        time: i64,
+    ) -> Result<Option<usize>, StoreError> {
+        let root = match archive.root(time).await {
+            Err(error) if is_unreadable(&error) => {
+                // The next round reads the root again, and reports it if it still exists.
+                self.roots.remove(&time);
+                return Ok(None);
+            }
+            root => root?,
+        };
+        let erased = index.erased_topics();
+        let is_kept = |id: TopicId| erased.get(&id) < Some(&time);
+        let chosen = root.topics.iter().filter(|it| is_kept(it.id));
+        let loaded = archive.load_parts(&root, chosen.collect()).await?;
+        let own = root.parts().filter(|it| it.0.is_none_or(is_kept));
+        self.add_objects(
+            objects_of(&loaded.state, own.chain(loaded.parts.iter().copied())),
+            time,
+        );
+        for part in loaded.unreadable {
+            if let Some(topic) = part.topic {
+                widen(&mut self.unreadable, topic, time);
+                self.damage = Some(part.error);
+            }
         }
-        Ok(new.len() <= MAX_REQUESTS)
+        self.roots.entry(time).and_modify(|it| it.is_loaded = true);
+        Ok(Some(loaded.parts.len()))
     }
 }
 
@@ -272,9 +341,13 @@ impl Live {
                 && unknown(folder).all(|it| time > it.1.saturating_add(MAX_ROUND_MS))
         };
         match object {
+            Object::Pack(pack) => {
+                !self.data.contains(&pack_hash(*pack))
+                    && is_abandoned(None, pack.time, grace_ms)
+                    && self.unknown.values().all(|it| pack.time > it.1)
+            }
             Object::Part(folder, name) => {
-                !self.parts.contains(&(*folder, *name))
-                    && is_abandoned(*folder, name.time, grace_ms)
+                !self.data.contains(&part_hash(*name)) && is_abandoned(*folder, name.time, grace_ms)
             }
             // A job of an earlier release does not withdraw a late state.
             Object::Chunk {

@@ -1,25 +1,30 @@
-//! Looks for missing and damaged objects of the newest state, a few in each pass.
+//! Looks for missing and damaged objects of the newest state, a few in each round. Their number grows with its size.
 //!
 //! Listings find missing objects. Reads find damaged ones, and begin again at most once an hour. A lost part is written again
 //! by the next commit. Lost chunks and segments are left to the next round, which copies their records or marks the backup.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, btree_map::IntoValues},
+    sync::Arc,
+};
 
 use ottla_objects::{ObjectKind, ObjectName, Segments};
 use ottla_tiering::{RemoteSegment, StoreCause, StoreError};
 use ottla_types::{Saturate, Uuid};
 
-use super::{HOUR_MS, Pruner, is_due, sweep::KeyPage};
+use super::{HOUR_MS, INTERVAL_MS, Pruner, is_due, sweep::KeyPage};
 use crate::{
     Context, Error,
     archive::{Archive, is_unreadable},
-    manifest::PartName,
-    state::{NamedSegment, State},
+    restore::check_chunk_batches,
+    state::{Chunk, NamedSegment, State},
 };
 
-/// The most objects of each kind that one pass reads, and the most listings of segments that it makes.
+/// The most objects of each kind that one round reads, and the most listings of segments that it makes.
 const CHECKED_OBJECTS: usize = 16;
-/// The number of bytes after which a pass reads no further chunk.
+/// The size of the backup for which a round checks one more object of each kind.
+const BYTES_PER_CHECK: u64 = 4 << 30;
+/// The number of bytes after which a round reads no further chunk.
 const CHECKED_BYTES: u64 = 8 << 20;
 /// The number of keys in one listing, which has room for the three objects of each of [`LISTED_SEGMENTS`] segments.
 const LISTED_KEYS: usize = 1000;
@@ -27,6 +32,9 @@ const LISTED_SEGMENTS: usize = 300;
 
 #[derive(Debug, Default)]
 pub(super) struct Scrub {
+    /// The time of the last round, and whether it was the turn of the segments.
+    checked_at: i64,
+    had_segments: bool,
     parts: Cycle,
     chunks: Cycle,
     segments: Cycle,
@@ -45,8 +53,14 @@ struct Cycle {
 }
 
 impl Cycle {
-    /// The next few of `items`. After their end it begins again, if the last beginning is `pause_ms` ago.
-    fn next<T>(&mut self, items: impl Iterator<Item = T>, now: i64, pause_ms: i64) -> Vec<T> {
+    /// The next `count` of `items`. After their end it begins again, if the last beginning is `pause_ms` ago.
+    fn next<T>(
+        &mut self,
+        items: impl Iterator<Item = T>,
+        count: usize,
+        now: i64,
+        pause_ms: i64,
+    ) -> Vec<T> {
         let items = Vec::from_iter(items);
         if self.position >= items.len() && is_due(self.started_at, now, pause_ms) {
             self.position = 0;
@@ -54,7 +68,7 @@ impl Cycle {
         if self.position == 0 {
             self.started_at = now;
         }
-        let next = Vec::from_iter(items.into_iter().skip(self.position).take(CHECKED_OBJECTS));
+        let next = Vec::from_iter(items.into_iter().skip(self.position).take(count));
         self.position += next.len();
         next
     }
@@ -87,71 +101,125 @@ impl Pruner {
         };
         let chunks = newest
             .chunks()
-            .filter(|it| is_missing(archive.id.chunk_key(&it.name)));
-        self.lost.extend(chunks.map(|it| it.name.clone()));
+            .filter(|it| is_missing(archive.id.chunk_key(it)));
+        self.lost.extend(chunks.map(Chunk::label));
         if let Some(base) = &mut self.base {
-            base.parts.retain(|&(folder, digest), &mut time| {
-                !is_missing(archive.id.part_key((folder, PartName { time, digest })))
-            });
+            base.parts
+                .retain(|key, name| !is_missing(archive.id.part_key((key.0, *name))));
         }
     }
 
+    /// Checks the backup's own objects and its segments. If rounds are frequent, the two take turns.
     pub(super) async fn look_for_damage(
         &mut self,
         archive: &Archive,
         newest: &State,
     ) -> Result<(), Error> {
-        self.check_parts(archive, newest.time).await?;
-        self.check_chunks(archive, newest).await?;
-        let result = self.scrub.check_segments(archive, newest).await;
-        self.lost_segments = self.scrub.lost.keys().copied().collect();
-        result
+        let sizes = newest
+            .chunks()
+            .map(|it| it.size)
+            .chain(newest.segments().map(|it| it.segment.size));
+        let count: usize = (1 + sizes.fold(0, u64::saturating_add) / BYTES_PER_CHECK).saturate();
+        let (count, archive) = (count.min(CHECKED_OBJECTS), &archive.uncached());
+        let checks_all = is_due(self.scrub.checked_at, newest.time, INTERVAL_MS);
+        let has_segments = !self.scrub.had_segments;
+        (self.scrub.checked_at, self.scrub.had_segments) = (newest.time, has_segments);
+        if checks_all || !has_segments {
+            self.check_parts(archive, newest.time, count).await?;
+            self.check_chunks(archive, newest, count).await?;
+        }
+        if checks_all || has_segments {
+            let result = self.scrub.check_segments(archive, newest, count).await;
+            self.lost_segments = self.scrub.lost.keys().copied().collect();
+            result?;
+        }
+        Ok(())
     }
 
-    async fn check_parts(&mut self, archive: &Archive, now: i64) -> Result<(), Error> {
+    async fn check_parts(
+        &mut self,
+        archive: &Archive,
+        now: i64,
+        count: usize,
+    ) -> Result<(), Error> {
         let Some(base) = &mut self.base else {
             return Ok(());
         };
-        let parts = base.parts.iter().map(|(key, time)| (*key, *time));
-        for ((folder, digest), time) in self.scrub.parts.next(parts, now, HOUR_MS) {
-            let place = (folder, PartName { time, digest });
-            if is_lost(archive, archive.part_contents(base.root.salt, place).await)? {
-                base.parts.remove(&(folder, digest));
-                self.scrub.finding = finding(&archive.id.part_key(place));
+        let places = base.parts.iter().map(|(key, name)| (key.0, *name));
+        let packs = grouped(places, |it| it.1.slot.map(|it| it.pack));
+        for places in self.scrub.parts.next(packs, count, now, HOUR_MS) {
+            let contents = archive.part_contents(base.root.salt, places).await;
+            for (place @ (folder, name), result) in
+                contents.context_at(archive, "check the backup")?
+            {
+                if is_lost(archive, result)? {
+                    base.parts.remove(&(folder, name.digest));
+                    self.scrub.finding = finding(&archive.id.part_key(place));
+                }
             }
         }
         Ok(())
     }
 
-    async fn check_chunks(&mut self, archive: &Archive, newest: &State) -> Result<(), Error> {
+    async fn check_chunks(
+        &mut self,
+        archive: &Archive,
+        newest: &State,
+        count: usize,
+    ) -> Result<(), Error> {
+        let objects = grouped(newest.chunks(), |&it| (it.slot.map(|it| it.pack), &it.name));
         let mut bytes = 0;
-        for chunk in self
-            .scrub
-            .chunks
-            .next(newest.chunks(), newest.time, HOUR_MS)
-        {
+        for chunks in self.scrub.chunks.next(objects, count, newest.time, HOUR_MS) {
             if bytes >= CHECKED_BYTES {
                 self.scrub.chunks.position -= 1;
-            } else if is_lost(archive, archive.chunk(chunk).await)? {
-                self.lost.insert(chunk.name.clone());
-                self.scrub.finding = finding(&archive.id.chunk_key(&chunk.name));
+                continue;
             }
-            bytes = chunk.size.saturating_add(bytes);
+            let entries = archive
+                .entries(chunks.iter().filter_map(|it| it.slot).collect())
+                .await;
+            let entries = entries.context_at(archive, "check the backup")?;
+            for chunk in chunks {
+                let read = archive.chunk_from(&entries, chunk).await;
+                if is_lost(archive, read.and_then(|it| check_chunk_batches(chunk, &it)))? {
+                    self.lost.insert(chunk.label());
+                    self.scrub.finding = finding(&archive.id.chunk_key(chunk));
+                }
+                bytes = chunk.size.saturating_add(bytes);
+            }
         }
         Ok(())
     }
 }
 
+/// The `items` of each object, in the order of the objects.
+fn grouped<T, K: Ord>(
+    items: impl Iterator<Item = T>,
+    object: impl Fn(&T) -> K,
+) -> IntoValues<K, Vec<T>> {
+    let mut groups = BTreeMap::<K, Vec<T>>::new();
+    for item in items {
+        groups.entry(object(&item)).or_default().push(item);
+    }
+    groups.into_values()
+}
+
 impl Scrub {
-    async fn check_segments(&mut self, archive: &Archive, newest: &State) -> Result<(), Error> {
+    async fn check_segments(
+        &mut self,
+        archive: &Archive,
+        newest: &State,
+        count: usize,
+    ) -> Result<(), Error> {
         let now = newest.time;
         self.lost.retain(|_, segment| is_in_log(newest, segment));
-        let mut suspects = self.repairs.next(self.lost.values().cloned(), now, 0);
-        let next = self.segments.next(newest.segments(), now, HOUR_MS);
+        let mut suspects = self
+            .repairs
+            .next(self.lost.values().cloned(), CHECKED_OBJECTS, now, 0);
+        let next = self.segments.next(newest.segments(), count, now, HOUR_MS);
         suspects.extend(next.into_iter().map(|it| Arc::clone(&it.segment)));
         let partitions = newest.topics.iter().flat_map(|it| &it.partitions);
         let runs = partitions.flat_map(|it| it.segments.chunks(LISTED_SEGMENTS));
-        for run in self.listings.next(runs, now, 0) {
+        for run in self.listings.next(runs, count, now, 0) {
             for segment in unlisted(archive, run)
                 .await
                 .context_at(archive, "check the backup")?

@@ -14,7 +14,7 @@ use crate::{
 
 /// The number of keys in a page for each new object, between [`MIN_PAGE_KEYS`] and [`MAX_PAGE_KEYS`].
 const KEYS_PER_NEW_OBJECT: usize = 10;
-const MIN_PAGE_KEYS: usize = 10_000;
+const MIN_PAGE_KEYS: usize = 20_000;
 const MAX_PAGE_KEYS: usize = 200_000;
 /// The most withdrawn roots, markers and leases that one pass tries to delete, of each kind.
 const MAX_LEFTOVERS: usize = 256;

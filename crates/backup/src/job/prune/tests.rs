@@ -2,6 +2,7 @@
 
 mod damage;
 mod objects;
+mod packs;
 mod retention;
 mod tools;
 
@@ -91,7 +92,7 @@ impl Writer {
     fn successor(&self) -> Self {
         Self {
             directory: Arc::clone(&self.directory),
-            archive: self.archive.clone(),
+            archive: self.archive.uncached(),
             pruner: Pruner {
                 retention: self.pruner.retention,
                 ..Pruner::default()
@@ -119,7 +120,7 @@ impl Writer {
     async fn try_round(&mut self, after_ms: i64) -> Result<Option<Error>, Error> {
         self.state.time += after_ms;
         self.pruner.commit(&self.archive, &self.state).await?;
-        Ok(self.pruner.run(&self.archive, &self.state, &[]).await)
+        Ok(self.pruner.run(&self.archive, &self.state).await)
     }
 
     /// Returns the time of the new state.
@@ -149,7 +150,7 @@ impl Writer {
             .put_chunk(self.state.time, place, offset..offset + 1, &bytes)
             .await
             .unwrap();
-        let key = self.archive.id.chunk_key(&chunk.name);
+        let key = self.archive.id.chunk_key(&chunk);
         self.partition().set.as_mut().unwrap().chunks.push(chunk);
         self.bounds().end += 1;
         key

@@ -12,10 +12,11 @@ use ottla_types::{
     text::{Quoted, joined},
 };
 
-use super::{Erasure, ErasureStep, keys};
+use super::{Erasure, ErasureStep, PackErasure, keys};
 use crate::{
     Context, Error,
     archive::{Archive, Marker, Object},
+    pack::PackId,
     points::Filter,
     state::{Mark, MarkKind},
 };
@@ -121,9 +122,12 @@ impl Erasure {
                     && note.time < newest
                     && !segments.contains(&note.segment.id)
             }
-            Some(Object::Part(..)) | None => false,
+            Some(Object::Part(..) | Object::Pack(_)) | None => false,
         });
+        let spared = state.chunks().filter_map(|it| it.slot).collect();
+        let is_chosen = |pack: PackId| !pack.has_parts && pack.time < newest;
         self.steps.push(ErasureStep {
+            shared: PackErasure::plan(archive, id, spared, is_chosen, &mut self.remaining).await?,
             topic: Some((entry.name.clone(), id)),
             restore_points: index
                 .states

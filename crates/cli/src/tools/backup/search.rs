@@ -1,7 +1,7 @@
 //! `ottla backup search`: reads every object, whether or not a restore point or a topic names it.
 
 use futures_util::future::join_all;
-use ottla_backup::points::chunk_batches;
+use ottla_backup::points::{chunk_batches, unpack};
 use ottla_objects::{ObjectKind, ObjectName};
 use ottla_tiering::{SegmentStore as _, StoreCause, StoreError};
 use ottla_types::Saturate;
@@ -67,7 +67,7 @@ async fn read(
     }
     let object = match store.bucket.get(key).await {
         Err(error) if error.reason() == StoreCause::Missing => return Ok(None),
-        stored => store.bucket.unseal(stored?)?,
+        stored => unpack(&store.bucket, store.bucket.unseal(stored?)?)?,
     };
     let batches = chunk_batches(&object)?;
     let mut scanner = search.scanner(batches.is_some());

@@ -99,6 +99,7 @@ async fn collect(
         started_ms,
         catalogue: reader.view,
         listing,
+        backed_up: ottla_backup::points::topic_ids(&store.bucket).await,
         checks,
         topics,
         hosted_error: hosted.err(),

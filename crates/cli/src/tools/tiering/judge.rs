@@ -134,6 +134,8 @@ pub(super) struct Evidence {
     pub(super) catalogue: View,
     /// The key and the size of each object.
     pub(super) listing: Result<Vec<(String, u64)>, StoreError>,
+    /// The topics that restore points have.
+    pub(super) backed_up: Result<BTreeSet<Uuid>, StoreError>,
     pub(super) checks: Checks,
     /// The topics after the catalogue was read.
     pub(super) topics: Topics,
@@ -457,11 +459,15 @@ fn judge_objects(seen: &Evidence, listing: &[(String, u64)], report: &mut Report
     let unknown = single.len() + foreign.values().map(|it| it.0).sum::<usize>();
     for (cause, directories) in [(UNKNOWN_TOPIC, foreign), (HELD, held)] {
         report.add(cause, &Vec::from_iter(directories), |((name, id), (count, bytes))| {
-            let is_named = backed_up.contains(id);
-            let remark = if is_named { "; a backup names this topic" } else { "" };
+            let is_named = if backed_up.contains(id) { Ok(true) } else { seen.backed_up.as_ref().map(|it| it.contains(id)) };
+            let remark = match is_named {
+                Ok(true) => "; a backup names this topic".to_owned(),
+                Ok(false) => String::new(),
+                Err(error) => format!("; an unreadable backup may name this topic: {}", Escaped(error)),
+            };
             Item {
                 line: format!("{}-{id}/: {}, {}{remark}", Escaped(name), counted(*count, "object"), HumanBytes(*bytes)),
-                fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes, "inBackup": is_named}),
+                fields: json!({"topic": **name, "topicId": id.to_string(), "objects": count, "bytes": bytes, "inBackup": is_named.ok()}),
             }
         });
     }

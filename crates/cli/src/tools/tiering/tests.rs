@@ -82,6 +82,7 @@ fn evidence(error: Option<(StoreCause, &str)>) -> (Evidence, Arc<RemoteSegment>)
     let evidence = Evidence {
         started_ms: NOW_MS,
         catalogue,
+        backed_up: Ok([].into()),
         listing: Ok(vec![(
             ObjectName::of(&first, ObjectKind::Log).to_string(),
             100,

@@ -21,7 +21,6 @@ async fn lost_chunks_and_segments_are_handed_to_the_next_round() {
     for (is_removed, after_ms) in [(true, MINUTE_MS), (false, HOUR_MS)] {
         let mut writer = Writer::new().await;
         let (chunk, segment) = (writer.copy().await, writer.upload().await);
-        writer.upload().await;
         writer.round(MINUTE_MS).await;
         let contents = writer.archive.bucket.get(&log_key(&segment)).await.unwrap();
         writer.spoil(&chunk, is_removed).await;
@@ -75,8 +74,8 @@ async fn a_damaged_root_keeps_its_objects_for_the_retention_and_a_later_version_
         let (chunk, segment) = (writer.copy().await, writer.upload().await);
         let time = writer.round(1).await;
         let keys = [writer.archive.id.state_key(time), chunk, log_key(&segment)];
-        let checksum = ottla_records::crc32c(&[0, 3, 1]) ^ u32::from(!is_later);
-        let object = [&b"OTBK"[..], &checksum.to_be_bytes(), &[0, 3, 1]].concat();
+        let checksum = ottla_records::crc32c(&[0, 4, 1]) ^ u32::from(!is_later);
+        let object = [&b"OTBK"[..], &checksum.to_be_bytes(), &[0, 4, 1]].concat();
         writer
             .archive
             .bucket

@@ -12,8 +12,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::*;
 use crate::{
-    archive::Draft,
-    format,
+    format::{self, Kind},
+    manifest::{PartName, digest},
     state::{Anchor, Mark, MarkKind, Version},
 };
 
@@ -55,18 +55,52 @@ fn extended_state() -> State {
 }
 
 #[tokio::test]
-async fn a_state_of_version_2_has_the_bytes_of_the_corpus_and_is_read_unchanged() {
-    let ((_directory, archive), state) = (testing::archive("c", 1), extended_state());
-    let draft = Draft::new(&archive, &state, None).unwrap();
-    let root = format::encode(&draft.root, Version::V2).unwrap();
-    let objects = draft.new.iter().map(|it| &it.contents).chain([&root]);
+async fn a_state_of_version_2_is_read_unchanged_and_keeps_its_parts_until_it_expires() {
+    let (mut writer, state) = (Writer::new().await, extended_state());
+    let archive = writer.archive.clone();
+    archive.delete(&archive.id.state_key(START)).await.unwrap();
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fuzz/corpus/backup");
-    for (name, bytes) in ["acls", "quotas", "groups", "page", "topic", "root"]
-        .iter()
-        .zip(objects)
-    {
-        assert_eq!(fs::read(corpus.join(name)).unwrap(), *bytes, "{name}");
+    for name in ["acls", "quotas", "groups", "page", "topic", "root"] {
+        let contents = fs::read(corpus.join(name)).unwrap();
+        let part = PartName {
+            time: state.time,
+            digest: digest(Uuid::default(), &contents),
+            slot: None,
+        };
+        let (kind, key) = match name {
+            "root" => (Kind::State, archive.id.state_key(state.time)),
+            "page" | "topic" => (Kind::Part, archive.id.part_key((Some(id(1)), part))),
+            _ => (Kind::Part, archive.id.part_key((None, part))),
+        };
+        let object = format::wrap(kind, Version::V2, &contents);
+        archive.bucket.put(&key, object.into()).await.unwrap();
     }
+    writer.pruner.retention = Duration::from_secs(3 * 3600);
+    let mut writer = writer.successor();
+    assert_eq!(writer.resume().await, []);
+    assert_eq!(
+        writer.state,
+        State {
+            time: START,
+            ..state.clone()
+        }
+    );
+    writer.state.topics.clear();
+    writer.round(1).await;
+    assert_eq!(
+        archive.state(state.time).await.unwrap(),
+        State {
+            version: Version::V2,
+            ..state
+        }
+    );
+    writer.round(2 * HOUR_MS).await;
+    assert!(writer.keys("topics/").await.is_empty() && writer.keys("cluster/").await.is_empty());
+}
+
+#[tokio::test]
+async fn a_state_is_read_as_it_was_written() {
+    let ((_directory, archive), state) = (testing::archive("c", 1), extended_state());
     archive.put_state(&state).await.unwrap();
     assert_eq!(archive.state(state.time).await.unwrap(), state);
 }
@@ -97,9 +131,11 @@ async fn a_round_writes_only_what_has_changed_also_after_a_restart() {
         assert_eq!(writer.partition().segments, segments);
     }
     assert_eq!(counts[1] - counts[0], 1, "the root");
+    assert_eq!(counts[2] - counts[1], 2, "the root and a pack");
+    let parts = writer.pruner.base.unwrap().parts.into_values();
     assert!(
-        counts[2] - counts[1] <= 4,
-        "the root, the topic and two pages: {counts:?}"
+        parts.filter(|it| it.time == writer.state.time).count() <= 3,
+        "the topic and two pages"
     );
 }
 
@@ -123,7 +159,7 @@ async fn a_topic_and_its_group_offsets_are_read_without_other_topics() {
 }
 
 /// The bucket of `writer` with the key pairs `ids`, of which the last is active. All are the same key.
-fn encrypted(writer: &Writer, key: &PrivateDecryptingKey, ids: &[&str]) -> Bucket {
+pub(super) fn encrypted(writer: &Writer, key: &PrivateDecryptingKey, ids: &[&str]) -> Bucket {
     let mut settings = testing::map(&[
         (
             "url",
@@ -169,9 +205,20 @@ async fn no_part_and_no_digest_is_shared_across_a_change_of_the_key_pair() {
         writer.resume().await;
         writer.round(1).await;
     }
-    let keys = writer.keys("cluster/").await;
-    let digests = BTreeSet::from_iter(keys.iter().map(|it| it.rsplit('.').next()));
-    assert_eq!(digests.len(), 9);
+    let mut digests = BTreeSet::new();
+    for time in writer.times().await {
+        digests.extend(
+            writer
+                .archive
+                .root(time)
+                .await
+                .unwrap()
+                .parts()
+                .map(|it| it.1.digest),
+        );
+    }
+    assert_eq!(digests.len(), 12);
+    writer = writer.successor();
     writer.archive.bucket = encrypted(&writer, &key, &["second"]);
     assert_eq!(writer.archive.state(START + 2).await.unwrap(), writer.state);
 }
@@ -180,6 +227,7 @@ async fn no_part_and_no_digest_is_shared_across_a_change_of_the_key_pair() {
 async fn a_job_that_was_overtaken_or_whose_base_was_pruned_writes_no_state() {
     for delay in [1, HOUR_MS, 2 * HOUR_MS] {
         let mut writer = Writer::new().await;
+        writer.pruner.retention = Duration::from_secs(1800);
         writer.copy().await;
         writer.round(1).await;
         let mut slow = writer.successor();
@@ -227,7 +275,7 @@ async fn two_jobs_in_any_order_keep_every_state_whole_and_leave_no_object_behind
         writer.clear().await;
         writer.round(HOUR_MS).await;
         let keys = writer.keys("").await;
-        assert_eq!(keys.len(), 6, "a root, four parts and a lease: {keys:?}");
+        assert_eq!(keys.len(), 3, "a root, a pack and a lease: {keys:?}");
     }
 }
 
