@@ -280,13 +280,13 @@ fn an_idle_topic_is_not_copied_again_but_a_damaged_chunk_is() {
     assert_eq!(site.chunks(), chunks);
 
     fs::write(&chunks[0], "x").unwrap();
-    site.produce("plain", "k:second");
     let next_month = || WallMs(next_month().0 + 2 * 3_600_000);
     let outcome = site.round(&mut job, &next_month);
     assert!(
         outcome.marks.is_empty() && !outcome.problems.is_empty(),
         "{outcome:?}"
     );
+    site.produce("plain", "k:second");
     assert_sound(&site.round(&mut job, &next_month));
     assert_eq!(site.restored(&job, "plain", 2), (0, "first second".into()));
 
