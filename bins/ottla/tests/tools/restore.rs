@@ -18,7 +18,7 @@ use std::{
     path::PathBuf,
 };
 
-use ottla_client::ProduceRecord;
+use ottla_client::{ProduceRecord, Producer, ProducerConfig};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -413,6 +413,24 @@ fn damage(site: &Site, words: &[&str]) -> (PathBuf, Vec<u8>) {
     (path, bytes)
 }
 
+/// Each of the two records is large enough for an object of its own.
+fn create_prices_with_two_chunks(site: &Site) {
+    let settings = "--config cleanup.policy=compact --config max.message.bytes=2000000";
+    site.ok(&format!("topics --create --topic prices {settings}"));
+    for key in ["a", "b"] {
+        block_on(async {
+            let config = ProducerConfig {
+                max_request_size: 2_000_000,
+                ..ProducerConfig::default()
+            };
+            let producer = Producer::new(site.client(), config);
+            send(&producer, &keyed(key, Some(&"v".repeat(1 << 20)))).await;
+            producer.close().await;
+        });
+        site.await_backup("prices");
+    }
+}
+
 #[test]
 fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     let bucket = TempDir::new().unwrap();
@@ -423,19 +441,15 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     );
     let limits = "--config segment.bytes=1048576 --config retention.ms=-1";
     old.ok(&format!("topics --create --topic large {TIERED} {limits}"));
-    old.ok("topics --create --topic prices --config cleanup.policy=compact");
     old.ok("acls --add --allow-principal User:alice --operation Read --topic large");
-    // A segment has room for one such record. A third of it is enough for a chunk of its own.
+    // A segment has room for one such record.
     let value = "v".repeat(600_000);
     let old_record = |_| ProduceRecord {
         timestamp: Some(now() - 30 * DAY_MS),
         ..record("large", 0, &value)
     };
     old.produce((0..5).map(old_record));
-    for key in ["a", "b"] {
-        old.produce([keyed(key, Some(&value[..200_000]))]);
-        old.await_backup("prices");
-    }
+    create_prices_with_two_chunks(&old);
     old.await_uploads("large");
     let expected = old.read("large", 0);
     old.await_backup("large");
