@@ -31,6 +31,8 @@ SETTINGS = ["ottla.backup.enable=true", "ottla.backup.all.topics=true", "ottla.t
             "auto.create.topics.enable=false", "log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=0",
             "remote.log.manager.task.interval.ms=1000", "offsets.topic.num.partitions=6", "transaction.state.log.num.partitions=6",
             "rlmm.config.remote.log.metadata.topic.num.partitions=3"]
+# On a busy machine, the last restore point before --until can be more than an interval old, which the plan reports.
+LATE_ROUND = "MISSING: Changes between"
 # The release that begins the backup of each scenario, unless it is the binary under test.
 SCENARIOS = {"backup-drills": None, "backup-upgrade": RELEASE}
 
@@ -110,7 +112,7 @@ class Drills:
         self._await_backup()
         self._stop_applications()
         self._restore_copy(before, saved)
-        self._follow("An application that must go back", TIME=str(before))
+        self._follow("An application that must go back", LATE_ROUND, TIME=str(before))
         return saved
 
     def bad_deploy(self) -> set[str]:
@@ -126,7 +128,7 @@ class Drills:
         # One record may have been under way at the time of the fix.
         if not exported or len(self._acknowledged() - earlier - exported) > 1:
             raise Failure(f"the export has {len(exported)} of {len(self._acknowledged() - earlier)} records")
-        self._follow("An application that must go back", TIME=str(deployed))
+        self._follow("An application that must go back", LATE_ROUND, TIME=str(deployed))
         if later := exported & {value for _, value in self._read(INPUT)}:
             raise Failure(f"the restored input has {len(later)} records from after the deploy")
         return saved
@@ -136,7 +138,7 @@ class Drills:
         saved = self._await_backup()
         before = int(time.time() * 1000)
         self._await_backup()
-        self._kill_clients()
+        self._stop_applications()
         self._cluster.switch_to(self._ottla)
         self._await_backup()
         self._tool("backup", "verify", "--server-config", str(self._work / "server.properties"))
@@ -152,10 +154,7 @@ class Drills:
             shutil.rmtree(self._cluster.metadata_directory(id))
         self._cluster.create()
         # The producer ran until the end, so segments may be newer than the last backup. The restore must report no other loss.
-        self._follow("A lost cluster", ALLOWED_EXIT="3")
-        for line in (self._work / "guide.log").read_text().splitlines():
-            if re.search("(MISSING|DAMAGED|BLOCKED):", line) and "after this backup" not in line:
-                raise Failure(f"the restore reports a loss: {line}")
+        self._follow("A lost cluster", "after this backup")
         return saved
 
     def check(self, saved: set[str]) -> str:
@@ -178,17 +177,21 @@ class Drills:
         return f"the counts agree with {len(records)} input records, which include all {len(saved)} that had to survive"
 
     def _restore_copy(self, before: int, saved: set[str]) -> None:
-        self._follow("Lost or wrong records", TIME=str(before))
+        self._follow("Lost or wrong records", LATE_ROUND, TIME=str(before))
         if lost := saved - {value for _, value in self._read(f"{INPUT}-copy")}:
             raise Failure(f"the copy lacks {len(lost)} records")
 
-    def _follow(self, heading: str, **variables: str) -> None:
-        """Runs the first block of commands under a heading of the guide. Each must exit with 0 or `ALLOWED_EXIT`."""
+    def _follow(self, heading: str, allowed_loss: str = "", **variables: str) -> None:
+        """Runs the first block of commands under a heading of the guide. Each must exit with 0, or with 3 for `allowed_loss`."""
         block = _blocks(heading, "sh")[0]
         script = f'ottla() {{ echo "\\$ ottla $*" >> guide.log; "$OTTLA" "$@" || {{ code=$?; [ $code = "${{ALLOWED_EXIT:-}}" ] || return $code; }}; }}\n{block}'
-        environment = os.environ | variables | {"B": self._cluster.bootstrap, "OTTLA": str(self._ottla)}
+        environment = os.environ | variables | {"B": self._cluster.bootstrap, "OTTLA": str(self._ottla), "ALLOWED_EXIT": "3" if allowed_loss else ""}
         with (self._work / "guide.log").open("ab") as log:
+            start = log.tell()
             process.run(["bash", "-ec", script], PATIENCE_S, stdout=log, env=environment, cwd=self._work)
+        for line in (self._work / "guide.log").read_bytes()[start:].decode().splitlines():
+            if re.search("(MISSING|DAMAGED|BLOCKED):", line) and not (allowed_loss and allowed_loss in line):
+                raise Failure(f"the restore reports a loss: {line}")
 
     def _await_backup(self) -> set[str]:
         """Waits for an unmarked backup that begins after now, and returns the values that it must have."""

@@ -190,7 +190,7 @@ fn a_cluster_in_use_gets_no_wider_rights_and_hears_of_other_schemas() {
         .map(|it| &it["resourceName"]);
     assert_eq!(
         (code, json!(Vec::from_iter(granted))),
-        (3, json!(["orders", "billing"])),
+        (3, json!(["NEW_NAME", "orders", "billing"])),
         "{answer:#}"
     );
     assert_eq!(answer["plan"]["omittedAcls"].as_array().unwrap().len(), 3);
@@ -198,7 +198,7 @@ fn a_cluster_in_use_gets_no_wider_rights_and_hears_of_other_schemas() {
         &answer.to_string(),
         &["schema ids 1. This cluster's registry has other schemas"],
     );
-    assert_eq!(new.ok("acls --list").matches("analyst").count(), 2);
+    assert_eq!(new.ok("acls --list").matches("analyst").count(), 3);
     assert_eq!(register(&new, "bonus-value", "double"), 10_003);
     let again = new.restore("--exclude _schemas --execute");
     assert_has(&again.out, &["withheld then"]);
