@@ -28,6 +28,17 @@ use crate::{
 
 const WITHOUT_GROUPS: &str = "restore topics with --topic and --no-groups";
 
+/// Adds the remedy to an error about a missing right on a group.
+fn with_remedy(error: ClientError) -> ClientError {
+    match error.code() {
+        Some(code @ ErrorCode::GROUP_AUTHORIZATION_FAILED) => ClientError::api_with(
+            code,
+            Some("This user needs Read on the group. Grant it, or add --no-groups."),
+        ),
+        _ => error,
+    }
+}
+
 /// The groups of the target, by their ids.
 #[derive(Debug, Default)]
 pub(super) struct ExistingGroups(pub(super) BTreeMap<String, ExistingGroup>);
@@ -112,13 +123,17 @@ impl ExistingGroups {
         let action = |id: &str| format!("read the offsets of the group {}", Quoted(id));
         for (id, offsets) in admin.group_offsets(&others).await {
             let offsets = offsets
+                .map_err(with_remedy)
                 .context_at(admin, action(&id))?
                 .into_iter()
                 .map(|(of, it)| (of, it.offset));
             groups.entry(id).or_default().offsets = offsets.filter(|it| it.1 >= 0).collect();
         }
         for (id, offsets) in admin.share_group_offsets(&shares).await {
-            let offsets = offsets.context_at(admin, action(&id))?.into_iter();
+            let offsets = offsets
+                .map_err(with_remedy)
+                .context_at(admin, action(&id))?
+                .into_iter();
             groups.entry(id).or_default().offsets = offsets
                 .filter_map(|(of, it)| Some((of, it.start_offset?)))
                 .collect();
@@ -352,7 +367,7 @@ impl GroupPlan {
             self.acknowledge(admin, &offsets).await
         };
         let committed = ottla_client::relay::writer::retry(attempt).await;
-        committed.context_at(
+        committed.map_err(with_remedy).context_at(
             admin,
             format_args!("set the offsets of the group {}", Quoted(&self.id)),
         )?;

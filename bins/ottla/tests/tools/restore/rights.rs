@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::{
     now, set_offset,
-    site::Site,
+    site::{AUTHORIZER, Site},
     target::{assert_has, secured, with_orders},
 };
 use crate::{replicas::block_on, tiering::until};
@@ -268,4 +268,21 @@ fn the_readers_of_the_target_do_not_get_the_topic_of_another_cluster() {
         (ran.code == Some(0)).then_some(()).ok_or(ran.out)
     });
     new.lose();
+}
+
+#[test]
+fn a_missing_right_on_a_group_is_named_with_a_remedy_that_works() {
+    let bucket = TempDir::new().unwrap();
+    let settings = format!("{AUTHORIZER}allow.everyone.if.no.acl.found=true\n");
+    let site = with_orders(Site::start(1, bucket.path(), &settings));
+    set_offset(&site, "billing", "orders:0", 1);
+    site.ok("acls --add --allow-principal User:ANONYMOUS --operation Describe --operation DescribeConfigs --group billing");
+    site.await_backup("orders");
+    let line = "--topic orders --as copy --no-acls --execute";
+    let ran = site.restore(line);
+    assert_eq!(ran.code, Some(1), "{ran:?}");
+    assert_has(&(ran.out + &ran.err), &["needs Read", "--no-groups"]);
+    let out = site.restore(&format!("{line} --no-groups")).ok();
+    assert_has(&out, &["Restored 1 topic"]);
+    site.lose();
 }
