@@ -217,7 +217,11 @@ impl RestorePoint {
             let mut event =
                 |kind, detail| self.events.push(PointMark::new(kind, Some(topic), detail));
             if erased.get(&topic.id) >= Some(&root.time) {
-                event("erased", "erased from the backups");
+                // The marker is written first, so it does not show that the erasure has finished.
+                event(
+                    "erased",
+                    "erased from the restore points. If `ottla backup erase` did not finish, records remain until it is run again",
+                );
                 continue;
             }
             match later.as_ref().map(|it| it.get(&topic.id)) {
