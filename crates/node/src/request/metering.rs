@@ -67,7 +67,7 @@ impl Node {
         let name = client_id
             .strip_prefix("broker-")
             .and_then(|it| it.split_once('-'));
-        (client_id == client_ids::REGISTRY
+        (matches!(client_id, client_ids::REGISTRY | client_ids::BACKUP)
             || matches!(name, Some((_, "messenger" | "remote-log-manager"))))
             && *caller.facts.listener == *self.static_config().listeners.inter_broker
             && self

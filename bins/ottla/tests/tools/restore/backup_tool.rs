@@ -108,6 +108,7 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
         "Erased.",
     );
     assert!(files(bucket.path()).values().all(|it| secret(it).is_none()));
+    expect(&site, "backup list", 0, "erase` did not finish");
     expect(&site, &verify, 1, "erased");
     expect(&site, &format!("restore {choice}"), 1, "erased");
 
@@ -148,5 +149,20 @@ fn health_reports_a_backup_that_was_turned_off_until_that_is_confirmed() {
     expect(describe, 0, "ottla.backup.brokers=none");
     site.ok("configs --alter --broker-defaults --delete-config ottla.backup.brokers");
     expect("health", 0, "Healthy");
+    site.lose();
+}
+
+#[test]
+fn a_default_quota_does_not_hold_up_the_backup() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "ottla.backup.all.topics=true\n");
+    site.ok("configs --alter --user-defaults --add-config consumer_byte_rate=1");
+    site.ok("topics --create --topic orders");
+    // A quota lets the first batch pass, and would delay the second by hours.
+    for _ in 0..2 {
+        site.produce([record("orders", 0, &"x".repeat(50_000))]);
+        site.await_backup("orders");
+    }
+    expect(&site, "restore --topic orders --as copy", 0, "offsets 0-1");
     site.lose();
 }

@@ -329,6 +329,7 @@ fn only_a_broker_is_exempt_under_the_names_of_its_own_clients() {
         "broker-1-messenger",
         "broker-1-remote-log-manager",
         "ottla-schema-registry",
+        "ottla-backup",
     ] {
         node.set_client_id(name);
         log_in(node, "admin");
