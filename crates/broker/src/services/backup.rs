@@ -141,6 +141,8 @@ struct Writer<'a> {
     report: Option<BackupReport>,
     /// The start of the last round, or of the last look at the bucket.
     acted_at: Instant,
+    /// The interval at that time.
+    interval: Duration,
     notices: Notices,
 }
 
@@ -154,6 +156,7 @@ impl<'a> Writer<'a> {
             job: None,
             report: None,
             acted_at: Instant::now(),
+            interval: Duration::ZERO,
             notices: Notices::default(),
         }
     }
@@ -168,6 +171,8 @@ impl<'a> Writer<'a> {
             };
             let wait = match (&self.report, view.rank) {
                 (Some(_), _) if self.job.is_none() => STEP_INTERVAL,
+                // Health and the tools judge by the interval of the last round, so a new one must be recorded at once.
+                (Some(_), _) if view.interval != self.interval => STEP_INTERVAL,
                 (Some(report), _)
                     if report.problem.is_some() && report.failures <= EARLY_RETRIES =>
                 {
@@ -180,7 +185,7 @@ impl<'a> Writer<'a> {
             if now < due {
                 sleep_until(due.min(now + STEP_INTERVAL)).await;
             } else {
-                self.acted_at = now;
+                (self.acted_at, self.interval) = (now, view.interval);
                 self.step(&view).await;
             }
         }
