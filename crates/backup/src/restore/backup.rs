@@ -3,12 +3,15 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_tiering::StoreError;
-use ottla_types::{TopicId, text::Escaped};
+use ottla_types::{
+    TopicId,
+    text::{Escaped, joined},
+};
 
 use super::{
     choice::{Pin, Request},
     earlier, marks, reach,
-    series::{Point, Series},
+    series::{Point, Series, Unreadable},
     text::backup_option,
 };
 use crate::{
@@ -75,6 +78,9 @@ impl Backup {
         if found.version == Version::V1 {
             series.infer_marks(found.time).await?;
             found = series.point(found.time).await?;
+        }
+        if pin == Pin::Newest {
+            check_new_topics(series, request, &found).await?;
         }
         let point = match pin {
             Pin::Newest => marks::settle(series, request, &found).await?,
@@ -246,6 +252,33 @@ impl Backup {
         notes.push(format!("No records are added from the next backup, of {time}, since {reason}. Without --until, it is {option}"));
         Ok(None)
     }
+}
+
+/// Fails if `point` is after the point in time only because some of the topics are newer. The others would get their later
+/// settings and records, although an earlier restore point has them as they were.
+async fn check_new_topics(
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    point: &Point,
+) -> Result<(), Error> {
+    let Some(until) = request.options.until.filter(|_| !request.is_in_time(point)) else {
+        return Ok(());
+    };
+    let earlier = series.last(until, Unreadable::Skip, |it| request.is_in_time(it));
+    let Some(earlier) = earlier.await? else {
+        return Ok(());
+    };
+    let (old, mut new) = (request.topics(&earlier), request.topics(point));
+    new.retain(|topic| old.iter().all(|it| it.name != topic.name));
+    if old.is_empty() || new.is_empty() {
+        return Ok(());
+    }
+    Err(Error::new(format!(
+        "The last backup before the point in time, of {}, does not have these topics yet: {}. Leave them out, and restore \
+         them separately if you need them.",
+        utc(earlier.time),
+        joined(new.iter().map(|it| Escaped(&it.name)))
+    )))
 }
 
 /// The restore point that follows both `time` and the point in time, unless it is later than `last`.

@@ -33,7 +33,7 @@ pub(super) struct Facts<'a> {
     pub(super) time: i64,
     /// The partition in the first backup after the point in time.
     pub(super) next: Option<&'a Partition>,
-    /// The time by which the records of `next` had been written.
+    /// The time by which the records of the first backup after the point in time had been written.
     pub(super) next_cut_at: Option<i64>,
     pub(super) until: Option<i64>,
     /// Whether the restore point is later than the point in time.

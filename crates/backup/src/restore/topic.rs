@@ -99,7 +99,14 @@ impl SourceTopic<'_> {
             next,
             next_cut_at: self
                 .backup
-                .and_then(|it| Some(it.next.as_ref()?.cut_ended_at)),
+                .and_then(|it| {
+                    if it.is_late {
+                        Some(&it.base)
+                    } else {
+                        it.next.as_ref()
+                    }
+                })
+                .map(|it| it.cut_ended_at),
             until: self.origin.until,
             is_late: self.backup.is_some_and(|it| it.is_late),
             is_named: self.backup.is_some_and(|it| it.is_named),

@@ -249,6 +249,16 @@ pub(super) async fn cut(
             break;
         }
     }
+    // A timestamp after the backup that has the record does not tell when it was written.
+    if let Some((cut, bounds)) = search.cut.zip(facts.bounds())
+        && cut < bounds.end
+        && facts
+            .next_cut_at
+            .is_some_and(|it| search.cut_timestamp > it)
+    {
+        let unread = latest_timestamp(&plan.pieces[..first_read]).filter(|it| *it <= until);
+        search.reached = search.reached.min(search.kept_at.max(unread.unwrap_or(0)));
+    }
     let reached = search.cut.map(|_| search.reached);
     let reached = reached.or_else(|| time_of_end(&plan.pieces, facts));
     plan.reached = reached.max(facts.read_at()).map(|it| it.min(until));
@@ -288,6 +298,11 @@ fn time_of_end(pieces: &[Piece], facts: &Facts<'_>) -> Option<i64> {
     if facts.next_bounds().is_some_and(|it| Some(it.end) == end) {
         return facts.next_read_at();
     }
+    latest_timestamp(pieces)
+}
+
+/// The latest timestamp of the segments among `pieces`.
+fn latest_timestamp(pieces: &[Piece]) -> Option<i64> {
     let times = pieces.iter().filter_map(|piece| match &piece.object {
         Object::Segment(it) => Some(it.max_timestamp.0),
         Object::Chunk(..) => None,
@@ -302,6 +317,9 @@ struct Search {
     /// The offset before which the records were written by `until`.
     written: i64,
     cut: Option<i64>,
+    cut_timestamp: i64,
+    /// The latest timestamp that was read before the cut.
+    kept_at: i64,
     /// The number of records after the cut that are not later than `until`.
     earlier: u64,
     /// The last time up to `until` that is before all timestamps after the cut.
@@ -321,8 +339,10 @@ impl Search {
                 if !piece.offsets.contains(&offset) || offset < self.written {
                     return;
                 }
-                if self.cut.is_none() {
-                    self.cut = (timestamp > self.until).then_some(offset);
+                if self.cut.is_none() && timestamp > self.until {
+                    (self.cut, self.cut_timestamp) = (Some(offset), timestamp);
+                } else if self.cut.is_none() {
+                    self.kept_at = self.kept_at.max(timestamp);
                 } else if timestamp <= self.until {
                     self.earlier += u64::from(!is_marker);
                     self.reached = self.reached.min(timestamp.max(1) - 1);

@@ -89,3 +89,53 @@ fn a_point_in_time_without_a_backup_is_incomplete_unless_its_changes_are_known()
     );
     site.lose();
 }
+
+#[test]
+fn a_topic_without_an_earlier_backup_does_not_pass_for_its_state_at_the_time() {
+    let (bucket, copy) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let mut site = Site::start(1, bucket.path(), "ottla.backup.all.topics=true\n");
+    site.ok("topics --create --topic old");
+    let kept_at = now() - 60_000;
+    site.produce([kept_at, now() + 1_800_000].map(|time| {
+        let mut record = record("old", 0, "due");
+        record.timestamp = Some(time);
+        record
+    }));
+    site.await_backup("old");
+    let until = now();
+    site.ok("topics --create --topic new");
+    site.await_backup("new");
+    site.freeze(copy.path());
+
+    let ran = site.restore(&format!("--topic old --topic new --until {until}"));
+    assert!(
+        ran.code == Some(1) && ran.err.contains("these topics yet: new."),
+        "{ran:?}"
+    );
+    site.delete_points(|it| it <= until);
+    let (code, answer) = site.restore_json(&format!("--topic old --as copy --until {until}"));
+    assert_eq!(
+        (code, &answer["plan"]["reached"]),
+        (3, &json!(kept_at)),
+        "{answer:#}"
+    );
+    site.lose();
+}
+
+#[test]
+fn a_longer_interval_is_recorded_before_it_has_passed() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "ottla.backup.all.topics=true\n");
+    site.ok("topics --create --topic idle");
+    site.await_backup("idle");
+    let options = format!("--topic idle --as copy --until {}", now() + 1_800_000);
+    assert_eq!(site.restore(&options).code, Some(3));
+    site.ok("configs --alter --broker-defaults --add-config ottla.backup.interval.ms=3600000");
+    crate::tiering::until(|| {
+        let ran = site.restore(&options);
+        (ran.code == Some(0))
+            .then_some(())
+            .ok_or_else(|| format!("{ran:?}"))
+    });
+    site.lose();
+}
