@@ -1,6 +1,8 @@
 //! The restore points in a bucket, for `ottla backup` and the console. Times are in ms since 1970.
 
 mod erase;
+mod stored;
+mod topics;
 mod verify;
 
 use std::{collections::BTreeMap, fmt};
@@ -15,8 +17,11 @@ use ottla_types::{
 
 pub use self::{
     erase::{Erasure, ErasureStep},
+    stored::Stored,
+    topics::topic_ids,
     verify::Verification,
 };
+pub use crate::pack::unpack;
 use crate::{
     BackupId, Context, Error,
     archive::{self, Archive, CONCURRENT_REQUESTS, Root, TopicEntry, is_unreadable},
@@ -212,7 +217,11 @@ impl RestorePoint {
             let mut event =
                 |kind, detail| self.events.push(PointMark::new(kind, Some(topic), detail));
             if erased.get(&topic.id) >= Some(&root.time) {
-                event("erased", "erased from the backups");
+                // The marker is written first, so it does not show that the erasure has finished.
+                event(
+                    "erased",
+                    "erased from the restore points. If `ottla backup erase` did not finish, records remain until it is run again",
+                );
                 continue;
             }
             match later.as_ref().map(|it| it.get(&topic.id)) {
@@ -230,6 +239,12 @@ impl RestorePoint {
                     );
                 }
                 _ => {}
+            }
+            if topic.may_lack_tombstones {
+                let detail =
+                    "its copy took longer than delete.retention.ms, so deleted keys may return";
+                self.marks
+                    .push(PointMark::new("may-lack-tombstones", Some(topic), detail));
             }
             self.topics += 1;
             self.bytes = self.bytes.saturating_add(topic.bytes);
@@ -260,10 +275,7 @@ pub(crate) async fn check_not_erased(bucket: &Bucket, name: Option<&str>) -> Res
     else {
         return Ok(());
     };
-    let archive = Archive {
-        bucket: bucket.clone(),
-        id: BackupId::new(cluster, incarnation),
-    };
+    let archive = Archive::new(bucket.clone(), BackupId::new(cluster, incarnation));
     let index = archive
         .index()
         .await
@@ -314,10 +326,7 @@ pub async fn newest(
         limit: Some(limit),
         ..Filter::default()
     };
-    let archive = Archive {
-        bucket: bucket.clone(),
-        id,
-    };
+    let archive = Archive::new(bucket.clone(), id);
     list_of(&archive, &filter, None)
         .await
         .context_at(&archive, "list the restore points")

@@ -71,6 +71,8 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
         "before-deletion",
     );
     let list: Value = serde_json::from_str(&list).unwrap();
+    assert!(list["stored"][0]["bytes"].as_u64() > Some(0), "{list}");
+    expect(&site, "backup list", 0, "also keeps 1 deleted segment");
     let mut points = list["restorePoints"].as_array().unwrap().iter();
     let point = points.rfind(|it| it["marks"][0].is_null()).unwrap();
     assert_eq!(point["backup"], list["ownBackup"]);
@@ -106,6 +108,7 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
         "Erased.",
     );
     assert!(files(bucket.path()).values().all(|it| secret(it).is_none()));
+    expect(&site, "backup list", 0, "erase` did not finish");
     expect(&site, &verify, 1, "erased");
     expect(&site, &format!("restore {choice}"), 1, "erased");
 
@@ -123,4 +126,43 @@ fn a_deleted_topic_is_listed_verified_and_kept_until_it_is_erased() {
     expect_page(&site, "backup verify", "salaries");
     site.ok("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster");
     expect_page(&site, "Describe on the cluster", "backup verify");
+}
+
+#[test]
+fn health_reports_a_backup_that_was_turned_off_until_that_is_confirmed() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "");
+    let expect = |line: &str, code, text: &str| {
+        until(|| match tool(&site.cluster, line) {
+            ran if ran.code == Some(code) && ran.out.contains(text) => Ok(()),
+            ran => Err(format!("{ran:?}")),
+        });
+    };
+    let describe = "configs --describe --broker-defaults";
+    expect(describe, 0, "ottla.backup.brokers=1");
+    site.cluster.control("down");
+    let path = site.cluster.directory().join("node-1.properties");
+    let settings = fs::read_to_string(&path).unwrap();
+    fs::write(&path, settings + "ottla.backup.enable=false\n").unwrap();
+    site.cluster.control("up");
+    expect("health", 3, "the backup is turned off");
+    expect(describe, 0, "ottla.backup.brokers=none");
+    site.ok("configs --alter --broker-defaults --delete-config ottla.backup.brokers");
+    expect("health", 0, "Healthy");
+    site.lose();
+}
+
+#[test]
+fn a_default_quota_does_not_hold_up_the_backup() {
+    let bucket = TempDir::new().unwrap();
+    let site = Site::start(1, bucket.path(), "ottla.backup.all.topics=true\n");
+    site.ok("configs --alter --user-defaults --add-config consumer_byte_rate=1");
+    site.ok("topics --create --topic orders");
+    // A quota lets the first batch pass, and would delay the second by hours.
+    for _ in 0..2 {
+        site.produce([record("orders", 0, &"x".repeat(50_000))]);
+        site.await_backup("orders");
+    }
+    expect(&site, "restore --topic orders --as copy", 0, "offsets 0-1");
+    site.lose();
 }

@@ -101,6 +101,8 @@ rows! {
         "Whether the cluster also writes to remote storage what a restore needs besides the segments of tiered topics. Needs tiered storage.";
     Boolean "ottla.backup.all.topics" = "false", Unchecked, Medium ReadOnly hidden,
         "Whether the backup also copies the records of topics that are neither uploaded nor compacted. Needs `ottla.backup.enable`. Must be the same on all brokers.";
+    Long "ottla.backup.interval.ms" = null, Between(250, 3_600_000), Medium ClusterWide hidden,
+        "Time between two restore points of the backup. The default is 30 seconds, or half of `ottla.tiering.max.upload.delay.ms`, up to 5 minutes, if that is set. Needs `ottla.backup.enable`.";
     Long "ottla.backup.retention.ms" = "172800000", AtLeast(1), Medium ReadOnly hidden,
         "Time for which backups are kept, with all records that they name. Needs `ottla.backup.enable`. Must be the same on all brokers.";
     String "ottla.log.format" = "text", OneOf(&["text", "json"]), Medium ReadOnly hidden,
@@ -129,8 +131,10 @@ rows! { TOPIC;
 }
 
 rows! { DYNAMIC_ONLY;
+    String "ottla.backup.brokers" = null, Unchecked, Low ClusterWide hidden,
+        "Written by the brokers: the ids of those with `ottla.backup.enable`, or `none`. Delete it after turning the backup off on purpose.";
     Long "ottla.restore.producer.id.floor" = "0", Between(0, 280_000_000_000_000), Low ClusterWide hidden,
-        "The lowest id for new producers; only for all brokers together. `ottla restore` raises it. Ids never go back.";
+        "The lowest id for new producers; only for all brokers together. Brokers with `ottla.backup.enable` set it once, and `ottla restore` raises it. Ids never go back.";
     Long "leader.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
         "Maximum bytes per second that a broker sends to followers of the replicas in `leader.replication.throttled.replicas`.";
     Long "follower.replication.throttled.rate" = "9223372036854775807", AtLeast(0), Medium ClusterWide hidden,
