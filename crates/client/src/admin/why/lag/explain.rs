@@ -239,7 +239,7 @@ impl Facts {
             finding.step(purpose, &self.command(options), &[group])
         };
         match cause {
-            Cause::NoLeader => about(format!("No consumer can read {names}, for lack of a leader."))
+            Cause::NoLeader => about(format!("No leader answers for {names}, so that lag is unknown."))
                 .step("Find the cause", "why under-replicated", &[]),
             Cause::NoMembers => show(
                 about(format!(
