@@ -82,7 +82,10 @@ impl Log {
     }
 
     pub(super) fn archive(&self, incarnation: u8) -> Archive {
-        Archive::new(self.source.bucket.clone(), BackupId::new("same", id(incarnation)))
+        Archive::new(
+            self.source.bucket.clone(),
+            BackupId::new("same", id(incarnation)),
+        )
     }
 
     /// Continues `partition` with a chunk up to the offset `end`.

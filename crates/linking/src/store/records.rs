@@ -297,7 +297,9 @@ impl Records {
     /// [`Binding::keeps_history`] of the topic's copy, or of the copy that is about to replace it.
     pub(crate) fn keeps_history(&self, topic: &str) -> bool {
         let next = self.claim(topic).and_then(|it| it.replacement.as_ref());
-        let present = self.binding(topic).filter(|it| self.fork(&it.run).is_none());
+        let present = self
+            .binding(topic)
+            .filter(|it| self.fork(&it.run).is_none());
         next.is_some_and(|it| it.keeps_history) || present.is_some_and(|it| it.keeps_history)
     }
 
