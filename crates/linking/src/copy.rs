@@ -41,6 +41,7 @@ pub(crate) use self::{
     deletions::RISK_ACCEPTED,
     partition::{is_damage, other_cluster},
     progress::Progress,
+    starts::first_lost,
 };
 use crate::{
     AppendKind, Host, LocalTopic, Problem, View,
@@ -347,6 +348,7 @@ impl Copier<'_> {
         let Some(partition) = self.partitions.get_mut(name) else {
             return;
         };
+        partition.guard.interrupt();
         let since = partition.failing_since.get_or_insert_with(Instant::now);
         let retry_at = Instant::now() + (since.elapsed() / 8).clamp(MIN_BACKOFF, max_backoff);
         partition.retry_at = Some(retry_at);

@@ -6,8 +6,9 @@ use std::{collections::BTreeMap, fmt::Display, time::Duration};
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode};
-use ottla_types::{cluster_mirror::MirrorState, text::shell_word};
+use ottla_types::{Saturate, cluster_mirror::MirrorState, text::shell_word};
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use crate::{Context as _, Failure, ForkStatus, GroupStatus, listed};
 
@@ -176,9 +177,23 @@ pub(crate) struct Round {
     /// The topic, partition, first offset and end of the source's records beyond a fork; `None` if that is unknown.
     #[serde(default)]
     pub(crate) late: Option<Vec<(String, i32, i64, i64)>>,
+    /// The last time at which the source had no further topic or partition, apart from those with a problem in `remarks`.
+    #[serde(skip)]
+    pub(crate) listed_at: Option<Instant>,
+    /// The milliseconds between that time and the report.
+    #[serde(default)]
+    pub(crate) listed_age: Option<u64>,
 }
 
 impl Round {
+    /// A copy for a report.
+    pub(crate) fn reported(&self) -> Self {
+        Self {
+            listed_age: self.listed_at.map(|it| it.elapsed().as_millis().saturate()),
+            ..self.clone()
+        }
+    }
+
     /// The advice for the selected topics among [`Self::locked`], if there is any.
     pub(crate) fn lockout(&self, selects: impl Fn(&str) -> bool) -> Option<String> {
         let topics = Vec::from_iter(self.locked.iter().filter(|it| selects(it)));

@@ -250,7 +250,7 @@ impl Service {
             source: (link.settings.get("bootstrap.servers").cloned()).unwrap_or_default(),
             cluster: link.cluster.clone(),
             is_paused: link.is_paused,
-            round: self.rounds.lock().get(name).cloned(),
+            round: self.rounds.lock().get(name).map(Round::reported),
             unfinished: unfinished(&view, &records, name),
             groups: view.is_first.then(|| self.group_ages(&records, name)),
             settings: shown_settings(link),

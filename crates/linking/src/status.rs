@@ -110,6 +110,9 @@ pub struct LinkStatus {
     /// Whether a broker has reported `groups`.
     #[serde(skip)]
     is_detailed: bool,
+    /// The milliseconds since the link has looked for new topics and partitions.
+    #[serde(skip)]
+    listed_age_ms: Option<u64>,
 }
 
 /// A group whose offsets are copied.
@@ -286,6 +289,7 @@ impl LinkStatus {
             settings: link.settings.clone(),
             excluded: round.map(|it| it.excluded.clone()).unwrap_or_default(),
             locked: round.map(|it| it.locked.clone()).unwrap_or_default(),
+            listed_age_ms: round.and_then(|it| it.listed_age),
             is_compared: round.is_some(),
             is_detailed: groups.is_some(),
             groups: groups.unwrap_or_default(),

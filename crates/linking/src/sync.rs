@@ -72,6 +72,7 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
         let mut round = Round::default();
         memory.pace.count_round();
         let outcome = Box::pin(round::run(context, (&view, guard), &mut memory, &mut round)).await;
+        round.listed_at = round.listed_at.or(complete.listed_at);
         round.late = round
             .late
             .or_else(|| complete.late.clone().filter(|it| !it.is_empty()));

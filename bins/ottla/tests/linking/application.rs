@@ -173,6 +173,20 @@ fn a_copy_is_open_only_if_its_source_is() {
 }
 
 #[test]
+fn an_open_copy_is_closed_when_its_source_topic_is_deleted() {
+    let (source, target) = (
+        Side::of(open_without_acls().topic(TOPIC, 1)),
+        Side::of(open_without_acls()),
+    );
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    let is_closed = || target.tool("acls --list").contains("User:ottla-link-dr");
+    wait::until("the copy is open", || !is_closed());
+    source.tool("topics --delete --topic t");
+    wait::until("the copy is closed", is_closed);
+}
+
+#[test]
 fn a_promote_that_would_lock_clients_out_waits_for_an_acl() {
     for source in [open_without_acls(), builder()] {
         let (source, target) = (Side::of(source.topic(TOPIC, 1)), Side::of(with_acls()));

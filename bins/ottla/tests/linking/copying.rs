@@ -1,6 +1,6 @@
 //! A copy keeps up under quotas, errors and damage.
 
-use std::path::PathBuf;
+use std::{net::SocketAddr, path::PathBuf};
 
 use ottla_broker::{Fault, Topic};
 use ottla_client::{
@@ -9,6 +9,10 @@ use ottla_client::{
 };
 use ottla_test_wait as wait;
 use serde_json::json;
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::{TcpListener, TcpStream},
+};
 
 use crate::side::{Side, TOPIC, builder, pair, send};
 
@@ -194,6 +198,141 @@ fn damage_stops_one_partition_until_it_is_repaired_or_given_up() {
 }
 
 #[test]
+fn deletions_that_a_pause_has_hidden_stop_the_copy_and_its_promote() {
+    let topic = Topic::new(TOPIC, 1).set("delete.retention.ms", 0);
+    let (source, target) = (Side::of(builder().topic_with(topic)), Side::of(builder()));
+    let compact_once = |words| {
+        source.tool("configs --alter --topic t --add-config cleanup.policy=compact");
+        source.write(words);
+        (0..2).for_each(|_| source.kafka.run_compaction(TOPIC).unwrap());
+        source.tool("configs --alter --topic t --add-config cleanup.policy=delete");
+    };
+    compact_once("a=1 a=2");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--pause");
+    compact_once("a= b=1");
+    target.mirrors("--resume");
+    target.wait_for_text("continues with that risk");
+    target.mirrors("--recover --accept-loss --execute");
+    target.catch_up(&source, TOPIC);
+    assert!(
+        target
+            .mirrors("--stop")
+            .contains("may have keys that the source has deleted")
+    );
+    for command in ["--promote", "--promote --execute"] {
+        target.refuses(command, "only the copy has the record at offset 1");
+    }
+    source.write("c=1");
+    target.mirrors("--promote --accept-loss --execute");
+}
+
+#[test]
+fn verify_leaves_out_skipped_damage() {
+    let source = Side::of(builder().topic(TOPIC, 1).set("ottla.scrub.interval.ms", -1));
+    let target = Side::of(builder());
+    source.write("a=1 b=damaged c=1");
+    flip(&source, "damaged");
+    target.link(&source, "");
+    target.wait_for_text("batch at offset 1 of t-0 is damaged");
+    wait::until("the copy is committed", || {
+        target.offsets(TOPIC, OffsetSpec::Latest) == [1]
+    });
+    target.mirrors("--recover --accept-loss --execute");
+    target.catch_up(&source, TOPIC);
+    let output = target.mirrors("--verify");
+    assert!(
+        output.contains("2 record(s) are equal. 1 offset(s)"),
+        "{output}"
+    );
+}
+
+/// Passes requests on to `broker` until the second Fetch. Responses advertise the proxy's port.
+async fn serve_one_fetch(mut client: TcpStream, broker: SocketAddr) -> std::io::Result<()> {
+    async fn frame(from: &mut TcpStream) -> std::io::Result<Vec<u8>> {
+        let size = from.read_u32().await?;
+        let mut bytes = size.to_be_bytes().to_vec();
+        bytes.resize(4 + size as usize, 0);
+        from.read_exact(&mut bytes[4..]).await?;
+        Ok(bytes)
+    }
+    let [real, own] = [broker, client.local_addr()?].map(|it| u32::from(it.port()).to_be_bytes());
+    let (mut broker, mut has_fetched) = (TcpStream::connect(broker).await?, false);
+    loop {
+        let request = frame(&mut client).await?;
+        let is_fetch = request[4..6] == [0, 1];
+        if is_fetch && std::mem::replace(&mut has_fetched, true) {
+            return Ok(());
+        }
+        broker.write_all(&request).await?;
+        let mut response = frame(&mut broker).await?;
+        if !is_fetch && let Some(at) = response.windows(4).position(|it| it == real) {
+            response[at..at + 4].copy_from_slice(&own);
+        }
+        client.write_all(&response).await?;
+    }
+}
+
+#[test]
+fn a_copy_passes_the_ends_of_segments_with_one_fetch_for_each_connection() {
+    let topic = Topic::new(TOPIC, 1).set("segment.bytes", 1 << 20);
+    let (source, target) = (Side::of(builder().topic_with(topic)), Side::of(builder()));
+    source.write(&format!("a={} ", "x".repeat(600_000)).repeat(3));
+    let listener = source
+        .runtime
+        .block_on(TcpListener::bind("127.0.0.1:0"))
+        .unwrap();
+    let (proxy, broker) = (
+        listener.local_addr().unwrap(),
+        source.kafka.address(1).unwrap(),
+    );
+    source.runtime.spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            tokio::spawn(serve_one_fetch(client, broker));
+        }
+    });
+    let file = source.link_file("");
+    std::fs::write(&file, format!("bootstrap.servers={proxy}")).unwrap();
+    target.mirrors(&format!("--create --mirror-config {file}"));
+    wait::until("all is copied", || {
+        target.status(TOPIC)["partitions"][0]["end"] == 3
+    });
+    assert_eq!(target.read(TOPIC), source.read(TOPIC));
+}
+
+#[test]
+fn a_recover_saves_the_first_records_that_the_source_has_lost() {
+    let topic = Topic::new(TOPIC, 1)
+        .set("segment.bytes", 1 << 20)
+        .set("delete.retention.ms", 0);
+    let (mut source, target) = (Side::of(builder().topic_with(topic)), Side::of(builder()));
+    source.write(&format!("a={0} b={0}", "x".repeat(600_000)));
+    target.link(&source, "config.properties.exclude=cleanup.policy");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--pause");
+    source.kafka.stop_node(1).unwrap();
+    std::fs::remove_file(first_segment(&source)).unwrap();
+    source.kafka.start_node(1).unwrap();
+    wait::until("the source gives up the segment", || {
+        source.offsets(TOPIC, OffsetSpec::Earliest) == [1]
+    });
+    source.tool("configs --alter --topic t --add-config cleanup.policy=compact");
+    source.write("c=1 c=2");
+    source.kafka.run_compaction(TOPIC).unwrap();
+    target.mirrors("--resume");
+    target.wait_for_text("continues with that risk");
+    source.tool("configs --alter --topic t --delete-config delete.retention.ms");
+    target.mirrors("--recover --execute");
+    let topics = target.tool("topics --list");
+    let saved = topics
+        .lines()
+        .find(|it| it.starts_with("t.saved-"))
+        .unwrap();
+    assert!(target.read(saved).starts_with("0:a=x"));
+}
+
+#[test]
 fn the_risk_of_missed_deletions_can_be_accepted() {
     let topic = Topic::new(TOPIC, 1)
         .set("cleanup.policy", "compact")
@@ -217,7 +356,11 @@ fn the_risk_of_missed_deletions_can_be_accepted() {
         }
     }
     target.catch_up(&source, TOPIC);
-    target.mirrors("--verify");
+    assert!(
+        target
+            .mirrors("--promote --execute")
+            .contains("record(s) are equal")
+    );
 }
 
 #[test]

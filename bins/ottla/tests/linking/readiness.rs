@@ -129,3 +129,32 @@ fn create_refuses_an_advertised_address_that_leads_nowhere_or_to_another_cluster
         );
     }
 }
+
+#[test]
+fn no_command_counts_an_unknown_partition_or_an_uncopied_topic_as_complete() {
+    let (source, target) = pair();
+    let file = source.link_file("");
+    let servers = source.kafka.bootstrap_servers();
+    std::fs::write(
+        &file,
+        format!("bootstrap.servers={servers}\nsync.interval.ms=600000"),
+    )
+    .unwrap();
+    target.mirrors(&format!("--create --mirror-config {file}"));
+    target.catch_up(&source, TOPIC);
+    source.tool("topics --alter --topic t --partitions 2");
+    assert!(target.mirrors("--promote").contains("t: 2 partition(s)"));
+    assert!(
+        target
+            .mirrors("--stop")
+            .contains("that the source has added in the last")
+    );
+    target.mirrors("--pause");
+    target.wait_for_text("It is unknown");
+    for side in [&target, &source] {
+        side.tool("topics --create --topic taken");
+    }
+    target.mirrors("--resume");
+    wait::until("the lag is known", || target.status(TOPIC)["lag"] == 0);
+    target.wait_for_text("1 problem. It is unknown how many records a --stop would lose");
+}

@@ -19,6 +19,10 @@ pub(super) struct Guard {
     goal: Option<(i64, i64)>,
     /// The lowest `delete.retention.ms` with which the topic was seen to be compacted, and the last time of that.
     lowest: Option<(i64, i64)>,
+    /// The time of the last answer, and whether no pause or error has followed it.
+    answered: (Option<i64>, bool),
+    /// The length of the longest pause or outage since `caught_up`, and the end of the last one.
+    absence: Option<(i64, i64)>,
     /// The time at which `caught_up` should be stored again.
     pub(super) store_at: i64,
 }
@@ -37,6 +41,22 @@ impl Guard {
             self.caught_up = Some(time);
         }
         self.lowest.take_if(|it| it.1 < time);
+        self.absence.take_if(|it| it.1 <= time);
+    }
+
+    /// Notes an error. Until the next answer, changes of the source's settings may go unseen.
+    pub(super) const fn interrupt(&mut self) {
+        self.answered.1 = false;
+    }
+
+    /// Notes the answer to a request at the time `began`.
+    pub(super) fn note_answer(&mut self, began: i64) {
+        if let (last, false) = std::mem::replace(&mut self.answered, (Some(began), true))
+            && let Some(since) = last.max(self.caught_up)
+        {
+            let longest = self.absence.map_or(0, |it| it.0);
+            self.absence = Some((began.saturating_sub(since).max(longest), began));
+        }
     }
 
     /// Forgets the times that have assumed an append.
@@ -65,7 +85,11 @@ impl Guard {
         now: i64,
     ) -> Result<(), Problem> {
         self.observe(at, now);
-        if source.is_compacted || self.lowest.is_some() {
+        // Compaction may have been on meanwhile, for long enough to remove a tombstone.
+        let was_absent = self
+            .absence
+            .is_some_and(|it| it.0 > source.delete_retention_ms);
+        if source.is_compacted || self.lowest.is_some() || was_absent {
             self.lower(source.delete_retention_ms, now);
         }
         let behind = self.caught_up.map_or(0, |it| now.saturating_sub(it));

@@ -14,7 +14,7 @@ use crate::{Problem, Report};
 const RETENTION: &str = "delete.retention.ms";
 const POLICY: &str = "cleanup.policy";
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GapFacts {
     pub(super) delete_retention_ms: i64,
     pub(super) is_compacted: bool,

@@ -86,6 +86,18 @@ struct Skip {
     deleted_to: Option<i64>,
 }
 
+/// Batches from a new connection, which wait until the source is seen to have the copy's last batch.
+///
+/// The fetch for that check returns no later batch at the end of a segment. Without these, a copy would never get past that
+/// place while each connection ends after one fetch.
+#[derive(Debug)]
+struct Held {
+    /// The ends of the copy and of the source.
+    ends: (i64, i64),
+    bytes: Vec<u8>,
+    gap: Option<Result<GapFacts, Problem>>,
+}
+
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Partition {
@@ -109,6 +121,7 @@ pub(super) struct Partition {
     /// Whether the checked copy's last batch has no record.
     ends_empty: bool,
     skip: Option<Skip>,
+    held: Option<Box<Held>>,
     /// The source's broker in whose lane it is.
     pub(super) lane: Option<i32>,
     /// Its entry in that lane's session, and the position for which it was made.
@@ -148,6 +161,7 @@ impl Partition {
             asks_for_end: false,
             ends_empty: false,
             skip: None,
+            held: None,
             last_epoch: known.map(|it| it.epoch).filter(|it| *it >= 0),
             guard: Guard::new(records.caught_up(run, index)),
             epoch: at.epoch,
@@ -227,7 +241,8 @@ impl Partition {
         is_new
     }
 
-    const fn doubt(&mut self, is_empty: bool) {
+    fn doubt(&mut self, is_empty: bool) {
+        self.held = None;
         (self.is_checked, self.asks_for_end, self.skip) = (is_empty, false, None);
     }
 
@@ -311,15 +326,10 @@ impl Partition {
         self.guard.observe(at, round.now_ms);
         let unserved_since = self.unserved_since.take();
         self.skip.take_if(|it| it.start != at.end);
-        let earlier = std::mem::replace(&mut self.connection, Weak::clone(round.connection));
-        // A source that was restored from older files may return with the same epochs.
-        if self.is_checked && at.end > 0 && !earlier.ptr_eq(round.connection) {
-            self.doubt(false);
-            return match answer {
-                Answer::Failed(_, text) => Err(source_error(text)),
-                _ => Ok(None),
-            };
+        if self.is_checked && at.end > 0 && !self.connection.ptr_eq(round.connection) {
+            return self.reconnected((at, answer), round).map(|()| None);
         }
+        self.connection = Weak::clone(round.connection);
         let (has_asked_for_end, skip) = (std::mem::take(&mut self.asks_for_end), self.skip.take());
         let outcome = match answer {
             Answer::Failed(error, _) if is_damage(&error) && !self.is_checked => {
@@ -358,6 +368,7 @@ impl Partition {
         let source_end = outcome.high_watermark;
         let source_end = source_end.ok_or_else(|| Problem::passing("The source names no end."))?;
         let mut fetched = outcome.batches.as_ref().map_or(&[][..], |it| it.bytes());
+        let mut held = None;
         if !self.is_checked {
             if has_asked_for_end {
                 // The source's log is long enough, and only a new leader's high watermark lags.
@@ -366,6 +377,7 @@ impl Partition {
             } else if any_batches(fetched).next().is_some() || round.is_empty {
                 // Otherwise, other partitions may have filled the response.
                 self.check(at, fetched, round.records)?;
+                held = self.held.take();
             }
             // With another epoch at the copy's last offset, only a fetch with the copy's epoch finds a divergence.
             let has_epoch = self.last_epoch.is_none() || first_epoch(fetched) == self.last_epoch;
@@ -381,6 +393,14 @@ impl Partition {
         }
         self.source = Some((outcome.log_start.unwrap_or(0), source_end));
         self.skip = skip;
+        if let Some(held) = held.filter(|it| it.ends.0 == at.end && it.ends.1 <= source_end)
+            && any_batches(fetched).next().is_none()
+        {
+            let append = self.take_batches(at, (&held.bytes, source_end), held.gap.as_ref(), round);
+            // They have not arrived on this connection.
+            self.doubt(false);
+            return append;
+        }
         let offset = skip.map_or(at.end, |it| it.end);
         // At a damaged length, Apache Kafka returns neither a batch nor an error.
         if round.has_room && offset < source_end && any_batches(fetched).next().is_none() {
@@ -393,7 +413,41 @@ impl Partition {
             }
             self.unserved_since = Some(since);
         }
-        self.take_batches(at, (fetched, source_end), round)
+        self.take_batches(at, (fetched, source_end), round.gap, round)
+    }
+
+    /// Checks the copy again, since a source that was restored from older files may return with the same epochs.
+    fn reconnected(
+        &mut self,
+        (at, answer): (Position, Answer),
+        round: &Round<'_>,
+    ) -> Result<(), Problem> {
+        // The last check has followed an error, and has not advanced the copy.
+        let is_stuck = self.failing_since.is_some() && self.skip.is_none();
+        if is_stuck
+            && let Answer::Failed(ClientError::Disconnected | ClientError::Timeout(_), text) =
+                &answer
+        {
+            return Err(source_error(text));
+        }
+        self.doubt(false);
+        match answer {
+            Answer::Failed(_, text) => return Err(source_error(text)),
+            Answer::Fetched(outcome) if is_stuck && outcome.divergence.is_none() => {
+                self.held = outcome
+                    .batches
+                    .zip(outcome.high_watermark)
+                    .map(|(batches, end)| {
+                        Box::new(Held {
+                            ends: (at.end, end),
+                            bytes: batches.bytes().to_vec(),
+                            gap: round.gap.cloned(),
+                        })
+                    });
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     fn tail(&self, at: Position) -> Tail {
@@ -412,6 +466,7 @@ impl Partition {
         &mut self,
         at: Position,
         (fetched, source_end): (&[u8], i64),
+        gap: Option<&Result<GapFacts, Problem>>,
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
         let tail = self.tail(at);
@@ -420,15 +475,15 @@ impl Partition {
         if let Some(fault) = &prepared.damage {
             return self.damaged(at, fault, round.records);
         }
+        self.guard.note_answer(round.began_ms);
         // Such a copy has nothing whose tombstone or marker it could miss.
         let is_blank = at.start == at.end && self.replica.open_transactions().is_empty();
         if is_blank {
             self.guard.confirm(round.began_ms);
         }
         if prepared.has_gap {
-            let facts = round
-                .gap
-                .ok_or_else(|| Problem::passing("The source's settings are unknown."))?;
+            let facts =
+                gap.ok_or_else(|| Problem::passing("The source's settings are unknown."))?;
             let facts = facts.as_ref().map_err(Clone::clone)?;
             if !is_blank {
                 self.guard.check((&self.name, at), facts, round.now_ms)?;

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{
-    TopicPartition, Uuid, protocol::scrub_report::ScrubReport, relay::FetchPosition,
+    Admin, TopicPartition, Uuid, protocol::scrub_report::ScrubReport, relay::FetchPosition,
 };
 use ottla_types::PartitionIndex;
 use tokio::time::{Instant, timeout};
@@ -56,7 +56,7 @@ impl Starts {
             known.is_none_or(|it| it.before != *start && is_due(it.loss_seen_at))
         });
         if has_news && is_due(self.failed_at) {
-            match first_lost(request).await {
+            match first_lost(&request.clients.admin, request.broker).await {
                 Ok(lost) => {
                     self.failed_at = None;
                     for &(_, id, start) in &starts {
@@ -91,12 +91,11 @@ impl Starts {
 }
 
 /// The first offset of each partition that the source has lost, unless an operator has acknowledged that.
-async fn first_lost(request: &Request) -> Result<BTreeMap<Id, i64>, String> {
-    let admin = &request.clients.admin;
-    let report = match timeout(PATIENCE, admin.describe_scrub(request.broker)).await {
+pub(crate) async fn first_lost(admin: &Admin, broker: i32) -> Result<BTreeMap<Id, i64>, String> {
+    let report = match timeout(PATIENCE, admin.describe_scrub(broker)).await {
         Err(_) => return Err("It does not answer.".to_owned()),
         Ok(Err(error)) if error.is_transient() || error.is_authentication_failure() => {
-            return Err(admin.cluster().explain_at(request.broker, &error));
+            return Err(admin.cluster().explain_at(broker, &error));
         }
         // Managed services refuse the request, and their copies must not grow without end.
         Ok(Err(error)) => {

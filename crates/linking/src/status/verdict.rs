@@ -3,7 +3,8 @@
 use ottla_types::text::counted;
 use serde::Serialize;
 
-use super::{LinkStatus, State, TopicStatus};
+use super::{FRESH_MS, LinkStatus, State, TopicStatus};
+use crate::Subject;
 
 /// A summary of a link's facts.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -45,6 +46,23 @@ impl LinkStatus {
             ),
             None => format!("The offsets of {count} are of unknown age."),
         }
+    }
+
+    /// One sentence on the topics and partitions that the link may not know yet.
+    pub(crate) fn unlisted_summary(&self) -> String {
+        match self.listed_age_ms {
+            Some(age) => format!(
+                "Any topics and partitions that the source has added in the last {} may have no copy.",
+                age_text(age.saturating_add(1000))
+            ),
+            None => "It is unknown whether the source has further topics or partitions.".to_owned(),
+        }
+    }
+
+    /// Whether a selected topic of the source has a problem instead of a copy.
+    fn lacks_topic(&self) -> bool {
+        let mut problems = self.remarks.iter().filter(|it| it.is_problem);
+        problems.any(|it| matches!(&it.subject, Subject::Topic(name) if self.topics.iter().all(|it| it.name != *name)))
     }
 
     pub(super) fn judge(&self) -> Verdict {
@@ -101,7 +119,7 @@ impl LinkStatus {
         reasons.into_iter().flatten().next()
     }
 
-    /// One sentence on the records that only the source has.
+    /// A summary of the records that only the source has.
     fn loss(&self) -> String {
         let mut partitions = self.copies().flat_map(|it| &it.partitions);
         let known = partitions.try_fold((0_i64, 0), |(sum, age), it| {
@@ -111,15 +129,20 @@ impl LinkStatus {
         let is_whole = self
             .copies()
             .all(|it| it.missing_partitions == 0 && it.state != State::Failed);
-        let Some((lag, age)) = known.filter(|_| is_whole) else {
+        let Some((lag, age)) = known.filter(|_| is_whole && !self.lacks_topic()) else {
             return "It is unknown how many records a --stop would lose.".to_owned();
         };
         let is_open = self
             .copies()
             .flat_map(|it| &it.partitions)
             .any(|it| !it.open_transactions.is_empty());
+        // Writes to a new topic or partition are unknown until the link has listed it.
+        let (age, unlisted) = match self.listed_age_ms {
+            Some(listed) if listed <= age.max(FRESH_MS) => (age.max(listed), String::new()),
+            _ => (age, format!(" {}", self.unlisted_summary())),
+        };
         format!(
-            "A --stop would lose {}{} and any writes of the last {}.",
+            "A --stop would lose {}{} and any writes of the last {}.{unlisted}",
             counted(lag, "offset"),
             if is_open {
                 ", the open transactions"

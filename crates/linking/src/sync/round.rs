@@ -68,6 +68,8 @@ struct Comparison<'a> {
     context: &'a Context<'a>,
     source: &'a Admin,
     metadata: &'a ClusterMetadata,
+    /// The time of the request for `metadata`.
+    asked_at: Instant,
     topics: Topics<'a>,
     memory: &'a mut Memory,
     round: &'a mut Round,
@@ -96,6 +98,7 @@ pub(super) async fn run(
             false,
         ),
     };
+    let asked_at = Instant::now();
     let metadata = source.describe_all_partitions().await;
     let metadata =
         metadata.map_err(|it| Failure::of(it.clone()).reworded(source.cluster().explain(&it)));
@@ -128,6 +131,7 @@ pub(super) async fn run(
         context,
         source,
         metadata,
+        asked_at,
         topics,
         memory,
         round,
@@ -229,6 +233,9 @@ impl Comparison<'_> {
                 .push(Remark::problem(Subject::Link, failure)),
         }
         self.topics.grow(metadata, &mut self.round.remarks).await?;
+        if (has_created || self.topics.new.is_empty()) && !self.topics.are_outgrown(metadata) {
+            self.round.listed_at = Some(self.asked_at);
+        }
         let copied = match &listed {
             Ok(listed) => self.copy_offsets(listed, rights).await,
             Err(failure) => Err(failure.clone()),

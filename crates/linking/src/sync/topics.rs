@@ -83,6 +83,18 @@ impl<'a> Topics<'a> {
         self.bound.is_empty() && self.new.is_empty()
     }
 
+    /// Whether the source has further partitions of a copy that does not follow it now, such as a paused one.
+    pub(super) fn are_outgrown(&self, metadata: &ClusterMetadata) -> bool {
+        let mut resting = self
+            .bound
+            .keys()
+            .filter(|it| !self.following.contains_key(*it));
+        resting.any(|name| {
+            let sides = metadata.topics.get(name).zip(self.view.closed.get(name));
+            sides.is_some_and(|(there, here)| there.partitions.len() > here.partitions)
+        })
+    }
+
     pub(super) fn are_all_stopped(&self) -> bool {
         self.bound.is_empty() && !self.stopped.is_empty()
     }

@@ -18,7 +18,7 @@ use ottla_types::Saturate;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::{Switch, Tool, losses};
-use crate::{Context as _, Failure, State};
+use crate::{Context as _, Failure, State, TopicStatus, copy::RISK_ACCEPTED};
 
 const CONCURRENT_PARTITIONS: usize = 4;
 /// The most keys of a partition whose last value may be waited for.
@@ -36,9 +36,10 @@ pub(super) struct Reader<'a> {
 
 /// The treatment of records that are deleted during a comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Deleted {
+pub(super) enum Deleted<'a> {
     Fail,
-    Skip,
+    /// Also skips these sorted ranges, which the copy is known to lack. The source may be unreadable there.
+    Skip(&'a [(i64, i64)]),
 }
 
 /// A fetcher for [`Reader`].
@@ -142,21 +143,38 @@ impl Digest {
 struct Digests<'a> {
     reader: Reader<'a>,
     offsets: Range<i64>,
+    lost: &'a [(i64, i64)],
     ready: VecDeque<Digest>,
 }
 
 impl Digests<'_> {
+    /// The first offset from `offset` on that is not lost.
+    fn after_lost(&self, offset: i64) -> i64 {
+        self.lost.iter().fold(
+            offset,
+            |next, &(start, end)| if start <= next { next.max(end) } else { next },
+        )
+    }
+
     async fn peek(&mut self) -> Result<Option<Digest>, Failure> {
-        while self.ready.is_empty()
-            && let Some(batches) = self.reader.next().await?
-        {
+        while self.ready.is_empty() {
+            self.reader.offsets.start = self.after_lost(self.reader.offsets.start);
+            let Some(batches) = self.reader.next().await? else {
+                break;
+            };
+            let mut next = batches.from();
             let (action, mut decompressor) = (
                 format!("decode {}", batches.partition()),
                 Decompressor::new(),
             );
             for batch in batches.batches() {
+                if self.after_lost(next) > next {
+                    self.reader.offsets.start = next;
+                    break;
+                }
                 let (batch, is_visible) = batch.context(&action)?;
                 batch.check_crc().context(&action)?;
+                next = next.max(batch.header().last_offset().next().0);
                 if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
                     continue;
                 }
@@ -164,6 +182,7 @@ impl Digests<'_> {
                     let record = record.context(&action)?;
                     if (batches.from().max(self.offsets.start)..self.offsets.end)
                         .contains(&record.offset.0)
+                        && self.after_lost(record.offset.0) == record.offset.0
                     {
                         self.ready.push_back(Digest::of(&record, is_visible));
                     }
@@ -238,16 +257,21 @@ pub(super) async fn compare(
     sides: [(&BatchFetcher, TopicPartition); 2],
     offsets: Range<i64>,
     later: Option<[i64; 2]>,
-    deleted: Deleted,
+    deleted: Deleted<'_>,
 ) -> Result<Result<u64, Difference>, Failure> {
     let mut ends = later.unwrap_or([offsets.end; 2]).into_iter();
+    let (floor, lost) = match deleted {
+        Deleted::Fail => (None, &[][..]),
+        Deleted::Skip(lost) => (Some(0), lost),
+    };
     let [mut source, mut copy] = sides.map(|(fetcher, partition)| {
         let offsets = offsets.start..ends.next().unwrap_or(offsets.end);
         let mut reader = Reader::new(fetcher, partition, offsets.clone());
-        reader.floor = (deleted == Deleted::Skip).then_some(0);
+        reader.floor = floor;
         Digests {
             reader,
             offsets,
+            lost,
             ready: VecDeque::new(),
         }
     });
@@ -310,6 +334,16 @@ pub(super) async fn ranges(
         .collect())
 }
 
+/// The number of `offsets` that lie in the sorted ranges `lost`, which may overlap.
+fn count_within(lost: &[(i64, i64)], offsets: &Range<i64>) -> i64 {
+    let (mut count, mut next) = (0, offsets.start);
+    for &(start, end) in lost {
+        count += (end.min(offsets.end) - start.max(next)).max(0);
+        next = next.max(end);
+    }
+    count
+}
+
 async fn is_compacted(cluster: &Admin, topic: &str) -> Result<bool, Failure> {
     let resource = [ottla_client::ConfigResource::topic(topic)];
     let mut results = (cluster.describe_config_keys(&resource, &["cleanup.policy"])).await;
@@ -348,7 +382,7 @@ impl Tool<'_> {
                 *end = 0;
             }
             let deleted = if follows_start {
-                Deleted::Skip
+                Deleted::Skip(&[])
             } else {
                 Deleted::Fail
             };
@@ -398,6 +432,41 @@ impl Tool<'_> {
                 topics.len()
             ))),
         }
+    }
+
+    /// Whether an operator has turned off the guard against missed deletions in any partition.
+    pub(super) fn may_lack_deletions(&self, topic: &TopicStatus) -> bool {
+        let records = self.store.read();
+        records.binding(&topic.name).is_some_and(|binding| {
+            topic
+                .partitions
+                .iter()
+                .any(|it| records.caught_up(&binding.run, it.index) == Some(RISK_ACCEPTED))
+        })
+    }
+
+    /// Compares the `topics` that may lack deletions. Returns a sentence for each that is not found equal.
+    pub(super) async fn verify_deletions(
+        &self,
+        source: &Admin,
+        topics: &[&TopicStatus],
+    ) -> Vec<String> {
+        let mut obstacles = Vec::new();
+        for topic in topics.iter().filter(|it| self.may_lack_deletions(it)) {
+            let name = &topic.name;
+            self.say(format_args!(
+                "{name}: may have missed deletions, so its records are compared."
+            ));
+            let fetchers = [source, &self.target].map(|it| fetcher(it, Isolation::ReadCommitted));
+            match self.verify_topic(source, &fetchers, (name, false)).await {
+                Ok(0) => {}
+                Ok(_) => obstacles.push(format!(
+                    "{name}: The copy differs from the source. To copy it again, delete it here, and run --recover."
+                )),
+                Err(failure) => obstacles.push(format!("{name}: It was not compared. {failure}")),
+            }
+        }
+        obstacles
     }
 
     /// Returns the number of partitions that differ.
@@ -454,6 +523,7 @@ impl Tool<'_> {
         // A transaction whose records are deleted holds back only the source's last stable offset.
         let ends = source.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
         let (fork, ends) = (&fork, &ends.await.context_at(source, "read the offsets")?);
+        let run = &binding.run;
         let all = ours.into_iter().zip(theirs).enumerate().map(
             |(index, ((partition, ours), (_, theirs)))| async move {
                 let limit = fork
@@ -463,23 +533,22 @@ impl Tool<'_> {
                     .unwrap_or(i64::MAX);
                 let offsets = ours.start.max(theirs.start)..ours.end.min(theirs.end).min(limit);
                 let sides = [0, 1].map(|side| (&fetchers[side], partition.clone()));
+                let lost = self.store.read().lost(run, partition.partition.0);
                 let mut outcome = compare(
                     sides,
                     offsets.clone(),
                     is_compacted.then_some([theirs.end, ours.end]),
-                    Deleted::Skip,
+                    Deleted::Skip(&lost),
                 )
                 .await?;
                 let offset = ends.get(&partition).copied().unwrap_or(theirs.end);
                 if ours.end.min(limit) > offset {
-                    outcome = {
-                        let text = format!(
-                            "the copy has offsets from {offset} on, which the source lacks"
-                        );
-                        outcome.and(Err(Difference { offset, text }))
-                    };
+                    let text =
+                        format!("the copy has offsets from {offset} on, which the source lacks");
+                    outcome = outcome.and(Err(Difference { offset, text }));
                 }
-                let unread = (theirs.end - offsets.end).max(0)
+                let unread = count_within(&lost, &offsets)
+                    + (theirs.end - offsets.end).max(0)
                     + (ours.start.min(theirs.end) - theirs.start).max(0);
                 Ok::<_, Failure>((partition, outcome, unread))
             },

@@ -26,7 +26,7 @@ use super::{
     wait::{Pending, Settled, all_reports},
 };
 use crate::{
-    Context as _, Failure, Problem, Report, Settings, State,
+    Context as _, Failure, Problem, Report, Settings, State, TopicStatus,
     report::{self, PartitionReport},
     status::merge,
     store::{Action, Binding},
@@ -104,7 +104,7 @@ impl Tool<'_> {
         if !new.is_empty() {
             let claimed = self.claim(&promotion.names, Action::Promote).await?;
             let closed = async {
-                self.approach(&promotion, claimed).await?;
+                self.approach(&promotion, claimed, &new).await?;
                 paused_at = Some(Instant::now());
                 Box::pin(self.close(&promotion, claimed, options)).await
             };
@@ -190,7 +190,12 @@ impl Tool<'_> {
     }
 
     /// Copies the present partitions, settings, ACLs and records, while the source still accepts producers.
-    async fn approach(&self, promotion: &Promotion<'_>, claimed: Claimed) -> Result<(), Failure> {
+    async fn approach(
+        &self,
+        promotion: &Promotion<'_>,
+        claimed: Claimed,
+        topics: &[&TopicStatus],
+    ) -> Result<(), Failure> {
         self.confirm(claimed, &promotion.names).await?;
         set_state(&self.target, &promotion.names, MirrorState::Copy).await?;
         self.applied(&self.target, &promotion.names, MirrorState::Copy)
@@ -204,6 +209,8 @@ impl Tool<'_> {
         )
         .await?;
         self.guard(promotion, self.catch_up(promotion, claimed, &ends).await)?;
+        let differing = Box::pin(self.verify_deletions(&promotion.source, topics)).await;
+        self.guard(promotion, none_of(&differing))?;
         let states = states_of(&promotion.source, &promotion.names).await?;
         if let Some((name, _)) = states
             .iter()

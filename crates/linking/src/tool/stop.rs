@@ -58,7 +58,9 @@ impl Tool<'_> {
             self.say("No selected topic is left to stop.");
             return Ok(());
         }
-        self.say(self.status().await?.groups_summary());
+        let status = self.status().await?;
+        self.say(status.groups_summary());
+        self.say(status.unlisted_summary());
         if !options.executes {
             self.say(format_args!(
                 "--stop would open {} topic(s) for producers, without asking the source.",
@@ -157,6 +159,11 @@ impl Tool<'_> {
             .iter()
             .filter(|it| it.is_failure())
             .for_each(|it| self.say(format_args!("{name}: {}", it.text)));
+        if self.may_lack_deletions(topic) {
+            self.say(format_args!(
+                "{name}: may have keys that the source has deleted, since that risk was accepted."
+            ));
+        }
         self.report_fork(topic, report);
         for partition in &topic.partitions {
             let index = partition.index;
@@ -174,7 +181,7 @@ impl Tool<'_> {
     pub(super) fn show_lost(&self, topic: &str, partition: &PartitionStatus) {
         for (start, end) in &partition.lost {
             self.say(format_args!(
-                "{topic}-{}: the source deleted offsets {start} to {} before they were copied.",
+                "{topic}-{}: the source deleted offsets {start} to {} before they were copied, or has lost them.",
                 partition.index,
                 end - 1
             ));

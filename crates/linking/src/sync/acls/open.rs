@@ -67,11 +67,12 @@ pub(super) fn without_acl<'a>(topics: &'a Names, acls: impl IntoIterator<Item = 
     rest
 }
 
-/// The copies that are open to everybody now, and still have no ACL at the source.
+/// The copies that are open to everybody now, and whose source topic still exists without an ACL.
 pub(super) fn still_open(facts: &Facts) -> Names {
     match facts.closer {
+        // The ACLs of a private topic are often deleted just before the topic, whose records stay here.
         Some(_) => without_acl(
-            &facts.topics.active,
+            &(&facts.topics.active - &facts.orphaned),
             facts.source.iter().chain(&facts.present),
         ),
         None => Names::new(),
@@ -83,7 +84,7 @@ pub(super) fn to_leave_open(facts: &Facts, users: Users, new: &Names) -> Names {
     match users {
         Users::Everybody if facts.closer.is_some() => {
             let bare = without_acl(&facts.topics.active, &facts.source);
-            &(&bare - &facts.orphaned) | &still_open(facts)
+            &bare - &facts.orphaned
         }
         Users::Unanswered => &still_open(facts) - new,
         _ => Names::new(),

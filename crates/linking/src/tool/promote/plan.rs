@@ -33,13 +33,19 @@ impl Tool<'_> {
         options: &Switch,
     ) -> Result<Vec<String>, Failure> {
         for topic in topics {
+            // The link may not have noticed new partitions yet.
+            let count = source
+                .topics
+                .get(&*topic.name)
+                .map_or(0, |it| it.partitions.len())
+                .max(topic.partitions.len());
             let lag = topic
                 .lag
+                .filter(|_| count == topic.partitions.len())
                 .map_or_else(|| "unknown".to_owned(), |it| it.to_string());
             self.say(format_args!(
-                "{}: {} partition(s), lag {lag}",
-                topic.name,
-                topic.partitions.len()
+                "{}: {count} partition(s), lag {lag}",
+                topic.name
             ));
             topic
                 .partitions
@@ -85,6 +91,7 @@ impl Tool<'_> {
             obstacles.extend(self.problems_of(promotion, round, true));
             if unfit.is_empty() {
                 self.show_expiring(topics).await;
+                obstacles.extend(Box::pin(self.verify_deletions(&promotion.source, topics)).await);
             }
         }
         self.say(match &promotion.reports {

@@ -10,6 +10,7 @@ use ottla_client::{ErrorCode, OffsetSpec};
 use super::{Origin, Replaced};
 use crate::{
     Context as _, Failure, Switch, Tool,
+    copy::first_lost,
     guarantees::{self, Lowered},
     listed,
     sync::{acls, groups},
@@ -56,9 +57,12 @@ impl Tool<'_> {
         let saves_older = is_protected && history.is_longer()
             || !origin.settings.follows_start && !topic.is_given_up;
         let older = history.older.iter().chain(&history.expired);
-        let older = BTreeSet::from_iter(older.map(|it| it.0.partition.0));
+        let mut older = BTreeSet::from_iter(older.map(|it| it.0.partition.0));
+        if !saves_older {
+            older = lost_at_source(origin, topic, history).await?;
+        }
         for (index, first) in (0..).zip(&mut shared) {
-            if saves_older && older.contains(&index) {
+            if older.contains(&index) {
                 *first = 0;
             }
         }
@@ -267,6 +271,37 @@ impl Tool<'_> {
         }
         Ok(())
     }
+}
+
+/// The partitions that have older records because the source has lost some. Topics that are given up have none.
+async fn lost_at_source(
+    origin: &Origin<'_>,
+    topic: &Replaced<'_>,
+    history: &History,
+) -> Result<BTreeSet<i32>, Failure> {
+    let older = Vec::from_iter(history.older.iter().chain(&history.expired));
+    let mut found = BTreeSet::new();
+    if older.is_empty() || topic.is_given_up {
+        return Ok(found);
+    }
+    let leaders = topic.there.partitions.iter().map(|it| it.leader);
+    for broker in BTreeSet::from_iter(leaders) {
+        let lost = first_lost(origin.source, broker).await.map_err(|it| {
+            Failure::new(format!(
+                "Cannot ask broker {broker} of the source whether it has lost records of {}: {it}",
+                topic.name
+            ))
+        })?;
+        for (name, offsets) in &older {
+            if lost
+                .get(&(topic.there.id, name.partition))
+                .is_some_and(|it| *it < offsets.end)
+            {
+                found.insert(name.partition.0);
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// The offsets before the source's log start that also lie before their partition's entry in `from`.
