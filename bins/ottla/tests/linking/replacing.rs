@@ -135,3 +135,54 @@ fn a_reverse_deletes_nothing_that_it_cannot_copy_again() {
     a.refuses("--reverse --execute", "everybody could read it");
     a.write("open=1");
 }
+
+#[test]
+fn saved_records_do_not_narrow_the_copied_prefixes_and_wildcards() {
+    let (a, b) = (
+        Side::of(with_acls().topic(TOPIC, 1).topic("u", 1)),
+        Side::of(with_acls()),
+    );
+    let allow = "acls --add --operation Read --allow-principal";
+    a.tool(&format!(
+        "{allow} User:app --topic t --resource-pattern-type prefixed"
+    ));
+    a.tool(&format!("{allow} User:app --topic *"));
+    b.link(&a, "");
+    b.catch_up(&a, TOPIC);
+    b.mirrors("--promote --topics t --execute");
+    a.link(&b, "");
+    a.mirrors("--reverse --execute");
+    a.mirrors("--stop --execute");
+    b.write("late=1");
+    for action in ["reverse", "stop"] {
+        b.mirrors(&format!("--{action} --topics t --execute"));
+        a.tool(&format!("{allow} User:{action} --topic u"));
+        let acls = wait::for_value("the ACLs have been compared", || {
+            Some(b.tool("acls --list")).filter(|it| it.contains(action))
+        });
+        assert!(
+            acls.contains("name=t, patternType=PREFIXED")
+                && acls.matches("User:app").count() == 2
+                && acls.contains("name=*"),
+            "{acls}"
+        );
+    }
+    assert_eq!(saved(&b), "0:late=1");
+}
+
+#[test]
+fn the_plan_of_a_reverse_names_open_transactions_and_their_remedy() {
+    let (a, b) = pair();
+    fork(&a, &b);
+    a.link(&b, "");
+    let plan = a.mirrors("--reverse");
+    assert!(
+        plan.contains("starts empty") && !plan.contains("transaction"),
+        "{plan}"
+    );
+    let _open = a.begin("x", "open=1");
+    assert!(a.mirrors("--reverse").contains("open transactions in t-0"));
+    a.tool("transactions forceTerminateTransaction --transactionalId x");
+    a.mirrors("--reverse --execute");
+    a.assert_equal(&b, TOPIC);
+}

@@ -289,16 +289,17 @@ fn facts(context: &Context<'_>, view: &View, known: &Known, has_all_groups: bool
                 .extend(binding.reverses.as_ref().map(|_| name.into()));
         }
     }
-    for name in view.ids.keys() {
-        if facts.topics.active.contains(name) || facts.stopped.contains(name) {
-            continue;
+    for (name, claim) in records.claims(&context.name) {
+        if view.ids.contains_key(name) && !facts.topics.active.contains(name) {
+            facts.stopped.insert(name.into());
+        } else if claim.replacement.is_some() && !facts.stopped.contains(name) {
+            // A replaced topic keeps its ACLs between its deletion and the creation of its new copy.
+            facts.topics.active.insert(name.into());
         }
-        if records
-            .claim(name)
-            .is_some_and(|it| it.link == context.name)
-        {
-            facts.stopped.insert(Arc::clone(name));
-        } else if original_of_saved(name).is_some_and(|it| facts.topics.active.contains(it)) {
+    }
+    let is_linked = |name: &str| facts.topics.active.contains(name) || facts.stopped.contains(name);
+    for name in view.ids.keys().filter(|it| !is_linked(it)) {
+        if original_of_saved(name).is_some_and(is_linked) {
             facts.orphaned.insert(Arc::clone(name));
         } else if SystemTopic::named(name).is_none() {
             facts.topics.foreign.insert(Arc::clone(name));

@@ -1,9 +1,11 @@
 //! The plan of a reverse: the topics that continue in place, and what becomes of their history.
 
+use ottla_client::TopicPartition;
+
 use super::Former;
 use crate::{
     Failure, Switch, Tool, listed,
-    tool::{history::History, losses::named, replace::Origin},
+    tool::{compare::ranges, history::History, losses::named, replace::Origin},
 };
 
 impl Tool<'_> {
@@ -17,8 +19,10 @@ impl Tool<'_> {
         let pairs = Vec::from_iter(topics.iter().map(Former::pair));
         let histories = Box::pin(self.histories(origin.source, &pairs)).await?;
         let (mut staying, mut replaced) = (Vec::new(), Vec::new());
+        let mut open = Vec::new();
         for (topic, history) in topics.iter().zip(&histories) {
             let ends = self.ends(topic.name, topic.here).await?;
+            open.extend(self.with_open_transactions(topic.name, &ends).await?);
             if topic.stays(&ends, history, (origin, options)) {
                 self.show_staying((origin, topic.name), history, options);
                 staying.push(&**topic.name);
@@ -31,7 +35,36 @@ impl Tool<'_> {
         if !options.accepts_loss && histories.iter().any(History::is_longer) {
             obstacles.extend(self.check_keeping().await.err().map(|it| it.to_string()));
         }
+        if !replaced.is_empty() && !options.executes {
+            self.say("A new copy starts empty, so a --stop loses older records too until it has caught up.");
+        }
+        if !open.is_empty() {
+            self.say(format_args!(
+                "The reverse waits up to --timeout for the open transactions in {}. If their producers are gone, find them in this \
+                 cluster with 'ottla transactions list', and abort them with 'ottla transactions forceTerminateTransaction'.",
+                listed(&open)
+            ));
+        }
         Ok(obstacles)
+    }
+
+    /// The partitions of a topic of this cluster that have an open transaction before `ends`.
+    async fn with_open_transactions(
+        &self,
+        name: &str,
+        ends: &[i64],
+    ) -> Result<Vec<String>, Failure> {
+        let partitions = (0_i32..)
+            .take(ends.len())
+            .map(|it| TopicPartition::new(name, it));
+        let stable = ranges(&self.target, &Vec::from_iter(partitions)).await?;
+        let open = stable
+            .iter()
+            .zip(ends)
+            .filter(|((_, stable), end)| stable.end < **end);
+        Ok(open
+            .map(|((partition, _), _)| partition.to_string())
+            .collect())
     }
 
     fn show_staying(
