@@ -278,8 +278,10 @@ impl Report {
         let shows_topic = |name: &String| may_describe(&Subject::Topic(name.clone()));
         self.topics.retain(|it| shows_topic(&it.name));
         for link in &mut self.links {
-            if let Some(groups) = &mut link.groups {
+            if let Some(groups) = link.groups.as_mut().filter(|it| !it.is_empty()) {
                 groups.retain(|it| may_describe(&Subject::Group(it.name.clone())));
+                // An empty list would say that no group is copied.
+                link.groups.take_if(|it| it.is_empty());
             }
             if let Some(round) = &mut link.round {
                 round.excluded.retain(shows_topic);

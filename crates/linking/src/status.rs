@@ -84,7 +84,7 @@ pub struct Status {
 pub struct LinkStatus {
     /// Its name.
     pub name: String,
-    /// The source's `bootstrap.servers`; `None` if the link is deleted, and only topics are left of it.
+    /// The source's `bootstrap.servers`; `None` if the link [is deleted](Self::is_deleted), or no broker has read it yet.
     pub source: Option<String>,
     /// The source's cluster id; `None` until the link is created.
     pub cluster_id: Option<String>,
@@ -308,6 +308,13 @@ impl LinkStatus {
     pub fn reported_lag(&self) -> Option<i64> {
         let reported = self.copies().filter(|it| it.reported().next().is_some());
         total(reported.map(TopicStatus::reported_lag))
+    }
+
+    /// Whether the link is known to be deleted, so that only topics are left of it.
+    #[must_use]
+    pub fn is_deleted(&self) -> bool {
+        let mut problems = self.topics.iter().flat_map(|it| &it.problem);
+        self.source.is_none() && problems.any(|it| it.cause == crate::Cause::Detached)
     }
 
     /// The topics that are not stopped.

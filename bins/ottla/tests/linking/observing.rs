@@ -287,3 +287,37 @@ fn a_restored_copy_or_sealed_topic_is_open_and_has_no_link() {
         assert!(is_right && !records.contains("b=1"), "{records}");
     }
 }
+
+#[test]
+fn a_restart_without_the_source_is_neither_progress_nor_a_deleted_link() {
+    let (mut source, mut target) = pair();
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    assert!(
+        target
+            .mirrors("--describe --topics other")
+            .contains("applies to the whole link")
+    );
+    source.kafka.stop_node(1).unwrap();
+    target.kafka.restart().unwrap();
+    wait::until("the link has tried its source", || {
+        let text = target.try_tool("cluster-mirrors --describe").1;
+        assert!(
+            !text.contains("is deleted") && !text.contains(" ago"),
+            "{text}"
+        );
+        text.contains("none for at least")
+    });
+}
+
+#[test]
+fn hidden_groups_are_not_reported_as_missing() {
+    let source = Side::of(builder().topic(TOPIC, 1));
+    let target =
+        Side::of(crate::application::open_without_acls().set("super.users", "User:nobody"));
+    crate::groups::commit(&source, "g", 0);
+    target.link(&source, "acls.include=");
+    target.wait_for_text("The offsets of 1 group");
+    target.tool("acls --add --deny-principal User:* --operation All --group g");
+    target.wait_for_text("It is unknown which groups have copied offsets.");
+}

@@ -34,7 +34,11 @@ pub(super) async fn run(
         }
     }
     for link in &mut status.links {
+        let count = link.topics.len();
         (link.topics).retain(|topic| topics.is_none_or(|it| it.matches(&topic.name)));
+        if link.topics.len() < count {
+            link.verdict.text += " This applies to the whole link, not only to --topics.";
+        }
     }
     if format == Format::Json {
         output::json(
@@ -101,9 +105,14 @@ fn summary(link: &LinkStatus) -> [String; 4] {
     };
     [
         link.name.clone(),
-        link.source
-            .clone()
-            .unwrap_or_else(|| "(deleted)".to_owned()),
+        link.source.clone().unwrap_or_else(|| {
+            if link.is_deleted() {
+                "(deleted)"
+            } else {
+                "unknown"
+            }
+            .to_owned()
+        }),
         topics,
         lag,
     ]
@@ -111,7 +120,8 @@ fn summary(link: &LinkStatus) -> [String; 4] {
 
 fn describe(link: &LinkStatus, shows_partitions: bool, out: &Sink) {
     let state = match (&link.source, &link.cluster_id) {
-        (None, _) => "is deleted, but has left copies".to_owned(),
+        (None, _) if link.is_deleted() => "is deleted, but has left copies".to_owned(),
+        (None, _) => "has copies, but no broker has read its settings".to_owned(),
         (Some(source), None) => format!("from {source} is not set up; repeat its --create"),
         (Some(source), Some(id)) => format!(
             "from {source} (cluster {id}){}",
@@ -167,11 +177,20 @@ fn ago(millis: Option<u64>) -> String {
     )
 }
 
+/// Until the source has answered a leader, the age counts from that leader's start, which was no progress.
+fn last_progress(millis: Option<u64>, has_answer: bool) -> String {
+    match millis {
+        Some(age) if !has_answer => format!("none for at least {}", age_text(age)),
+        _ => ago(millis),
+    }
+}
+
 fn progress(topic: &TopicStatus) -> String {
+    let last = last_progress(topic.progress_age_ms(), topic.source_age().is_some());
     match (&topic.fork, topic.throttle()) {
         (Some(fork), _) => format!("ended at {}", abridged(&fork.ends, SHOWN)),
-        (None, Some(limit)) => format!("{}, {limit}", ago(topic.progress_age_ms())),
-        (None, None) => ago(topic.progress_age_ms()),
+        (None, Some(limit)) => format!("{last}, {limit}"),
+        (None, None) => last,
     }
 }
 
@@ -210,7 +229,8 @@ fn partition_rows(topic: &TopicStatus) -> Vec<[String; 7]> {
             number(it.end),
             number(it.source_end) + &age.unwrap_or_default(),
             number(it.lag),
-            ago(it.progress_age_ms) + if it.is_throttled { ", throttled" } else { "" },
+            last_progress(it.progress_age_ms, it.source_end.is_some())
+                + if it.is_throttled { ", throttled" } else { "" },
         ]
     });
     let empty = topic
