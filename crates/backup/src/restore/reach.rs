@@ -66,7 +66,8 @@ pub(super) fn judge(plan: &mut Plan, backup: Option<&Backup>, options: &Options)
     }
     match backup {
         Some(backup) if backup.is_late => {
-            if !options.skips_groups && !offsets(&backup.base, &ids(plan)).is_empty() {
+            let has_offsets = !offsets(&backup.base, &ids(plan)).is_empty();
+            if has_offsets && !options.skips_groups {
                 let text = "No backup is as old as the point in time, so no group offsets are restored. Set them before the \
                             consumers start.";
                 plan.missing.push(text.to_owned());

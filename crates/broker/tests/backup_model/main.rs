@@ -3,6 +3,7 @@
 //!
 //! `OTTLA_HISTORIES=FIRST..END` selects the seeds. A seed fixes the steps, but not the timing of uploads and compaction.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(clippy::print_stdout, reason = "the output of a test")]
 
 mod history;
 mod model;

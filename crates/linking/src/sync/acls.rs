@@ -178,7 +178,7 @@ pub(super) async fn sync(
 fn report_closed(closed: &Names, users: Users, view: &View, round: &mut Round) {
     match users {
         _ if closed.is_empty() => {}
-        Users::SuperUsers => {}
+        Users::SuperOnly => {}
         Users::Unknown | Users::Unanswered if !view.allows_without_acls => {
             let text = format!(
                 "The source has no ACL on {} of the link, and does not reveal allow.everyone.if.no.acl.found. If that is true \

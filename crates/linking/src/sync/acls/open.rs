@@ -15,7 +15,7 @@ use crate::{report, sync::source::Rights};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Users {
     Everybody,
-    SuperUsers,
+    SuperOnly,
     /// At least the link's user, who is no super user.
     Others,
     /// The source does not reveal it.
@@ -45,7 +45,7 @@ impl Users {
         } else if all_say(true) {
             Self::Everybody
         } else if all_say(false) {
-            Self::SuperUsers
+            Self::SuperOnly
         } else if rights.allow(AclOperation::ALTER) == Some(false) {
             Self::Others
         } else {

@@ -89,7 +89,7 @@ pub(super) async fn skip(
     let reads: Vec<_> = reads.buffered(CONCURRENT_READS).collect().await;
     for ((id, partition, _, (reported, best)), read) in unclear.into_iter().zip(reads) {
         let start = *read.as_ref().unwrap_or(&reported);
-        if best.map_or(read.is_err(), |it| it > start) {
+        if best.map_or_else(|| read.is_err(), |it| it > start) {
             let text = format!(
                 "The share group {id} continues at offset {start} of {partition}, and gets {} again. {}",
                 best.map_or_else(

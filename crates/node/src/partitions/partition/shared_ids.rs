@@ -25,7 +25,7 @@ impl Partition {
             is_same = has_same_records(&stored.data, batch, earlier);
         }
         // Some clients give a retry new timestamps, so these decide only if the records are gone.
-        if is_same.unwrap_or(earlier.max_timestamp == batch.max_timestamp()) {
+        if is_same.unwrap_or_else(|| earlier.max_timestamp == batch.max_timestamp()) {
             return Ok(());
         }
         let message = format!(
