@@ -45,14 +45,17 @@ fn a_restored_share_group_gets_only_the_records_that_it_had_not_finished() {
     let site = Site::start(
         1,
         bucket.path(),
-        "group.share.min.heartbeat.interval.ms=200\ngroup.share.heartbeat.interval.ms=200\n",
+        "group.share.min.heartbeat.interval.ms=200\ngroup.share.heartbeat.interval.ms=200\noffsets.topic.num.partitions=1\n",
     );
     site.ok(&format!("topics --create --topic jobs {TIERED}"));
     site.produce((0..=LAST).map(|_| record("jobs", 0, "job")));
     site.ok("share-groups --reset-offsets --execute --group workers --topic jobs --to-earliest");
     assert_eq!(work(&site, "jobs"), [0, 1, 2, 3, LAST]);
+    // The broker looks up the end of the partition for both groups in one request.
+    site.ok("share-groups --reset-offsets --execute --group audit --topic jobs --to-earliest");
     site.await_backup("jobs");
-    site.restore("--topic jobs --as copy --execute").ok();
+    let restored = site.restore("--topic jobs --as copy --execute").ok();
+    assert!(restored.contains("the offsets of 2 groups"), "{restored}");
     assert_eq!(work(&site, "copy"), [1, LAST]);
     site.lose();
 }

@@ -1,6 +1,9 @@
 //! Asks the leaders of partitions where their logs end (ListOffsets).
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_protocol::messages::{
@@ -61,7 +64,9 @@ impl EndOffsetQueue {
 }
 
 pub(super) fn request(questions: &[EndOffsetQuestion]) -> OutgoingRequest {
-    let topics = by_topic(questions.iter().map(|question| &question.partition)).into_iter();
+    // Several requests may ask about one partition, and a leader refuses a partition that is listed twice.
+    let partitions = BTreeSet::from_iter(questions.iter().map(|question| &question.partition));
+    let topics = by_topic(partitions).into_iter();
     let topics = topics.map(|(name, partitions)| ListOffsetsTopic {
         name: name.to_owned().into(),
         partitions: partitions
