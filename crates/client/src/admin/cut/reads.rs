@@ -144,7 +144,7 @@ impl Brokers<'_> {
         };
         let config = self.cluster.config();
         let read = self.ask_about(step, items.collect(), |to, ids| {
-            fetch(to, ids, is_share, config)
+            fetch(to, ids, is_share.then_some(request), config)
         });
         for (id, offsets) in read.await {
             let offsets = match offsets {
@@ -231,16 +231,16 @@ pub(in crate::admin) async fn list_groups(
     Ok(groups.map(|it| it.group_id.to_string()).collect())
 }
 
-/// Sends all requests before it waits for the first response.
+/// Sends all requests before it waits for the first response. With `shares`, the groups are share groups.
 pub(in crate::admin) async fn fetch(
     broker: Arc<Connection>,
     ids: Vec<String>,
-    is_share: bool,
+    shares: Option<&CutRequest>,
     config: &ClientConfig,
 ) -> Result<GroupResults<GroupOffsets>, ClientError> {
     let mut requests = Vec::new();
     for ids in ids.chunks(GROUPS_PER_REQUEST) {
-        requests.push(fetch_batch(&broker, ids, is_share, config));
+        requests.push(fetch_batch(&broker, ids, shares, config));
     }
     Ok(try_join_all(requests)
         .await?
@@ -252,7 +252,7 @@ pub(in crate::admin) async fn fetch(
 async fn fetch_batch(
     broker: &Connection,
     ids: &[String],
-    is_share: bool,
+    shares: Option<&CutRequest>,
     config: &ClientConfig,
 ) -> Result<GroupResults<GroupOffsets>, ClientError> {
     fn convert<T>(
@@ -265,8 +265,10 @@ async fn fetch_batch(
             .map(|(id, it)| (id, it.map(all)))
             .collect()
     }
-    Ok(if is_share {
-        let groups = fetch_share_offsets(broker, ids, config).await?;
+    Ok(if let Some(request) = shares {
+        // An unreadable partition fails its group. Otherwise the group would seem to have no offset there.
+        let is_needed = |topic: &str| request.topics.contains_key(topic);
+        let groups = fetch_share_offsets(broker, ids, config, &is_needed).await?;
         convert(groups, |(of, it)| {
             Some((of, it.start_offset?, String::new()))
         })

@@ -45,12 +45,8 @@ impl Admin {
         &self,
         groups: &[String],
     ) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
-        let config = self.cluster().config();
-        let call = "describeShareGroupOffsets";
-        self.ask_coordinators(call, groups, |batch| async move {
-            fetch_share_offsets(&batch.connection, &batch.groups, config).await
-        })
-        .await
+        self.complete_share_group_offsets(groups, |_: &str| false)
+            .await
     }
 
     /// Like [`Self::share_group_offsets`], but a group fails if a partition has an error in a topic that `is_needed` selects.
@@ -62,7 +58,7 @@ impl Admin {
     ) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
         let (config, is_needed) = (self.cluster().config(), &is_needed);
         self.ask_coordinators("describeShareGroupOffsets", groups, |batch| async move {
-            fetch(&batch.connection, &batch.groups, config, is_needed).await
+            fetch_share_offsets(&batch.connection, &batch.groups, config, is_needed).await
         })
         .await
     }
@@ -102,14 +98,6 @@ impl Admin {
 }
 
 pub(crate) async fn fetch_share_offsets(
-    connection: &Connection,
-    groups: &[String],
-    config: &ClientConfig,
-) -> Result<GroupResults<Offsets>, ClientError> {
-    fetch(connection, groups, config, &|_: &str| false).await
-}
-
-async fn fetch(
     connection: &Connection,
     groups: &[String],
     config: &ClientConfig,

@@ -118,7 +118,7 @@ impl Search<'_> {
         let ask = move |connection: Arc<Connection>| async move {
             let mut ids = reads::list_groups(Arc::clone(&connection), false).await?;
             ids.retain(|id| !id.starts_with(PROBE_TOPIC) && only.is_none_or(|it| it.contains(id)));
-            reads::fetch(connection, ids, false, &pool.connector().config).await
+            reads::fetch(connection, ids, None, &pool.connector().config).await
         };
         let mut requests = Vec::new();
         for (id, broker) in &seen.brokers {
