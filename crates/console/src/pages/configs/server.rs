@@ -110,7 +110,7 @@ mod tests {
         for key in ottla_config::keys(Scope::Broker) {
             if key.is_dynamic() && !key.is_sensitive() && OTTLA.refusal(key).is_none() {
                 let value = node.value(key.name).and_then(|it| it.to_text());
-                let configs = [(key.name.to_owned(), value.unwrap_or_else(|| "1".into()))];
+                let configs = [(key.name.to_owned(), value.unwrap_or_else(|| "1000".into()))];
                 validate_dynamic_broker(&node, true, &configs.into()).expect(key.name);
             }
         }
