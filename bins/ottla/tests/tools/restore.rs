@@ -332,10 +332,14 @@ fn a_topic_is_restored_into_its_running_cluster_up_to_a_point_in_time() {
         "--topic orders --as earlier --until {point} --execute"
     ));
     // On a slow machine, the last backup before that time may be more than an interval old.
-    let is_behind = answer["plan"]["missing"].to_string().contains("of groups");
+    let is_behind = answer["plan"]["missing"]
+        .to_string()
+        .contains("Changes between");
+    // The open transaction began within the last interval, which the restore need not reach.
+    let has_open = planned(&answer, "earlier", 0)["logEndOffset"] != 2;
     assert_eq!(
         (code, &answer["result"]["abortMarkers"]),
-        (3 * i32::from(is_behind), &json!(1)),
+        (3 * i32::from(is_behind), &json!(i32::from(has_open))),
         "{answer:#}"
     );
     assert_eq!(planned(&answer, "earlier", 0)["missing"], json!([]));
