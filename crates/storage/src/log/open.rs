@@ -365,6 +365,10 @@ impl Opening {
                 created.map_err(|error| Fault::new("create", &segment.path(Kind::Log), error))?;
                 self.segments.push(Arc::new(segment));
                 self.names_dirty = true;
+                // The journal does not recreate a first segment above offset 0, since it takes that log for lost.
+                if log_start.0 > 0 {
+                    self.sync_dir()?;
+                }
             }
         }
         Ok(log_start)
