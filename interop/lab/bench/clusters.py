@@ -28,7 +28,8 @@ class ShippedApache(Apache):
 
 
 class BenchCluster(Cluster):
-    def __init__(self, server: str, ottla: Path, home: Path, settings: Sequence[str]) -> None:
+    def __init__(self, server: str, ottla: Path, home: Path, settings: Sequence[str], directories: Sequence[int] = (1, 1, 1)) -> None:
+        """`directories` has the number of log directories of each node."""
         self.certificate, key, keys = home / "certificate.pem", home / "key.pem", home / "node.pem"
         request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
         process.run([*request.split(), "-keyout", key, "-out", self.certificate], 60)
@@ -38,6 +39,7 @@ class BenchCluster(Cluster):
             broker, controller, admin, self.tls_bootstrap = (f"127.0.0.1:{process.free_port()}" for _ in range(4))
             listeners = f"PLAINTEXT://{broker},SSL://{self.tls_bootstrap}"
             own = [f"listeners={listeners},CONTROLLER://{controller}", f"advertised.listeners={listeners}"]
+            own.append(log_dirs(home / f"data-{id}", directories[id - 1]))
             places[id] = Place(broker, controller, admin, home / f"data-{id}", settings=own)
         shared = ["listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL", "ssl.keystore.type=PEM",
                   f"ssl.keystore.location={keys}", "group.initial.rebalance.delay.ms=0",
@@ -55,14 +57,19 @@ class BenchCluster(Cluster):
             self.ask(replicas[0], partial(Broker.produce, topic=topic, index=index, value=""))
 
 
+def log_dirs(first: Path, count: int) -> str:
+    """The setting for `count` log directories, whose names begin with that of the first."""
+    return f"log.dirs={first}" + "".join(f",{first}.{number}" for number in range(1, count))
+
+
 def led_by(leader: int) -> list[int]:
     """The replicas of a partition with this leader."""
     return [*IDS[leader - 1:], *IDS[:leader - 1]]
 
 
 @contextmanager
-def started(server: str, ottla: Path, settings: Sequence[str] = ()) -> Iterator[BenchCluster]:
-    with tempfile.TemporaryDirectory(prefix="ottla-bench-") as home, closing(BenchCluster(server, ottla, Path(home), settings)) as cluster:
+def started(server: str, ottla: Path, settings: Sequence[str] = (), directories: Sequence[int] = (1, 1, 1)) -> Iterator[BenchCluster]:
+    with tempfile.TemporaryDirectory(prefix="ottla-bench-") as home, closing(BenchCluster(server, ottla, Path(home), settings, directories)) as cluster:
         cluster.create()
         yield cluster
     os.sync()

@@ -1,4 +1,4 @@
-"""The options and the preparation that the headline loads and the long run share."""
+"""The options and the preparation that the benchmarks of whole nodes share."""
 
 from __future__ import annotations
 

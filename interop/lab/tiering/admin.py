@@ -11,6 +11,8 @@ from ..probes import LIST_OFFSETS, PRODUCE, Broker
 DELETE_TOPICS, DELETE_RECORDS, ELECT_LEADERS, INCREMENTAL_ALTER_CONFIGS = 20, 21, 43, 44
 # The timestamps with a special meaning in ListOffsets.
 SPECIAL = LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6
+# The kinds of resources that have settings.
+TOPIC, BROKER = 2, 4
 ELECTION_NOT_NEEDED = 84
 TIMEOUT_MS = 30_000
 
@@ -48,8 +50,14 @@ class Admin(Broker):
         _check(0 if error == ELECTION_NOT_NEEDED else error, "ElectLeaders")
 
     def configure(self, topic: str, settings: dict[str, str]) -> None:
+        self._alter(TOPIC, topic, settings)
+
+    def configure_brokers(self, settings: dict[str, str]) -> None:
+        self._alter(BROKER, "", settings)
+
+    def _alter(self, kind: int, name: str, settings: dict[str, str]) -> None:
         changes = b"".join(_string(key) + b"\0" + _string(value) for key, value in settings.items())
-        request = struct.pack(">ib", 1, 2) + _string(topic) + struct.pack(">i", len(settings)) + changes + b"\0"
+        request = struct.pack(">ib", 1, kind) + _string(name) + struct.pack(">i", len(settings)) + changes + b"\0"
         response = self._call(INCREMENTAL_ALTER_CONFIGS, 0, request)
         response.take(8)
         error = response.integer(2)
