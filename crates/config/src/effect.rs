@@ -137,9 +137,6 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
     ),
     (
         &[
-            "group.coordinator.threads",
-            "group.coordinator.background.threads",
-            "share.coordinator.threads",
             "group.consumer.assignor.offload.enable",
             "group.share.assignor.offload.enable",
             "group.streams.assignor.offload.enable",
@@ -147,7 +144,7 @@ const NO_EFFECT: &[(&[&str], &str)] = &[
             "share.assignor.offload.enable",
             "streams.assignor.offload.enable",
         ],
-        "coordinators have no thread pools of their own",
+        "a coordinator computes its assignments itself",
     ),
     (
         &["queued.max.requests"],

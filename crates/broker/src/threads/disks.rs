@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use ottla_config::BrokerConfig;
 use ottla_node::{CoordinatorTask, Directory, Node, Partition, metrics::DirectoryMetrics};
 use ottla_storage::StorageError;
 use ottla_types::Uuid;
@@ -36,12 +37,37 @@ use crate::{
 const MAX_COMMIT_DELAY: Duration = Duration::from_micros(500);
 /// The longest pause between two writes of the thread that creates the journal and frees its space.
 const MAX_PAUSE: Duration = Duration::from_millis(2);
-/// How many logs of one directory are synced at the same time.
-const FLUSHERS: usize = 4;
+/// How many logs of one directory are synced at the same time, unless there are more processors.
+const MIN_FLUSHERS: usize = 4;
 /// How many group coordinators of one directory are loaded at the same time.
 const LOADERS: usize = 2;
-/// How many other tasks of group coordinators of one directory run at the same time.
-const COORDINATORS: usize = 2;
+/// The limit of a configured number of threads.
+const MAX_THREADS: usize = 1024;
+
+/// The most threads of those pools of a log directory that depend on the machine and the settings.
+#[derive(Clone, Copy)]
+struct PoolSizes {
+    flushers: usize,
+    coordinators: usize,
+    matchers: usize,
+}
+
+impl PoolSizes {
+    fn of(config: &BrokerConfig) -> Self {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = |key| {
+            let count = config.text(key).and_then(|it| it.parse::<usize>().ok());
+            count.map_or(1, |it| it.min(MAX_THREADS))
+        };
+        let coordinators =
+            threads("group.coordinator.threads") + threads("share.coordinator.threads");
+        Self {
+            flushers: processors.max(MIN_FLUSHERS),
+            coordinators: processors.max(coordinators),
+            matchers: threads("group.coordinator.background.threads"),
+        }
+    }
+}
 
 /// The threads of all log directories.
 #[derive(Debug)]
@@ -70,6 +96,7 @@ pub(crate) struct DirectoryThreads {
     is_stopping: AtomicBool,
     pub(crate) flushers: WorkerPool<Dispatch, Arc<Partition>>,
     pub(crate) loaders: WorkerPool<Dispatch, Arc<Partition>>,
+    /// Runs one task of a partition at a time, since further ones would only wait for its coordinator's lock.
     pub(crate) coordinators: WorkerPool<Dispatch, CoordinatorTask>,
     /// Matches subscription patterns against topics, which must not delay heartbeats and commits.
     pub(crate) matchers: WorkerPool<Dispatch, CoordinatorTask>,
@@ -86,9 +113,10 @@ pub(crate) struct DirectoryThreads {
 impl DiskThreads {
     /// Thread pools for the log directories of a node. Their threads are started when there are jobs.
     pub(crate) fn new(node: &Node) -> Self {
+        let sizes = PoolSizes::of(&node.config());
         let directories = node.directories().all().iter().enumerate();
         let threads: BTreeMap<_, _> = directories
-            .map(|(index, directory)| (directory.id(), DirectoryThreads::new(index)))
+            .map(|(index, directory)| (directory.id(), DirectoryThreads::new(index, sizes)))
             .collect();
         let metrics = threads
             .iter()
@@ -159,7 +187,7 @@ impl DirectoryThreads {
         }
     }
 
-    fn new(index: usize) -> Self {
+    fn new(index: usize, sizes: PoolSizes) -> Self {
         let name = |kind: &str| format!("{kind}-{index}");
         Self {
             log_creator: WorkerPool::new(name("log-creator"), 1, create_logs),
@@ -169,10 +197,15 @@ impl DirectoryThreads {
             journal_keeper: WorkerPool::new(name("journal"), 1, keep_journal),
             has_warned: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
-            flushers: WorkerPool::new(name("flusher"), FLUSHERS, flush),
+            flushers: WorkerPool::new(name("flusher"), sizes.flushers, flush),
             loaders: WorkerPool::new(name("group-loader"), LOADERS, load_coordinator),
-            coordinators: WorkerPool::new(name("coordinator"), COORDINATORS, run_coordinator_task),
-            matchers: WorkerPool::new(name("matcher"), COORDINATORS, run_coordinator_task),
+            coordinators: WorkerPool::keyed(
+                name("coordinator"),
+                sizes.coordinators,
+                run_coordinator_task,
+                |task: &CoordinatorTask| Some(Arc::as_ptr(task.partition()).addr()),
+            ),
+            matchers: WorkerPool::new(name("matcher"), sizes.matchers, run_coordinator_task),
             scrubber: WorkerPool::new(name("scrubber"), 1, run_coordinator_task),
             writeback: WorkerPool::new(name("writeback"), 1, write_back),
             housekeeper: WorkerPool::new(name("housekeeper"), 1, HousekeepingTask::run),

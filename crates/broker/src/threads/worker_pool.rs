@@ -7,7 +7,7 @@
 //! which takes a tenth of the time of a thread that waits for its next sync.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeMap, VecDeque, btree_map::Entry},
     fmt,
     sync::Arc,
     thread::{self, JoinHandle},
@@ -25,6 +25,9 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Does one job. `C` is the context that all jobs share; each thread has a clone of it.
 type Handler<C, J> = fn(&C, J);
 
+/// The key of a job, if it must not run at the same time as other jobs with that key.
+type KeyOf<J> = fn(&J) -> Option<usize>;
+
 /// The threads, and the queue of their jobs.
 pub(crate) struct WorkerPool<C, J> {
     shared: Arc<Shared<C, J>>,
@@ -34,6 +37,7 @@ struct Shared<C, J> {
     name: String,
     max_threads: usize,
     handler: Handler<C, J>,
+    key_of: KeyOf<J>,
     state: Mutex<State<J>>,
     /// Notified when a job was added, and when the pool is being stopped.
     changed: Condvar,
@@ -41,6 +45,8 @@ struct Shared<C, J> {
 
 struct State<J> {
     jobs: VecDeque<J>,
+    /// For each key with a job that runs or is in `jobs`: the later jobs with that key.
+    successors: BTreeMap<usize, VecDeque<J>>,
     /// Threads that wait for a job.
     idle: usize,
     /// Threads that have been started and are not ending.
@@ -49,11 +55,48 @@ struct State<J> {
     is_stopped: bool,
 }
 
+impl<J> State<J> {
+    /// Adds a job. Returns false if it has to wait for another one with its key.
+    fn add(&mut self, key: Option<usize>, job: J) -> bool {
+        match key.map(|key| self.successors.entry(key)) {
+            Some(Entry::Occupied(later)) => {
+                later.into_mut().push_back(job);
+                return false;
+            }
+            Some(Entry::Vacant(later)) => {
+                later.insert(VecDeque::new());
+            }
+            None => {}
+        }
+        self.jobs.push_back(job);
+        true
+    }
+
+    /// Moves the next job with this key to the end of the queue, so that the keys take turns.
+    fn finished(&mut self, key: usize) {
+        match self.successors.get_mut(&key).and_then(VecDeque::pop_front) {
+            Some(job) => self.jobs.push_back(job),
+            None => drop(self.successors.remove(&key)),
+        }
+    }
+}
+
 impl<C: AsRef<Failure> + Clone + Send + 'static, J: Send + 'static> WorkerPool<C, J> {
     /// A pool of at most `max_threads` threads, without starting any.
     pub(crate) fn new(name: String, max_threads: usize, handler: Handler<C, J>) -> Self {
+        Self::keyed(name, max_threads, handler, |_| None)
+    }
+
+    /// Like [`Self::new`], but jobs with the same key run one after another, and occupy no thread while they wait.
+    pub(crate) fn keyed(
+        name: String,
+        max_threads: usize,
+        handler: Handler<C, J>,
+        key_of: KeyOf<J>,
+    ) -> Self {
         let state = State {
             jobs: VecDeque::new(),
+            successors: BTreeMap::new(),
             idle: 0,
             running: 0,
             handles: Vec::new(),
@@ -64,6 +107,7 @@ impl<C: AsRef<Failure> + Clone + Send + 'static, J: Send + 'static> WorkerPool<C
                 name,
                 max_threads,
                 handler,
+                key_of,
                 state: Mutex::new(state),
                 changed: Condvar::new(),
             }),
@@ -91,7 +135,10 @@ impl<C: AsRef<Failure> + Clone + Send + 'static, J: Send + 'static> WorkerPool<C
         if state.is_stopped {
             return;
         }
-        state.jobs.push_back(job);
+        let is_ready = state.add((self.shared.key_of)(&job), job);
+        if !is_ready && state.running > 0 {
+            return;
+        }
         // A thread that was notified still counts as idle until it has taken its job from the queue.
         if state.idle >= state.jobs.len() {
             self.shared.changed.notify_one();
@@ -132,7 +179,9 @@ impl<C: AsRef<Failure> + Clone + Send + 'static, J: Send + 'static> WorkerPool<C
 impl<C: AsRef<Failure>, J> Shared<C, J> {
     fn run(&self, context: &C) {
         let failure = context.as_ref();
-        while let Some(job) = self.next() {
+        let mut key = None;
+        while let Some(job) = self.next(key) {
+            key = (self.key_of)(&job);
             // A node that has halted drops its jobs.
             if !failure.is_set() {
                 failure.catch(|| (self.handler)(context, job));
@@ -140,9 +189,12 @@ impl<C: AsRef<Failure>, J> Shared<C, J> {
         }
     }
 
-    /// Waits for the next job; `None` if the thread must end.
-    fn next(&self) -> Option<J> {
+    /// Waits for the next job; `None` if the thread must end. `finished` is the key of its previous job.
+    fn next(&self, finished: Option<usize>) -> Option<J> {
         let mut state = self.state.lock();
+        if let Some(key) = finished {
+            state.finished(key);
+        }
         loop {
             if let Some(job) = state.jobs.pop_front() {
                 return Some(job);
@@ -202,6 +254,36 @@ mod tests {
         }
         drop(release);
         pool.stop();
+    }
+
+    #[test]
+    fn jobs_with_one_key_keep_their_order_and_occupy_one_thread() {
+        type Keyed = (usize, Box<dyn FnOnce() + Send>);
+        let pool = WorkerPool::<Failure, Keyed>::keyed(
+            "test".to_owned(),
+            2,
+            |_, job| (job.1)(),
+            |job| Some(job.0),
+        );
+        let (done, is_done) = unbounded();
+        let (release, hanging) = unbounded::<()>();
+        for number in 0..10_usize {
+            let (key, done, hanging) = (number / 5, done.clone(), hanging.clone());
+            let work = move || {
+                if key == 0 {
+                    hanging.recv().unwrap_err();
+                }
+                done.send(number).unwrap();
+            };
+            pool.submit(&Failure::default(), (key, Box::new(work)));
+        }
+        for number in 5..10 {
+            assert_eq!(is_done.recv_timeout(Duration::from_secs(30)), Ok(number));
+        }
+        drop(release);
+        pool.stop();
+        assert!(is_done.try_iter().eq(0..5));
+        assert!(pool.shared.state.lock().successors.is_empty());
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! A broker with a log directory on a hanging disk: only connections that use this directory wait.
 
+mod coordinators;
+
 use std::{
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
@@ -46,6 +48,10 @@ impl Node {
     }
 
     fn start_on(disk: StallingFileSystem, home: &Path) -> Self {
+        Self::start_with(disk, home, &[])
+    }
+
+    fn start_with(disk: StallingFileSystem, home: &Path, more: &[(&'static str, &str)]) -> Self {
         let path = |name: &str| home.join(name).display().to_string();
         let settings = [
             ("log.dirs", format!("{},{}", path("a"), path("b"))),
@@ -63,8 +69,12 @@ impl Node {
                 "localhost:0".to_owned(),
             ),
         ];
+        let more = more.iter().map(|(key, value)| (*key, (*value).to_owned()));
+        let settings = settings.into_iter().chain(more);
         let sources = Sources {
-            overrides: settings.map(|(key, value)| (key.to_owned(), value)).into(),
+            overrides: settings
+                .map(|(key, value)| (key.to_owned(), value))
+                .collect(),
             default_log_dir: path("unused"),
             ..Sources::default()
         };

@@ -6,9 +6,9 @@ rows! {
     List "group.coordinator.rebalance.protocols" = "classic,consumer,streams", SomeOf(&["consumer", "classic", "share", "streams"]), Medium ReadOnly,
         "Enabled group protocols; `classic` is always enabled.";
     Int "group.coordinator.threads" = "4", AtLeast(1), High ReadOnly,
-        "Threads of the group coordinator.";
+        "Threads per log directory for the timers of all coordinators, and for requests that find theirs busy. `share.coordinator.threads` is added, and the sum is raised to the number of processors.";
     Int "group.coordinator.background.threads" = "2", AtLeast(1), High ReadOnly,
-        "Threads for slow work of the group coordinator.";
+        "Threads per log directory that match the subscription patterns of groups against topics.";
     Int "group.coordinator.append.linger.ms" = "-1", AtLeast(-1), Medium ReadOnly,
         "How long the group coordinator batches writes; -1 adapts to the load.";
     Int "offsets.commit.timeout.ms" = "5000", AtLeast(1), High ReadOnly,

@@ -40,7 +40,7 @@ rows! {
     Int "share.coordinator.state.topic.segment.bytes" = "104857600", AtLeast(1), High ReadOnly,
         "Segment size of `__share_group_state`.";
     Int "share.coordinator.threads" = "1", AtLeast(1), Medium ReadOnly,
-        "Threads of the share coordinator.";
+        "Added to `group.coordinator.threads`, since all coordinators share their threads.";
     Int "share.coordinator.snapshot.update.records.per.snapshot" = "500", Between(0, 500), Medium ReadOnly,
         "Updates written between two snapshots of a share partition's state.";
     Int "share.coordinator.load.buffer.size" = "5242880", AtLeast(1), High ReadOnly,
