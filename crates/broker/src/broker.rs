@@ -11,9 +11,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
 use ottla_config::{BrokerConfig, Value};
 use ottla_metadata::{Bootstrap, MetadataVersion};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
-use ottla_node::{
-    Directories, Loggers, Message, Messenger, Node, OpenedStorage, ReplicaFetchers, open_storage,
-};
+use ottla_node::{Directories, Loggers, Message, Messenger, Node, OpenedStorage, open_storage};
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_quorum::{Quorum, QuorumStart};
 use ottla_storage::{
@@ -21,7 +19,7 @@ use ottla_storage::{
     journal::{Recovered, WrittenBack},
 };
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Saturate};
-use tokio::runtime::{Handle, Runtime};
+use tokio::runtime::Runtime;
 use tracing::{error, info, warn};
 
 pub(crate) use self::guest::Guest;
@@ -47,9 +45,10 @@ use crate::{
     runtime::NodeRuntime,
     thread_limit,
     threads::{
-        Threads, cleaner,
+        cleaner,
         disks::DiskThreads,
         dispatch::Dispatch,
+        fetchers::FetcherThreads,
         housekeeping::{TimerInbox, Timers},
         metadata::{MetadataInbox, MetadataThread},
         movers, peer_clients,
@@ -93,7 +92,6 @@ pub struct Broker {
 struct Inboxes {
     timers: TimerInbox,
     metadata: MetadataInbox,
-    fetchers: Receiver<()>,
     messenger: Receiver<Message>,
     movers: Receiver<()>,
 }
@@ -186,7 +184,6 @@ impl Broker {
         let (metadata, messages) = unbounded();
         let (deadlines, deadline_receiver) = unbounded();
         let (wake_movers, mover_wakeups) = bounded(1);
-        let (wake_fetchers, fetcher_wakeups) = bounded(1);
         let (peer_messages, messages_to_send) = unbounded();
         let (logs_created, log_creations) = bounded(1);
         let (index_writes, index_write_receiver) = unbounded();
@@ -198,7 +195,7 @@ impl Broker {
             metadata,
             deadlines,
             wake_movers,
-            wake_fetchers,
+            fetchers: FetcherThreads::new(&node, runtime.get().handle(), owns_process),
             peer_messages,
             logs_created,
             index_writes,
@@ -225,7 +222,6 @@ impl Broker {
                 logs_created: log_creations,
                 runtime: runtime.get().handle().clone(),
             },
-            fetchers: fetcher_wakeups,
             messenger: messages_to_send,
             movers: mover_wakeups,
         };
@@ -394,8 +390,9 @@ fn run(
     let inbox = inboxes.metadata;
     let metadata = MetadataThread::start(node, quorum, clock, dispatch.clone(), inbox, started)?;
     running.metadata = Some(metadata);
-    let messages = (&inboxes.fetchers, &inboxes.messenger);
-    running.peer_clients = start_peer_clients(config, messages, dispatch, runtime.handle())?.into();
+    let (make, messages) = (|| Messenger::new(config), &inboxes.messenger);
+    let messenger = peer_clients::start("transactions", make, messages, dispatch, runtime.handle());
+    running.messenger = Some(messenger?);
     // Without the listeners of the controllers there is no quorum, and no broker can register.
     let is_controller = |listener: &Listener| config.listeners.is_controller(listener.name());
     let (for_controllers, for_clients) = listeners.into_iter().partition(is_controller);
@@ -493,21 +490,6 @@ fn wait_for_start(
             Err(RecvTimeoutError::Timeout) => {}
         }
     }
-}
-
-/// Starts the replica fetchers, and the messenger of the transactions.
-fn start_peer_clients(
-    config: &BrokerConfig,
-    (wakeups, messages): (&Receiver<()>, &Receiver<Message>),
-    dispatch: &Dispatch,
-    runtime: &Handle,
-) -> Result<[Threads; 2], StartError> {
-    let fetchers = || ReplicaFetchers::new(config);
-    let messenger = || Messenger::new(config);
-    Ok([
-        peer_clients::start("replica-fetcher", fetchers, wakeups, dispatch, runtime)?,
-        peer_clients::start("transactions", messenger, messages, dispatch, runtime)?,
-    ])
 }
 
 /// The memory of a node that has stopped and has closed all files.

@@ -27,7 +27,7 @@ pub(crate) fn attach(dispatch: &Dispatch, providers: Providers) {
         metadata: _,
         deadlines: _,
         wake_movers: _,
-        wake_fetchers: _,
+        fetchers: _,
         peer_messages: _,
         logs_created: _,
         index_writes: _,

@@ -34,8 +34,7 @@ pub(crate) struct Running {
     pub(crate) servers: Servers,
     pub(crate) timers: Option<Timers>,
     pub(crate) metadata: Option<MetadataThread>,
-    /// The replica fetchers, and the messenger of the transactions.
-    pub(crate) peer_clients: Vec<Threads>,
+    pub(crate) messenger: Option<Threads>,
     /// The log movers and the log cleaners.
     pub(crate) log_workers: Vec<Threads>,
     pub(crate) runtime: NodeRuntime,
@@ -56,7 +55,7 @@ impl Running {
             servers,
             timers: None,
             metadata: None,
-            peer_clients: Vec::new(),
+            messenger: None,
             log_workers: Vec::new(),
             runtime,
             store,
@@ -109,7 +108,10 @@ impl Running {
         drop(self.dispatch.metadata.send(message));
         // During the controlled shutdown this broker still serves clients, until other brokers lead its partitions.
         let metadata_outcome = self.metadata.take().map_or(Ok(()), MetadataThread::join);
-        self.peer_clients.drain(..).for_each(Threads::stop);
+        self.dispatch.fetchers.stop();
+        if let Some(messenger) = self.messenger.take() {
+            messenger.stop();
+        }
         self.servers.stop(self.runtime.get(), false);
         self.servers.stop(self.runtime.get(), true);
         if let Some(store) = self.store.take() {

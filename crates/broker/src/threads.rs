@@ -4,6 +4,7 @@ pub(crate) mod cleaner;
 pub(crate) mod commit_queue;
 pub(crate) mod disks;
 pub(crate) mod dispatch;
+pub(crate) mod fetchers;
 pub(crate) mod housekeeping;
 pub(crate) mod metadata;
 pub(crate) mod movers;

@@ -65,6 +65,8 @@ pub use partitions::{
     DirectoryError, FailedDirectory, FormatError, Move, MoveFault, MoveStep, OpenedStorage, Output,
     Partition, open_storage,
 };
+#[doc(hidden)]
+pub use peers::FetcherGroup;
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
 #[doc(hidden)]

@@ -18,7 +18,7 @@ pub use crate::{
     admission::QuotaUsage,
     partitions::{DirectoryMetrics, LeaderMetrics, ReplicaMetrics, Traffic},
 };
-use crate::{node::Node, partitions::Partition, peers::fetcher_number, topics::TRANSACTION_TOPIC};
+use crate::{node::Node, partitions::Partition, topics::TRANSACTION_TOPIC};
 
 /// A transaction is late after `transaction.max.timeout.ms` and this margin (KIP-664).
 const LATE_MARGIN_MS: i64 = 5 * 60 * 1000;
@@ -81,14 +81,15 @@ pub struct TopicMetrics {
     pub traffic: Traffic,
     /// The replicas, by index.
     pub replicas: Vec<ReplicaMetrics>,
-    fetchers_per_leader: i32,
+    /// The numbers of the fetchers of the followed partitions.
+    fetchers: BTreeMap<PartitionIndex, i32>,
 }
 
 impl TopicMetrics {
     /// The number of the replica fetcher of a partition, among the fetchers of its leader.
     #[must_use]
     pub fn fetcher_of(&self, index: PartitionIndex) -> i32 {
-        fetcher_number((self.id, index), self.fetchers_per_leader)
+        self.fetchers.get(&index).copied().unwrap_or(0)
     }
 }
 
@@ -209,12 +210,19 @@ impl Node {
                 let record = topic.and_then(|topic| topic.partition(partition.index()));
                 partition.metrics(record, late_before)
             });
+            let fetchers = partitions
+                .iter()
+                .filter(|it| !it.is_led())
+                .filter_map(|it| {
+                    let route = self.partitions().route_of(it)?;
+                    Some((it.index(), self.partitions().fetcher_number(route)))
+                });
             Some(TopicMetrics {
                 name: Arc::clone(first.topic_shared()),
                 id: first.topic_id(),
                 traffic: first.topic_traffic(),
                 replicas: replicas.collect(),
-                fetchers_per_leader: config.replication.fetchers,
+                fetchers: fetchers.collect(),
             })
         });
         topics.collect()

@@ -10,6 +10,7 @@ mod compat;
 mod config_check;
 mod coordinator_moves;
 mod error_counts;
+mod fetchers;
 mod health;
 mod injected;
 mod lasting_errors;

@@ -7,6 +7,7 @@
 //! | `lookup.rs` | finding the partition of a request |
 //! | `topic_changes.rs`, `log_creation.rs`, `tiered.rs` | new, changed, deleted and refused partitions |
 //! | `roles.rs`, `isr_proposals.rs` | leader changes, truncation, ISR changes |
+//! | `fetcher_routes.rs` | the group of replica fetchers that owns each follower |
 //! | `watch.rs`, `pauses.rs` | stalled followers, hanging and slow disks, pauses of this process |
 //! | `scrub.rs`, `log_reports.rs` | damaged segments and their repair; the reports for elections |
 //! | `losses.rs` | the durable records of losses |
@@ -25,6 +26,7 @@ mod directories;
 mod disk_space;
 mod dropped_writes;
 mod fetch_wait;
+mod fetcher_routes;
 mod handover;
 mod health;
 mod isr_proposals;
@@ -114,9 +116,9 @@ pub(crate) struct HostedPartitions {
     losses: losses::Losses,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
-    /// Partitions whose leader or role has changed since the [`ReplicaFetchers`](crate::ReplicaFetchers) last
-    /// took this list.
-    fetcher_updates: Mutex<Vec<Arc<Partition>>>,
+    /// Measures the fetched bytes that count for `follower.replication.throttled.rate`.
+    follower_throttle: Mutex<Throttle>,
+    fetcher_routes: fetcher_routes::FetcherRoutes,
     deletions: WaitingDeletions,
     moves: Moves,
     cleaning: Cleaning,
@@ -135,6 +137,8 @@ impl HostedPartitions {
     ) -> Self {
         Self {
             leader_throttle: Mutex::new(replication_throttle(context.static_config())),
+            follower_throttle: Mutex::new(replication_throttle(context.static_config())),
+            fetcher_routes: fetcher_routes::FetcherRoutes::new(&context),
             watch: Watch::new(&context),
             context,
             observer,
@@ -152,7 +156,6 @@ impl HostedPartitions {
             scrubber: scrub::Scrubber::default(),
             losses: losses::Losses::default(),
             sync_retries: SyncRetries::default(),
-            fetcher_updates: Mutex::default(),
             deletions: WaitingDeletions::default(),
             moves: Moves::default(),
             cleaning: Cleaning::default(),
@@ -176,6 +179,10 @@ impl HostedPartitions {
 
     pub(crate) const fn leader_throttle(&self) -> &Mutex<Throttle> {
         &self.leader_throttle
+    }
+
+    pub(crate) const fn follower_throttle(&self) -> &Mutex<Throttle> {
+        &self.follower_throttle
     }
 
     pub(crate) const fn deletions(&self) -> &WaitingDeletions {
@@ -228,7 +235,7 @@ impl HostedPartitions {
 }
 
 /// A throttle that measures the rate as `replication.quota.window.num` and `.size.seconds` say.
-pub(crate) fn replication_throttle(config: &BrokerConfig) -> Throttle {
+fn replication_throttle(config: &BrokerConfig) -> Throttle {
     let seconds: u64 = config.replication.quota_sample_seconds.saturate();
     let samples = config.replication.quota_samples.saturate();
     Throttle::new(samples, Duration::from_secs(seconds))

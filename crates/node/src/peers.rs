@@ -10,8 +10,7 @@ use ottla_types::{Mono, Now};
 use crate::{node::Node, partitions::Output};
 
 pub use messenger::Messenger;
-pub use replica_fetchers::ReplicaFetchers;
-pub(crate) use replica_fetchers::fetcher_number;
+pub use replica_fetchers::{FetcherGroup, ReplicaFetchers};
 
 /// A part of the node that sends requests to other nodes. The code that drives it owns its sockets and passes the
 /// time: it calls [`turn`](Self::turn) after each event and message, and when a deadline is reached.

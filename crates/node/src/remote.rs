@@ -20,13 +20,14 @@ mod records;
 mod status;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
     sync::{Arc, OnceLock, atomic::AtomicU64},
+    time::Duration,
 };
 
 use ottla_metadata::{Image, Topic, deleted};
-use ottla_tiering::{RemoteSegment, StoreCall, StoreReply, StoreRequest};
+use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
 use ottla_types::{Mono, PartitionIndex, TopicId};
 use parking_lot::{Mutex, RwLock};
 use tracing::error;
@@ -111,13 +112,26 @@ impl RemoteLogs {
         self.start_call(id, request)
     }
 
-    /// Like [`Self::submit`], for the check of a segment that a follower wants to skip.
-    pub(crate) fn check_for_follower(&self, now: Mono, segment: Arc<RemoteSegment>) -> u64 {
-        let id = self
-            .calls
-            .lock()
-            .begin_as(now, CallKind::Skip, Some(&segment));
-        self.start_call(id, StoreRequest::Check(segment))
+    /// Like [`Self::submit`], for a follower that starts after the uploaded records. Returns `None` if the followers have too many
+    /// unanswered calls. Those older than `patience` do not count.
+    pub(crate) fn submit_for_follower(
+        &self,
+        now: Mono,
+        request: StoreRequest,
+        patience: Duration,
+    ) -> Option<u64> {
+        let mut calls = self.calls.lock();
+        if calls.count_for_followers(now, patience)
+            >= self.context.config().tiering().max_follower_tasks
+        {
+            return None;
+        }
+        let id = match &request {
+            StoreRequest::Check(segment) => calls.begin_as(now, CallKind::Skip, Some(segment)),
+            request => calls.begin(now, request),
+        };
+        drop(calls);
+        Some(self.start_call(id, request))
     }
 
     fn start_call(&self, id: u64, request: StoreRequest) -> u64 {
@@ -128,18 +142,19 @@ impl RemoteLogs {
         id
     }
 
-    /// Passes a reply of the store to the part that waits for it.
-    pub(crate) fn replied(&self, now: Mono, reply: StoreReply, out: &mut Vec<Output>) {
+    /// Passes a reply of the store to the part that waits for it. Returns whether the fetchers must be woken.
+    pub(crate) fn replied(&self, now: Mono, reply: StoreReply, out: &mut Vec<Output>) -> bool {
         let kind = self.calls.lock().end(now, &reply);
         match kind {
             Some(CallKind::Read) => self.read_finished(now, reply, out),
             Some(CallKind::Indexes | CallKind::Skip) => {
                 self.follower_replies.lock().push(reply);
-                out.push(Output::Fetch);
+                return true;
             }
             Some(_) => self.notify(Event::Replied(reply), out),
             None => error!("The object store has replied to an unknown call. This is a bug."),
         }
+        false
     }
 
     /// Passes an event to the background work.
@@ -173,7 +188,9 @@ impl RemoteLogs {
         std::mem::take(&mut self.events.lock())
     }
 
-    pub(crate) fn take_follower_replies(&self) -> Vec<StoreReply> {
-        std::mem::take(&mut self.follower_replies.lock())
+    /// Takes the replies to these calls of followers, and removes their ids from the set.
+    pub(crate) fn take_follower_replies(&self, calls: &mut BTreeSet<u64>) -> Vec<StoreReply> {
+        let mut replies = self.follower_replies.lock();
+        replies.extract_if(.., |it| calls.remove(&it.id)).collect()
     }
 }

@@ -1,6 +1,7 @@
 //! The simulated process around a node.
 
 mod disks;
+mod fetchers;
 mod orders;
 mod start;
 
@@ -13,8 +14,8 @@ use std::{
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::Image;
 use ottla_node::{
-    ApplyFault, Caller, ConnectionFacts, DirectoryError, Messenger, MoveFault, MoveStep, Node,
-    Output, Parked, Partition, PeerClient, ReplicaFetchers, Reply,
+    ApplyFault, Caller, ConnectionFacts, DirectoryError, FetcherGroup, Messenger, MoveFault,
+    MoveStep, Node, Output, Parked, Partition, PeerClient, Reply,
 };
 use ottla_protocol::{
     ApiKey, Request, encode_request,
@@ -51,7 +52,7 @@ pub enum Hold {
 pub struct TestNode {
     node: Arc<Node>,
     quorum: Quorum,
-    fetchers: ReplicaFetchers,
+    fetchers: BTreeMap<usize, fetchers::FetcherThread>,
     messenger: Messenger,
     now: Now,
     connection: ConnectionFacts,
@@ -525,9 +526,8 @@ impl TestNode {
         let Some(event) = self.disks.queue_event(link, event) else {
             return;
         };
-        if ReplicaFetchers::owns(link) {
-            self.fetchers.link_event(self.now, link, event);
-            self.turn_fetchers();
+        if let Some(id) = FetcherGroup::of_link(link) {
+            self.turn_fetcher(id, Some((link, event)));
         } else if Messenger::owns(link) {
             self.messenger.link_event(self.now, link, event);
             self.turn_messenger();
@@ -591,8 +591,10 @@ impl TestNode {
             .values()
             .filter_map(|(parked, _)| parked.deadline());
         let quorum = self.quorum.next_deadline().filter(|_| self.takes_turns());
-        let fetchers = self.fetchers.next_deadline();
-        let fetchers = fetchers.filter(|_| !self.disks.blocks_fetchers());
+        let fetchers = self
+            .fetchers
+            .values()
+            .filter_map(fetchers::FetcherThread::next_deadline);
         let others = self.tick.into_iter().chain(fetchers);
         let others = others.chain(self.disks.next_deadline());
         let others = others.chain(self.messenger.next_deadline());

@@ -11,11 +11,11 @@ use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 
 use ottla_config::BrokerConfig;
 use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
-use ottla_protocol::{Frame, FrameSplitter};
+use ottla_protocol::{Frame, FrameError};
 use ottla_types::{Saturate, text::Escaped};
 use parking_lot::Mutex;
 use tokio::{
-    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
     net::TcpStream,
     runtime::Handle,
     sync::{
@@ -37,6 +37,10 @@ use crate::failure;
 /// The largest response to ApiVersions, the first request. Later responses may have any size that the protocol allows,
 /// since a follower must be able to copy any batch.
 const FIRST_RESPONSE_MAX_BYTES: usize = 1 << 20;
+/// A response of up to this size takes one read. The rest of a larger one is read into its frame without a copy.
+const READ_BUFFER_BYTES: usize = 32 << 10;
+/// The most memory that is reserved for a response whose bytes have not arrived.
+const MAX_RESERVED_BYTES: usize = 16 << 20;
 /// If the node closes a connection after waiting at least this long for the peer, that counts as a
 /// timeout. An earlier close means that the connection was not needed.
 const LEAST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -342,25 +346,41 @@ impl Connection {
         Ok(())
     }
 
-    async fn receive(&self, mut receiver: impl AsyncRead + Unpin) -> Result<(), Failure> {
-        let mut frames = FrameSplitter::new(FIRST_RESPONSE_MAX_BYTES);
-        while receiver.read_buf(frames.buffer_mut()).await? > 0 {
-            while let Some(frame) = frames.next_frame()? {
-                let mut stage = self.stage.lock();
-                if *stage == Stage::Connected {
-                    *stage = Stage::Greeted;
-                    let rest = frames.buffer_mut().split();
-                    frames = FrameSplitter::new(i32::MAX.saturate());
-                    frames.push(&rest);
-                } else if *stage != Stage::Working {
-                    *stage = Stage::Working;
-                    self.peer.answered();
-                }
-                (self.on_event)(self.link, LinkEvent::Frame(frame.to_vec()));
+    async fn receive(&self, receiver: impl AsyncRead + Unpin) -> Result<(), Failure> {
+        let mut receiver = BufReader::with_capacity(READ_BUFFER_BYTES, receiver);
+        let mut limit = FIRST_RESPONSE_MAX_BYTES;
+        loop {
+            let frame = read_frame(&mut receiver, limit).await?;
+            let mut stage = self.stage.lock();
+            if *stage == Stage::Connected {
+                (*stage, limit) = (Stage::Greeted, usize::MAX);
+            } else if *stage != Stage::Working {
+                *stage = Stage::Working;
+                self.peer.answered();
             }
+            (self.on_event)(self.link, LinkEvent::Frame(frame));
         }
-        Err(Failure::Closed(io::ErrorKind::UnexpectedEof.into()))
     }
+}
+
+/// Reads a frame of at most `limit` bytes, without its length prefix.
+async fn read_frame(
+    receiver: &mut (impl AsyncRead + Unpin),
+    limit: usize,
+) -> Result<Vec<u8>, Failure> {
+    let length = receiver.read_i32().await?;
+    let length = usize::try_from(length).map_err(|_| FrameError::NegativeLength(length))?;
+    if length > limit {
+        return Err(FrameError::TooLong { length, limit }.into());
+    }
+    let mut frame = Vec::with_capacity(length.min(MAX_RESERVED_BYTES));
+    let mut rest = receiver.take(length.saturate());
+    while frame.len() < length {
+        if rest.read_buf(&mut frame).await? == 0 {
+            return Err(Failure::Closed(io::ErrorKind::UnexpectedEof.into()));
+        }
+    }
+    Ok(frame)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use tracing::{error, warn};
 
 use super::{
     disks::{DirectoryThreads, DiskThreads},
+    fetchers::FetcherThreads,
     housekeeping::HousekeepingTask,
     metadata::MetadataMessage,
 };
@@ -27,8 +28,7 @@ pub(crate) struct Dispatch {
     pub(crate) deadlines: Sender<Mono>,
     /// Wakes the threads that move partitions between log directories.
     pub(crate) wake_movers: Sender<()>,
-    /// Wakes the replica fetchers.
-    pub(crate) wake_fetchers: Sender<()>,
+    pub(crate) fetchers: Arc<FetcherThreads>,
     /// Messages to other brokers about transactions.
     pub(crate) peer_messages: Sender<Message>,
     /// Wakes the publisher thread after logs of new partitions were created.
@@ -121,8 +121,7 @@ impl Dispatch {
                     self.node.role_changed(now, &partition, &mut out);
                     self.carry_out(out);
                 }
-                // If the channel is full, the thread is about to wake up anyway.
-                Output::Fetch => drop(self.wake_fetchers.try_send(())),
+                Output::Fetch => self.fetchers.wake(self),
                 Output::Message(message) => drop(self.peer_messages.send(message)),
                 // `tracing` caches for each log statement whether its level is enabled.
                 Output::LogLevels => tracing_core::callsite::rebuild_interest_cache(),

@@ -1,7 +1,4 @@
-//! The threads of the parts of the node that send requests to other nodes: the replica fetchers, and the messenger of
-//! the transactions.
-//!
-//! The records of a fetch response are appended and synced before the next request to the same leader.
+//! The thread of the messenger, and the connections of all parts of the node that send requests to other brokers.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,7 +15,7 @@ use crate::{
 };
 
 /// The longest sleep before the next deadline.
-const MAX_SLEEP: Duration = Duration::from_secs(60);
+pub(super) const MAX_SLEEP: Duration = Duration::from_secs(60);
 
 struct ClientThread<C: PeerClient> {
     node: Arc<Node>,
@@ -42,17 +39,12 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
     Threads::start(name, 1, &dispatch.failed, |_, stopped| {
         let (send_event, events) = unbounded();
         let send_event = move |link, event| drop(send_event.send((link, event)));
-        let listener = &dispatch.node.config().listeners.inter_broker;
         let thread = ClientThread {
             node: Arc::clone(&dispatch.node),
             clock: dispatch.clock,
             dispatch: dispatch.clone(),
             client: make(),
-            peers: Peers::new(runtime.clone(), &dispatch.node.config(), name, send_event)
-                .with_failure(&dispatch.failed)
-                .with_login(dispatch.sasl.to_brokers.clone())
-                .with_own_address(OwnAddress::new(&dispatch.node, listener))
-                .with_tls(dispatch.tls.client(listener)),
+            peers: peers_of(name, dispatch, runtime, send_event),
             events,
             messages: messages.clone(),
             stopped,
@@ -62,6 +54,22 @@ pub(crate) fn start<C: PeerClient<Message: Send> + Send + 'static>(
     })
 }
 
+/// The connections of the client `name` to the inter-broker listeners.
+pub(super) fn peers_of(
+    name: &'static str,
+    dispatch: &Dispatch,
+    runtime: &Handle,
+    on_event: impl Fn(LinkId, LinkEvent) + Send + Sync + 'static,
+) -> Peers {
+    let config = dispatch.node.config();
+    let listener = &config.listeners.inter_broker;
+    Peers::new(runtime.clone(), &config, name, on_event)
+        .with_failure(&dispatch.failed)
+        .with_login(dispatch.sasl.to_brokers.clone())
+        .with_own_address(OwnAddress::new(&dispatch.node, listener))
+        .with_tls(dispatch.tls.client(listener))
+}
+
 impl<C: PeerClient> ClientThread<C> {
     fn run(mut self) {
         loop {
@@ -69,7 +77,7 @@ impl<C: PeerClient> ClientThread<C> {
             for message in self.messages.try_iter().take(self.messages.len()) {
                 self.client.receive(self.clock.now(), message);
             }
-            // Waiting responses share a turn, so that the records of several leaders share a commit.
+            // So do the responses.
             for _ in 0..self.events.len() {
                 if let Ok((link, event)) = self.events.try_recv() {
                     self.link_event(link, event);

@@ -1,6 +1,7 @@
 //! A broker with a log directory on a hanging disk: only connections that use this directory wait.
 
 mod coordinators;
+mod followers;
 
 use std::{
     io::{Read as _, Write as _},
@@ -52,6 +53,15 @@ impl Node {
     }
 
     fn start_with(disk: StallingFileSystem, home: &Path, more: &[(&'static str, &str)]) -> Self {
+        Self::start_in(disk, home, None, more)
+    }
+
+    fn start_in(
+        disk: StallingFileSystem,
+        home: &Path,
+        cluster_id: Option<String>,
+        more: &[(&'static str, &str)],
+    ) -> Self {
         let path = |name: &str| home.join(name).display().to_string();
         let settings = [
             ("log.dirs", format!("{},{}", path("a"), path("b"))),
@@ -80,7 +90,7 @@ impl Node {
         };
         let options = Options {
             config: sources.load().unwrap().config,
-            cluster_id: None,
+            cluster_id,
             loggers: Arc::default(),
         };
         let broker = Broker::start_on(Arc::new(disk.clone()), options).unwrap();

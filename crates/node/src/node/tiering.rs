@@ -20,7 +20,9 @@ impl Node {
 
     /// Processes the reply to a call that [`RemoteStore::submit`] has got. Never blocks.
     pub fn store_replied(&self, now: Now, reply: StoreReply, out: &mut Vec<Output>) {
-        self.remote.replied(now.mono, reply, out);
+        if self.remote.replied(now.mono, reply, out) {
+            self.partitions.wake_all_fetchers(out);
+        }
     }
 
     /// The state of tiered storage; `None` if it is off.

@@ -53,8 +53,9 @@ impl HostedPartitions {
         let ids = partitions.iter().map(|it| (it.topic_id(), it.index()));
         self.assignments.review(ids);
         self.send_assignments(now, out);
-        self.fetcher_updates.lock().extend(partitions);
-        out.push(Output::Fetch);
+        for partition in &partitions {
+            self.note_followed(partition, out);
+        }
     }
 
     /// Measures a volume, and checks whether it has space again if it was full. Blocks on the disk.
@@ -82,8 +83,9 @@ impl HostedPartitions {
             // Some followers may have learned only now that their records are committed.
             let mut waiting = self.partitions_in(directory.id());
             waiting.retain(|it| !it.is_led() && it.waits_for_space());
-            self.fetcher_updates.lock().extend(waiting);
-            out.push(Output::Fetch);
+            for partition in &waiting {
+                self.note_followed(partition, out);
+            }
         }
         self.follow_disk_space(now.mono, out);
     }

@@ -56,7 +56,7 @@ impl HostedPartitions {
         partition.sync_ended(out);
         self.count_sync(partition.directory(), out);
         if !partition.is_led() {
-            out.push(Output::Fetch);
+            self.wake_fetcher_of(partition, out);
         }
     }
 

@@ -32,17 +32,6 @@ impl HostedPartitions {
         self.note_followed(partition, out);
     }
 
-    /// Makes the fetchers check whether, and from where, a partition must be fetched.
-    pub(super) fn note_followed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
-        self.fetcher_updates.lock().push(Arc::clone(partition));
-        out.push(Output::Fetch);
-    }
-
-    /// Takes the partitions that the fetchers have to check.
-    pub(crate) fn take_followed(&self) -> Vec<Arc<Partition>> {
-        std::mem::take(&mut *self.fetcher_updates.lock())
-    }
-
     /// Truncates the log of a follower.
     pub(crate) fn truncate_replica(
         &self,

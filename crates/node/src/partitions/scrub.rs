@@ -13,10 +13,7 @@ mod scan;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::Arc,
     time::Duration,
 };
 
@@ -38,7 +35,6 @@ pub(super) struct Scrubber {
     /// Never locked during I/O.
     state: Mutex<State>,
     pub(super) next_round: Alarm,
-    has_news_for_fetchers: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -72,12 +68,6 @@ impl Scrubber {
             .range((id, Offset(0))..=(id, Offset(i64::MAX)));
         own.any(|(_, it)| !without(&it.holes, &it.lost).is_empty())
     }
-
-    /// Wakes the fetchers for their repairs and questions.
-    pub(super) fn wake_fetchers(&self, out: &mut Vec<Output>) {
-        self.has_news_for_fetchers.store(true, Ordering::Release);
-        out.push(Output::Fetch);
-    }
 }
 
 impl HostedPartitions {
@@ -86,12 +76,6 @@ impl HostedPartitions {
         self.scrubber.state.lock().suspicions = None;
         self.scrubber.next_round.set(now + ROUND_INTERVAL, out);
         self.pauses.begin(now);
-    }
-
-    /// Whether a repair or a question may have become due since the last call.
-    pub(crate) fn take_scrub_news(&self) -> bool {
-        let news = &self.scrubber.has_news_for_fetchers;
-        news.load(Ordering::Relaxed) && news.swap(false, Ordering::AcqRel)
     }
 
     pub(super) fn scrub_round(&self, now: Now, out: &mut Vec<Output>) {

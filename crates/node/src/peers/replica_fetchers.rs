@@ -1,8 +1,8 @@
 //! The replica fetchers: they fetch the partitions that this broker follows from their leaders.
 //!
-//! Responsible for `num.replica.fetchers` fetch sessions with each leader, and for the responses.
-//! `ottla_replication` decides from which offset a partition is fetched and where its log is truncated. One
-//! caller drives the fetchers; it passes the time, and owns the sockets.
+//! Responsible for the fetch sessions with each leader, and for the responses. `ottla_replication` decides from which offset a
+//! partition is fetched and where its log is truncated. `partitions::fetcher_routes` divides the partitions among the
+//! [`FetcherGroup`]s. The caller that drives a group passes the time, and owns its sockets.
 //!
 //! L1  each partition belongs to one fetcher; each fetcher has its own connection, and one Fetch request at a
 //!     time
@@ -10,6 +10,7 @@
 //! L3  a partition that must sync its log first is not fetched until then, and delays the others of its fetcher
 //!     by 100 ms at most
 
+mod all_groups;
 mod fetcher;
 mod paused;
 mod repairs;
@@ -30,11 +31,11 @@ use ottla_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse,
     list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
 };
-use ottla_replication::Throttle;
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate, TopicId,
 };
 
+pub use self::all_groups::ReplicaFetchers;
 use self::{
     fetcher::Fetcher,
     paused::{LogStartQuery, PausedFollowers},
@@ -42,22 +43,19 @@ use self::{
     restarts::{Outcome, Restarts, TIME_LIMIT, may_skip_uploaded},
     stalls::Cause,
 };
-use super::{PeerClient, messenger::Messenger};
+use super::PeerClient;
 use crate::{
     node::Node,
-    partitions::{Output, Partition, replication_throttle},
+    partitions::{Output, Partition},
 };
 
 /// Id of a partition.
 type Id = (TopicId, PartitionIndex);
 
-/// Id of a fetcher: the leader, and the number among the fetchers of this leader.
-type FetcherId = (BrokerId, i32);
+/// The number of connection ids of each group. The quorum uses the first such range, and the `Messenger` far higher ids.
+const LINKS_PER_GROUP: u64 = 1 << 32;
 
-/// First connection id of the fetchers. The quorum uses lower ones, and the
-/// `Messenger` higher ones.
-const FIRST_LINK: u64 = 1 << 32;
-
+const FETCH_CONNECTION: i32 = 0;
 /// The connection for the questions of [`Restarts`], which must not wait behind a fetch.
 const RESTART_CONNECTION: i32 = -1;
 /// The connection for the questions of [`Repairs`].
@@ -66,9 +64,9 @@ const REPAIR_CONNECTION: i32 = -2;
 /// The reason for a request to a leader, kept until its response arrives.
 #[derive(Debug)]
 enum RequestContext {
-    Fetch(FetcherId),
+    Fetch(BrokerId),
     /// ListOffsets for the log end of the leader, or for the log start once the end is known.
-    Bounds(BrokerId, Id, Option<Offset>),
+    Bounds(Assignment, Id, Option<Offset>),
     LogStarts(LogStartQuery),
     /// A request of this attempt to start after the uploaded records.
     Restart(Id, u64),
@@ -89,28 +87,40 @@ struct FetchSettings {
     limit: Duration,
 }
 
-/// The fetchers of one broker.
+/// The assignment of a partition to the fetcher of a leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Assignment {
+    leader: BrokerId,
+    /// Tells it from earlier assignments, between which another group may have changed the log.
+    serial: u64,
+}
+
+/// The fetchers that one thread drives: at most one for each leader, and all for the same log directory.
 #[derive(Debug)]
-pub struct ReplicaFetchers {
+pub struct FetcherGroup {
+    id: usize,
+    /// The number of its fetchers among those of their leaders.
+    number: i32,
     settings: FetchSettings,
-    /// Each fetcher has its own connection, identified by its number.
     links: Links<i32, RequestContext>,
-    /// `num.replica.fetchers`: number of fetchers for each leader.
-    per_leader: i32,
-    fetchers: BTreeMap<FetcherId, Fetcher>,
-    /// The fetcher of each partition.
-    assigned: BTreeMap<Id, FetcherId>,
+    /// The value of `num.replica.fetchers` by which its partitions were routed.
+    configured: Option<usize>,
+    fetchers: BTreeMap<BrokerId, Fetcher>,
+    /// All partitions of the group, including the paused ones.
+    owned: BTreeMap<Id, Arc<Partition>>,
+    assigned: BTreeMap<Id, Assignment>,
+    last_serial: u64,
     paused: PausedFollowers,
     restarts: Restarts,
     repairs: Repairs,
-    /// The usage of `follower.replication.throttled.rate`.
-    throttle: Throttle,
+    /// Its part of the node's count of failing fetches.
+    failing: usize,
 }
 
-impl ReplicaFetchers {
-    /// Creates the fetchers, without partitions.
+impl FetcherGroup {
+    /// Creates the group with an id from [`Node::take_due_fetchers`].
     #[must_use]
-    pub fn new(config: &BrokerConfig) -> Self {
+    pub fn new(config: &BrokerConfig, id: usize) -> Self {
         let millis = |ms: i32| Duration::from_millis(ms.saturate());
         let (local, replication) = (config.identity.node_id, &config.replication);
         Self {
@@ -123,68 +133,120 @@ impl ReplicaFetchers {
                 backoff: millis(replication.fetch_backoff_ms),
                 limit: millis(replication.socket_timeout_ms),
             },
-            links: Links::new(format!("broker-{local}-fetcher-0"), FIRST_LINK),
-            per_leader: replication.fetchers,
+            id,
+            number: 0,
+            links: Links::new(
+                format!("broker-{local}-fetcher-0"),
+                (id as u64 + 1) * LINKS_PER_GROUP,
+            ),
+            configured: None,
             fetchers: BTreeMap::new(),
+            owned: BTreeMap::new(),
             assigned: BTreeMap::new(),
+            last_serial: 0,
             paused: PausedFollowers::default(),
             restarts: Restarts::default(),
             repairs: Repairs::default(),
-            throttle: replication_throttle(config),
+            failing: 0,
         }
     }
 
-    /// Whether a connection belongs to the fetchers.
+    /// The id of the group to which a connection belongs, if any.
     #[must_use]
-    pub const fn owns(link: LinkId) -> bool {
-        link.0 >= FIRST_LINK && !Messenger::owns(link)
+    pub fn of_link(link: LinkId) -> Option<usize> {
+        ReplicaFetchers::owns(link).then(|| (link.0 / LINKS_PER_GROUP - 1).saturate())
     }
 
-    /// Changes the number of fetchers for each leader, and reassigns the partitions.
-    fn set_fetchers_per_leader(&mut self, node: &Node, now: Mono) {
-        let per_leader = node.config().replication.fetchers;
-        if per_leader == self.per_leader {
+    /// The partitions whose logs the group may change.
+    #[must_use]
+    pub fn partitions(&self) -> impl ExactSizeIterator<Item = &Arc<Partition>> {
+        self.owned.values()
+    }
+
+    /// Assigns the `changed` partitions again, and all others too if `num.replica.fetchers` has changed.
+    fn review(
+        &mut self,
+        node: &Node,
+        now: Mono,
+        mut changed: Vec<Arc<Partition>>,
+        out: &mut Vec<Output>,
+    ) {
+        let configured = node.partitions().configured_fetchers();
+        if std::mem::replace(&mut self.configured, configured) != configured {
+            changed.extend(self.owned.values().cloned());
+        }
+        if changed.is_empty() {
             return;
         }
-        self.per_leader = per_leader;
-        let partitions = self.fetchers.values().flat_map(Fetcher::partitions);
-        let partitions: Vec<Arc<Partition>> = partitions.cloned().collect();
-        for partition in partitions {
-            self.assign_fetcher(node, now, &partition);
+        // Sessions that the operator has not asked for share the memory of the configured ones.
+        let limit: usize = node
+            .config()
+            .replication
+            .fetch_response_max_bytes
+            .saturate();
+        let share =
+            limit.saturating_mul(configured.unwrap_or(1)) / node.partitions().sessions_per_leader();
+        self.settings.max_bytes = share
+            .max(self.settings.partition_max_bytes.saturate())
+            .min(limit)
+            .saturate();
+        for partition in &changed {
+            self.assign(node, now, partition, out);
         }
     }
 
-    /// Assigns a partition to a fetcher of its current leader, or to none if this broker does not follow it.
-    fn assign_fetcher(&mut self, node: &Node, now: Mono, partition: &Arc<Partition>) {
-        let id = (partition.topic_id(), partition.index());
-        let leader = BrokerId(partition.leader_and_epoch().0);
-        let is_in_service = !partition.is_retired() && partition.log().fault().is_none();
-        let follows = is_in_service && !partition.is_led() && leader != BrokerId::NONE;
-        // An append to a disk that hangs would stop the fetchers of all other disks.
-        let hangs = node.partitions().is_disk_hanging(partition);
-        let is_paused = follows && (hangs || partition.waits_for_space());
-        self.paused
-            .set(id, (is_paused && !hangs).then_some(partition));
-        if is_paused {
-            // Without a fetcher, the response to a request for the leader's log start and end is discarded.
+    /// Stops all work on a partition. Responses to earlier requests for it are discarded.
+    fn unassign(&mut self, id: Id) {
+        if let Some(partition) = self.owned.remove(&id) {
             partition.bounds_unknown();
         }
+        self.paused.set(id, None);
         self.restarts.cancel(id);
-        if let Some(before) = self.assigned.remove(&id)
-            && let Some(fetcher) = self.fetchers.get_mut(&before)
-        {
+        if let Some(fetcher) = self.fetcher_of(id) {
             fetcher.remove(id);
             fetcher.stalls.end(id);
         }
-        if follows && !is_paused {
-            let fetcher_id = (leader, fetcher_number(id, self.per_leader));
-            self.assigned.insert(id, fetcher_id);
-            let fetcher = self.fetchers.entry(fetcher_id).or_default();
-            fetcher.add(id, Arc::clone(partition));
-            if may_skip_uploaded(node, partition) {
-                fetcher.hold(id, now + TIME_LIMIT);
-                self.restarts.begin(now, partition);
-            }
+        self.assigned.remove(&id);
+    }
+
+    /// Assigns a partition to the fetcher of its current leader, unless it leaves the group or must pause.
+    fn assign(
+        &mut self,
+        node: &Node,
+        now: Mono,
+        partition: &Arc<Partition>,
+        out: &mut Vec<Output>,
+    ) {
+        let (id, hosted) = (partition.id(), node.partitions());
+        if self
+            .owned
+            .get(&id)
+            .is_some_and(|it| Arc::ptr_eq(it, partition))
+        {
+            self.unassign(id);
+        }
+        let Some(route) = hosted.reroute(self.id, partition, out) else {
+            return;
+        };
+        // The group may still have an earlier replica of this partition.
+        self.unassign(id);
+        self.owned.insert(id, Arc::clone(partition));
+        self.number = hosted.fetcher_number(route);
+        // An append to a disk that hangs would block the group, and all groups if they share a thread.
+        if hosted.is_disk_hanging(partition) {
+            return;
+        }
+        if partition.waits_for_space() {
+            return self.paused.set(id, Some(partition));
+        }
+        self.last_serial += 1;
+        let (leader, serial) = (route.leader, self.last_serial);
+        self.assigned.insert(id, Assignment { leader, serial });
+        let fetcher = self.fetchers.entry(leader).or_default();
+        fetcher.add(id, Arc::clone(partition));
+        if may_skip_uploaded(node, partition) {
+            fetcher.hold(id, now + TIME_LIMIT);
+            self.restarts.begin(now, partition);
         }
     }
 
@@ -193,7 +255,7 @@ impl ReplicaFetchers {
         let mut ended = Vec::new();
         for ((id, attempt), request) in self.restarts.step(node, now, &mut ended, out) {
             let context = RequestContext::Restart(id, attempt);
-            let leader = self.assigned.get(&id).map(|(leader, _)| *leader);
+            let leader = self.assigned.get(&id).map(|it| it.leader);
             match leader.and_then(|leader| node.context().address_of(leader)) {
                 Some(address) => {
                     let to = (RESTART_CONNECTION, &address);
@@ -205,7 +267,7 @@ impl ReplicaFetchers {
         }
         for (id, until) in self.restarts.extended() {
             let fetcher = self.assigned.get(&id);
-            if let Some(fetcher) = fetcher.and_then(|it| self.fetchers.get_mut(it)) {
+            if let Some(fetcher) = fetcher.and_then(|it| self.fetchers.get_mut(&it.leader)) {
                 fetcher.hold(id, until);
             }
         }
@@ -237,32 +299,30 @@ impl ReplicaFetchers {
         let fetcher = self
             .assigned
             .get(&id)
-            .and_then(|it| self.fetchers.get_mut(it));
+            .and_then(|it| self.fetchers.get_mut(&it.leader));
         if let Some(fetcher) = fetcher {
             fetcher.release(id, now, outcome, &self.settings);
         }
     }
 
-    /// The fetcher of a partition, if `leader` still is its leader.
-    fn fetcher_of(&self, leader: BrokerId, id: Id) -> Option<FetcherId> {
-        let fetcher_id = self.assigned.get(&id).copied();
-        fetcher_id.filter(|(present, _)| *present == leader)
+    fn fetcher_of(&mut self, id: Id) -> Option<&mut Fetcher> {
+        self.fetchers.get_mut(&self.assigned.get(&id)?.leader)
     }
 
-    fn send_fetch(&mut self, node: &Node, now: Now, id: FetcherId, out: &mut Vec<Output>) {
-        let Some(fetcher) = self.fetchers.get_mut(&id) else {
+    fn send_fetch(&mut self, node: &Node, now: Now, leader: BrokerId, out: &mut Vec<Output>) {
+        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
             return;
         };
         if !fetcher.may_send(now.mono) {
             return;
         }
-        let (leader, number) = id;
         let Some(address) = node.context().address_of(leader) else {
             fetcher.fail(now.mono, self.settings.backoff, &Cause::NoAddress);
             return;
         };
-        if let Some(rate) = throttled_rate(node)
-            && let Some(until) = self.throttle.exceeded_until(now.mono, rate)
+        let throttle = node.partitions().follower_throttle();
+        if let Some(until) =
+            throttled_rate(node).and_then(|rate| throttle.lock().exceeded_until(now.mono, rate))
         {
             fetcher.pause_throttled(until.min(now.mono + THROTTLE_CHECK));
         }
@@ -270,8 +330,8 @@ impl ReplicaFetchers {
         let Some(request) = fetcher.request(to, &self.settings, node.broker_epoch(), out) else {
             return;
         };
-        let to = (number, &address);
-        let context = RequestContext::Fetch(id);
+        let to = (FETCH_CONNECTION, &address);
+        let context = RequestContext::Fetch(leader);
         self.links
             .send(now.mono, to, request, context, self.settings.limit);
     }
@@ -280,11 +340,11 @@ impl ReplicaFetchers {
         &mut self,
         node: &Node,
         now: Now,
-        fetcher_id: FetcherId,
+        leader: BrokerId,
         result: RequestResult,
         out: &mut Vec<Output>,
     ) {
-        let Some(fetcher) = self.fetchers.get_mut(&fetcher_id) else {
+        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
             return;
         };
         let RequestResult::Answered(answer) = result else {
@@ -300,7 +360,7 @@ impl ReplicaFetchers {
             .counters()
             .fetches
             .lock()
-            .entry(fetcher_id)
+            .entry((leader, self.number))
             .or_default() += 1;
         let out_of_range = fetcher.on_response(node, now, &self.settings, &answer, out);
         for partition in fetcher.take_moved() {
@@ -309,14 +369,19 @@ impl ReplicaFetchers {
         }
         let bytes = fetcher.take_throttled_bytes();
         if throttled_rate(node).is_some() {
-            self.throttle.passed(now.mono, bytes);
+            node.partitions()
+                .follower_throttle()
+                .lock()
+                .passed(now.mono, bytes);
         }
         for (id, offset) in fetcher.take_damaged() {
             let request = repairs::request(&[id], Some((offset, LeaderEpoch::NONE)));
-            self.ask_replica(node, now.mono, (fetcher_id.0, request, Question::Hint));
+            self.ask_replica(node, now.mono, (leader, request, Question::Hint));
         }
         for id in out_of_range {
-            self.request_bounds(node, now, (fetcher_id.0, id, None));
+            if let Some(assignment) = self.assigned.get(&id) {
+                self.request_bounds(node, now, (*assignment, id, None));
+            }
         }
     }
 
@@ -325,12 +390,10 @@ impl ReplicaFetchers {
         &mut self,
         node: &Node,
         now: Now,
-        (leader, id, latest): (BrokerId, Id, Option<Offset>),
+        (assignment, id, latest): (Assignment, Id, Option<Offset>),
     ) {
-        let Some(fetcher_id) = self.fetcher_of(leader, id) else {
-            return;
-        };
-        let Some(fetcher) = self.fetchers.get_mut(&fetcher_id) else {
+        let leader = assignment.leader;
+        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
             return;
         };
         let (Some(partition), Some(address)) =
@@ -354,8 +417,8 @@ impl ReplicaFetchers {
             }],
             ..ListOffsetsRequest::default()
         });
-        let to = (fetcher_id.1, &address);
-        let context = RequestContext::Bounds(leader, id, latest);
+        let to = (FETCH_CONNECTION, &address);
+        let context = RequestContext::Bounds(assignment, id, latest);
         self.links
             .send(now.mono, to, request, context, self.settings.limit);
     }
@@ -364,7 +427,7 @@ impl ReplicaFetchers {
         &mut self,
         node: &Node,
         now: Now,
-        (leader, id, latest): (BrokerId, Id, Option<Offset>),
+        (assignment, id, latest): (Assignment, Id, Option<Offset>),
         result: &RequestResult,
         out: &mut Vec<Output>,
     ) {
@@ -372,14 +435,13 @@ impl ReplicaFetchers {
             RequestResult::Answered(answer) => read_offset(answer),
             _ => None,
         };
-        let fetcher_id = self.fetcher_of(leader, id);
-        let Some(fetcher) = fetcher_id.and_then(|fetcher_id| self.fetchers.get_mut(&fetcher_id))
-        else {
+        let current = self.assigned.get(&id).filter(|it| **it == assignment);
+        let Some(fetcher) = current.and_then(|it| self.fetchers.get_mut(&it.leader)) else {
             return;
         };
         match (found, latest) {
             (None, _) => fetcher.bounds_unknown(id, now.mono, &self.settings),
-            (Some(latest), None) => self.request_bounds(node, now, (leader, id, Some(latest))),
+            (Some(latest), None) => self.request_bounds(node, now, (assignment, id, Some(latest))),
             (Some(start), Some(end)) => {
                 let cut = fetcher
                     .partition(id)
@@ -398,27 +460,25 @@ impl ReplicaFetchers {
     }
 }
 
-impl PeerClient for ReplicaFetchers {
+impl PeerClient for FetcherGroup {
     /// The partitions to fetch may have changed.
     type Message = ();
 
     fn receive(&mut self, _: Now, (): ()) {}
 
-    /// Appends the fetched records, so it blocks on the disks of the partitions.
+    /// Appends the fetched records, so it blocks on the disk of its log directory.
     fn turn(&mut self, node: &Node, now: Now, out: &mut Vec<Output>) -> Vec<LinkOrder> {
-        self.set_fetchers_per_leader(node, now.mono);
-        for partition in node.partitions().take_followed() {
-            self.assign_fetcher(node, now.mono, &partition);
-        }
+        let news = node.partitions().take_fetcher_news(self.id);
+        self.review(node, now.mono, news.partitions, out);
         self.links.expire(now.mono);
-        for ((_, number), fetcher) in &mut self.fetchers {
+        for fetcher in self.fetchers.values_mut() {
             if let Some(address) = fetcher.interrupt(now.mono) {
-                self.links.close(*number, &address);
+                self.links.close(FETCH_CONNECTION, &address);
             }
         }
         while let Some((context, result)) = self.links.take_completed() {
             match context {
-                RequestContext::Fetch(fetcher) => self.on_fetched(node, now, fetcher, result, out),
+                RequestContext::Fetch(leader) => self.on_fetched(node, now, leader, result, out),
                 RequestContext::Repair(question) => {
                     self.repairs.on_answer(node, now, question, &result, out)
                 }
@@ -428,20 +488,23 @@ impl PeerClient for ReplicaFetchers {
                         self.restart_ended(now.mono, id, outcome);
                     }
                 }
-                RequestContext::Bounds(leader, id, latest) => {
-                    self.on_bounds(node, now, (leader, id, latest), &result, out);
+                RequestContext::Bounds(assignment, id, latest) => {
+                    self.on_bounds(node, now, (assignment, id, latest), &result, out);
                 }
             }
         }
         if node.context().serves_tiering() {
             self.step_restarts(node, now, out);
         }
-        for request in self.repairs.step(node, now, out) {
+        for request in self.repairs.step(node, now, news.repairs, out) {
             self.ask_replica(node, now.mono, request);
         }
         for (leader, query) in self.paused.take_due(now.mono) {
             if let Some(address) = node.context().address_of(leader) {
-                let (to, request) = ((0, &address), query.request(self.settings.local));
+                let (to, request) = (
+                    (FETCH_CONNECTION, &address),
+                    query.request(self.settings.local),
+                );
                 self.links.send(
                     now.mono,
                     to,
@@ -451,20 +514,23 @@ impl PeerClient for ReplicaFetchers {
                 );
             }
         }
-        let fetchers: Vec<FetcherId> = self.fetchers.keys().copied().collect();
-        for fetcher in fetchers {
-            self.send_fetch(node, now, fetcher, out);
+        let leaders: Vec<BrokerId> = self.fetchers.keys().copied().collect();
+        for leader in leaders {
+            self.send_fetch(node, now, leader, out);
         }
-        self.fetchers.retain(|(leader, _), fetcher| {
+        self.fetchers.retain(|leader, fetcher| {
             fetcher.stalls.report(now.mono, *leader);
             !fetcher.is_idle()
         });
         let stalled: usize = self.fetchers.values().map(|it| it.stalls.count()).sum();
         let failing = stalled + self.paused.count();
-        node.partitions()
-            .counters()
-            .failing_fetches
-            .store(failing, Ordering::Relaxed);
+        if failing != self.failing {
+            let change = failing.wrapping_sub(std::mem::replace(&mut self.failing, failing));
+            node.partitions()
+                .counters()
+                .failing_fetches
+                .fetch_add(change, Ordering::Relaxed);
+        }
         self.links.take_orders()
     }
 
@@ -495,13 +561,6 @@ const THROTTLE_CHECK: Duration = Duration::from_millis(500);
 fn throttled_rate(node: &Node) -> Option<u64> {
     let rate = node.config().replication.follower_throttled_rate;
     (rate < i64::MAX).then(|| rate.saturate())
-}
-
-/// The number of a partition's fetcher, below `per_leader`. The partitions of a topic are spread evenly.
-pub(crate) fn fetcher_number((topic, index): Id, per_leader: i32) -> i32 {
-    let [.., a, b, c, d] = topic.0;
-    let topic = i32::from_be_bytes([a, b, c, d]);
-    topic.wrapping_add(index.0).rem_euclid(per_leader.max(1))
 }
 
 /// Timestamps of ListOffsets that mean the end and the start of a log.

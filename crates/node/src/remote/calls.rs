@@ -131,6 +131,17 @@ impl Calls {
         self.last_id
     }
 
+    /// The number of unanswered calls of followers that are younger than `age`.
+    pub(super) fn count_for_followers(&self, now: Mono, age: Duration) -> usize {
+        let recent = self
+            .unanswered
+            .values()
+            .filter(|it| now.since(it.since) < age);
+        recent
+            .filter(|it| matches!(it.kind, CallKind::Indexes | CallKind::Skip))
+            .count()
+    }
+
     /// Counts a reply, and returns the kind of its call.
     pub(super) fn end(&mut self, now: Mono, reply: &StoreReply) -> Option<CallKind> {
         let Call { kind, segment, .. } = self.unanswered.remove(&reply.id)?;

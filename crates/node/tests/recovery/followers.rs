@@ -68,6 +68,62 @@ fn a_first_follower_that_stalls_leaves_the_isr_and_both_brokers_say_so() {
 }
 
 #[test]
+fn a_hanging_directory_holds_up_only_its_own_followers() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(3, 1, &[("log.dirs", "/a,/b")]);
+    for topic in ["hangs", "works"] {
+        cluster.create_topic(topic, &[1, 2, 3], &[]);
+        assert_eq!(cluster.produce(topic, &["a"]), OK);
+    }
+    cluster.hang_directory_of(3, "hangs", Duration::from_secs(60));
+    assert_eq!(cluster.produce("hangs", &["b"]), OK);
+    assert_eq!(cluster.produce("works", &["b"]), OK);
+    assert_eq!(cluster.isr("hangs"), [1, 2]);
+    assert_eq!(cluster.isr("works"), [1, 2, 3]);
+
+    // The blocked thread keeps its partition, although that now belongs to the thread of another leader.
+    cluster.stop(1);
+    for topic in ["hangs", "works"] {
+        assert_eq!(cluster.produce(topic, &["c"]), OK);
+    }
+    assert_eq!(cluster.values(3, "works"), ["a", "b", "c"]);
+    assert_eq!(cluster.values(3, "hangs"), ["a", "b"]);
+    cluster.wait_until("the directory is back", |it| it.isr("hangs") == [2, 3]);
+    assert_eq!(cluster.values(3, "hangs"), ["a", "b", "c"]);
+}
+
+#[test]
+fn the_fetchers_follow_the_setting_the_directories_and_the_machine() {
+    let _capture = capture();
+    for (directories, configured, processors, expected) in [
+        ("/a", None, 2, 1),
+        ("/a", None, 12, 3),
+        ("/a", Some("1"), 12, 1),
+        ("/a,/b", None, 2, 2),
+        ("/a,/b", Some("4"), 2, 4),
+    ] {
+        let mut settings = vec![("log.dirs", directories)];
+        settings.extend(configured.map(|it| ("num.replica.fetchers", it)));
+        let mut cluster = Cluster::separate(2, 1, &settings);
+        cluster.node(2).node().size_fetchers(processors, 16);
+        for topic in ["a", "b", "c", "d", "e", "f"] {
+            cluster.create_topic(topic, &[1, 2], &[]);
+            assert_eq!(cluster.produce(topic, &["a"]), OK);
+        }
+        let sessions = cluster
+            .node(2)
+            .node()
+            .metrics(cluster.node(2).now())
+            .fetches;
+        assert_eq!(
+            sessions.len(),
+            expected,
+            "{directories} {configured:?} {processors}"
+        );
+    }
+}
+
+#[test]
 fn a_follower_forgets_transactions_below_its_high_watermark() {
     let _capture = capture();
     let settings = [("transaction.partition.verification.enable", "false")];

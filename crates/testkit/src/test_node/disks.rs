@@ -1,18 +1,14 @@
 //! Disks that are slow or hang, and the threads of a real process that wait for them.
 //!
-//! A task of the log directories runs at the moment at which it completes. Appends never block, but the replica
-//! fetchers stop after one that a real disk would have kept waiting. All log directories are on one disk, and the
-//! metadata log is on another.
+//! A task of the log directories runs at the moment at which it completes. Appends never block, but a fetcher's thread
+//! stops after one that a real disk would have kept waiting. All log directories are on one disk, unless a test lets a single
+//! one hang. The metadata log is on another disk.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    mem,
-    time::Duration,
-};
+use std::{collections::BTreeMap, mem, time::Duration};
 
 use ottla_links::{LinkEvent, LinkId};
-use ottla_node::{Output, ReplicaFetchers};
-use ottla_types::Mono;
+use ottla_node::{Node, Output, ReplicaFetchers};
+use ottla_types::{Mono, Uuid};
 
 use super::{Order, TestNode};
 
@@ -26,8 +22,8 @@ pub(super) struct Disks {
     tasks: Vec<(Mono, Output)>,
     /// The end of the last commit of the journal that is running or queued.
     commit_ends: Mono,
-    /// The events that wait for the fetchers' thread; `None` if it is not blocked.
-    fetcher_queue: Option<VecDeque<(LinkId, LinkEvent)>>,
+    /// A log directory that hangs alone, and its syncs.
+    hanging: Option<(Uuid, Vec<Output>)>,
     /// The messages that wait for the metadata thread; `None` if it is not blocked.
     metadata_queue: Option<Vec<MetadataMessage>>,
 }
@@ -39,8 +35,20 @@ enum MetadataMessage {
 }
 
 impl Disks {
-    pub(super) const fn blocks_fetchers(&self) -> bool {
-        self.fetcher_queue.is_some()
+    /// The log directory for whose next sync a fetcher's thread waits after a turn with these outputs: it has appended to a
+    /// hanging disk, or commits the journal itself.
+    pub(super) fn blocking_directory(
+        &self,
+        node: &Node,
+        now: Mono,
+        outputs: &[Output],
+    ) -> Option<Uuid> {
+        let may_commit = !self.latency.is_zero() && self.commit_ends <= now;
+        let hangs = |id| self.data_hangs || self.hanging.as_ref().is_some_and(|it| it.0 == id);
+        outputs
+            .iter()
+            .filter_map(directory_to_sync)
+            .find(|id| hangs(*id) || may_commit && node.has_journal(*id))
     }
 
     pub(super) const fn blocks_quorum(&self) -> bool {
@@ -54,11 +62,9 @@ impl Disks {
 
     /// Queues the event of a connection if its thread is blocked. Otherwise returns it.
     pub(super) fn queue_event(&mut self, link: LinkId, event: LinkEvent) -> Option<LinkEvent> {
-        let is_of_fetchers = ReplicaFetchers::owns(link);
-        let is_of_quorum = !is_of_fetchers && !ottla_node::Messenger::owns(link);
-        match (&mut self.fetcher_queue, &mut self.metadata_queue) {
-            (Some(queue), _) if is_of_fetchers => queue.push_back((link, event)),
-            (_, Some(queue)) if is_of_quorum => queue.push(MetadataMessage::Link(link, event)),
+        let is_of_quorum = !ReplicaFetchers::owns(link) && !ottla_node::Messenger::owns(link);
+        match &mut self.metadata_queue {
+            Some(queue) if is_of_quorum => queue.push(MetadataMessage::Link(link, event)),
             _ => return Some(event),
         }
         None
@@ -70,6 +76,13 @@ impl Disks {
             self.commit_ends = self.commit_ends.max(now) + self.latency;
         }
         self.commit_ends
+    }
+}
+
+fn directory_to_sync(output: &Output) -> Option<Uuid> {
+    match output {
+        Output::Sync(partition) => Some(partition.directory()),
+        _ => None,
     }
 }
 
@@ -106,7 +119,18 @@ impl TestNode {
         self.disks.data_hangs = true;
     }
 
+    /// Lets no sync in one log directory complete until [`Self::resume_data_disk`].
+    pub(crate) fn hang_directory(&mut self, directory: Uuid) {
+        self.disks.hanging.get_or_insert((directory, Vec::new()));
+    }
+
     pub(crate) fn resume_data_disk(&mut self) {
+        if let Some((_, syncs)) = self.disks.hanging.take() {
+            self.disks
+                .tasks
+                .extend(syncs.into_iter().map(|it| (self.now.mono, it)));
+            self.run_due_tasks();
+        }
         if mem::take(&mut self.disks.data_hangs) {
             self.run_due_tasks();
             if !self.holds_logs {
@@ -146,6 +170,10 @@ impl TestNode {
         let (disks, now) = (&mut self.disks, self.now.mono);
         if let (Output::Metadata(_), Some(queue)) = (&output, &mut disks.metadata_queue) {
             queue.push(MetadataMessage::Output(output));
+        } else if let Some((directory, syncs)) = &mut disks.hanging
+            && directory_to_sync(&output) == Some(*directory)
+        {
+            syncs.push(output);
         } else if needs_data_disk(&output) && (disks.data_hangs || !disks.latency.is_zero()) {
             let end = match &output {
                 Output::Sync(it) if self.node.has_journal(it.directory()) => disks.join_commit(now),
@@ -157,22 +185,6 @@ impl TestNode {
         }
     }
 
-    /// Blocks the fetchers until the next sync completes, if the outputs of their turn show that they have appended to
-    /// a hanging disk, or that their own thread commits the journal.
-    pub(super) fn block_fetchers_for(&mut self, outputs: &[Output]) {
-        let disks = &mut self.disks;
-        let may_commit = !disks.latency.is_zero() && disks.commit_ends <= self.now.mono;
-        let blocks = |output: &Output| match output {
-            Output::Sync(it) => {
-                disks.data_hangs || may_commit && self.node.has_journal(it.directory())
-            }
-            _ => false,
-        };
-        if outputs.iter().any(blocks) {
-            disks.fetcher_queue = Some(VecDeque::new());
-        }
-    }
-
     /// Runs the tasks of the log directories whose time has come.
     pub(super) fn complete_disk_tasks(&mut self) {
         if self.disks.data_hangs {
@@ -181,7 +193,7 @@ impl TestNode {
         let now = self.now;
         let due = self.disks.tasks.extract_if(.., |(end, _)| *end <= now.mono);
         let due: Vec<Output> = due.map(|(_, output)| output).collect();
-        let has_synced = due.iter().any(|it| matches!(it, Output::Sync(_)));
+        let synced = due.iter().filter_map(directory_to_sync).collect();
         let mut commits = BTreeMap::<_, Vec<_>>::new();
         for output in due {
             match output {
@@ -196,11 +208,6 @@ impl TestNode {
             self.node.sync(now, directory, &partitions, &mut out);
             self.order(out);
         }
-        if let Some(events) = self.disks.fetcher_queue.take_if(|_| has_synced) {
-            self.turn_fetchers();
-            for (link, event) in events {
-                self.tell_link(link, event);
-            }
-        }
+        self.resume_fetchers(&synced);
     }
 }

@@ -14,7 +14,7 @@ impl TestNode {
     pub(crate) fn run_due_tasks(&mut self) {
         self.complete_disk_tasks();
         self.turn_quorum();
-        self.turn_fetchers();
+        self.turn_due_fetchers();
         self.turn_messenger();
         self.tick_if_due();
         let due: Vec<RequestToken> = self
@@ -128,7 +128,7 @@ impl TestNode {
                 self.node.role_changed(self.now, &partition, &mut out);
                 self.order(out);
             }
-            Output::Fetch => self.turn_fetchers(),
+            Output::Fetch => self.wake_fetchers(),
             Output::Message(message) => {
                 self.messenger.receive(self.now, message);
                 self.turn_messenger();
@@ -221,17 +221,6 @@ impl TestNode {
             self.quorum.published(offset);
             self.turn_quorum();
         }
-    }
-
-    pub(super) fn turn_fetchers(&mut self) {
-        if self.disks.blocks_fetchers() {
-            return;
-        }
-        let mut out = Vec::new();
-        let orders = self.fetchers.turn(&self.node, self.now, &mut out);
-        self.block_fetchers_for(&out);
-        self.link_orders.extend(orders);
-        self.order(out);
     }
 
     pub(super) fn turn_messenger(&mut self) {

@@ -12,8 +12,7 @@ use std::{
 use ottla_config::{BrokerConfig, ConfigError, Sources};
 use ottla_metadata::{Endpoint, RegisterBroker, RegisterController, supported_features};
 use ottla_node::{
-    ConnectionFacts, Directories, DirectoryError, FormatError, Messenger, Node, ReplicaFetchers,
-    open_storage,
+    ConnectionFacts, Directories, DirectoryError, FormatError, Messenger, Node, open_storage,
 };
 use ottla_quorum::{MetadataLogError, Quorum, QuorumStart};
 use ottla_security::Identity;
@@ -171,7 +170,7 @@ impl TestNode {
             quorum.expect_existing_log();
         }
         Ok(Self {
-            fetchers: ReplicaFetchers::new(&config),
+            fetchers: BTreeMap::new(),
             messenger: Messenger::new(&config),
             node: Arc::new(Node::new(
                 CLUSTER.to_owned(),

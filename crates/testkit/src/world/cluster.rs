@@ -166,6 +166,23 @@ impl Cluster {
         self.world.network.stall_fetchers(place_of(id));
     }
 
+    /// Lets no sync complete for a time in the log directory that has a broker's replica of `topic`.
+    #[doc(hidden)]
+    pub fn hang_directory_of(&mut self, id: i32, topic: &str, time: Duration) {
+        let node = self.world.machines[place_of(id)]
+            .node
+            .as_mut()
+            .expect("a running node");
+        let replica = node
+            .node()
+            .all_partitions()
+            .into_iter()
+            .find(|it| it.topic() == topic);
+        node.hang_directory(replica.expect("a replica").directory());
+        self.world
+            .after(time, super::Event::RepairDisks(place_of(id)));
+    }
+
     /// Makes a node learn of metadata changes a second or two late, until [`Self::heal`]. Its requests to the
     /// controller are answered at once.
     pub fn delay_metadata(&mut self, id: i32) {

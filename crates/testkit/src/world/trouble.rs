@@ -57,6 +57,9 @@ impl World {
         if machine.has_replaced_disk && self.defect == Some(Defect::ReplacedDiskStaysEmpty) {
             node.hold_logs();
         }
+        // On every other node, the leaders share the fetchers' threads, as in a large cluster.
+        node.node()
+            .size_fetchers(1, if place.is_multiple_of(2) { 16 } else { 1 });
         node.set_disk_latency(machine.disk_latency);
         // The only voter of a quorum has no deadline before its first turn.
         node.run_due_tasks();

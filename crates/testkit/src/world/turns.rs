@@ -1,9 +1,11 @@
-//! Turns of the metadata thread that cover several messages.
+//! Turns of the metadata thread and the fetchers' threads that come late, and so cover several messages.
 //!
-//! The real thread passes all messages in its queue to the quorum, and then runs one turn. A message can therefore
+//! The real metadata thread passes all messages in its queue to the quorum, and then runs one turn. A message can therefore
 //! meet a quorum that has not carried out the effects of the one before, such as the end of its leadership.
 
 use std::time::Duration;
+
+use ottla_types::Saturate as _;
 
 use super::{Event, Phase, World};
 
@@ -25,6 +27,17 @@ impl World {
         let (Some(random), Some(node)) = (&mut self.turns, &mut self.machines[place].node) else {
             return;
         };
+        if self.phase == Phase::Trouble && random.below(50) == 0 {
+            let longest_us = if random.below(10) == 0 {
+                1_000_000
+            } else {
+                20_000
+            };
+            node.delay_fetcher(
+                random.next().saturate(),
+                self.now + Duration::from_micros(random.below(longest_us)),
+            );
+        }
         // The events that have waited for the end of a pause are all due at once.
         let next = self.events.keys().next();
         let has_backlog = next.is_some_and(|(time, _)| *time == self.now);

@@ -99,11 +99,9 @@ impl HostedPartitions {
                         .entry(registration)
                         .or_default()
                         .push(partition.id());
+                    self.wake_repairs(partition.directory(), out);
                 }
             }
-        }
-        if !others.questions.is_empty() {
-            self.scrubber.wake_fetchers(out);
         }
     }
 

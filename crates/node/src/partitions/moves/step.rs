@@ -213,7 +213,7 @@ impl HostedPartitions {
             Ok(false) => Ok(false),
             Ok(true) => {
                 self.synced(now, partition, partition.log().durable_end_offset(), out);
-                // A follower may have left a full directory.
+                // Each log directory has its own fetchers.
                 self.note_followed(partition, out);
                 let removed =
                     self.directories

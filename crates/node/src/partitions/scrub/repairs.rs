@@ -6,7 +6,7 @@ use ottla_storage::{
     AbortedTransaction, CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId,
 };
 use ottla_types::{
-    Mono, Now, Offset, Saturate,
+    Mono, Now, Offset, Saturate, Uuid,
     loss::{Loss, cause},
 };
 use tracing::{debug, error, info, warn};
@@ -150,7 +150,7 @@ impl HostedPartitions {
             repair.lost = without(&repair.lost, &without(&repair.lost, &holes));
             repair.holes = holes;
             if !repair.is_running && now >= repair.not_before {
-                self.scrubber.wake_fetchers(out);
+                self.wake_repairs(partition.directory(), out);
             }
         }
         let lost = state
@@ -186,23 +186,33 @@ impl HostedPartitions {
         for partition in replicas.into_iter().filter_map(|id| self.in_service(id)) {
             self.note_damage(now, &partition, out);
         }
-        if !short.is_empty() {
-            self.scrubber.wake_fetchers(out);
+        for partition in short.iter().filter_map(|id| self.in_service(*id)) {
+            self.wake_repairs(partition.directory(), out);
         }
     }
 
-    /// Begins the attempt that has waited longest. The caller ends it with [`Self::repair_fetched`].
-    pub(crate) fn take_repair(&self, now: Mono) -> Option<(RepairId, Arc<Partition>)> {
+    /// Begins the attempt in a log directory that has waited longest. The caller ends it with [`Self::repair_fetched`].
+    pub(crate) fn take_repair(
+        &self,
+        now: Mono,
+        directory: Uuid,
+    ) -> Option<(RepairId, Arc<Partition>)> {
+        let inside = |id| self.in_service(id).filter(|it| it.directory() == directory);
         let mut state = self.scrubber.state.lock();
-        if state.repairs.values().filter(|it| it.is_running).count() >= MAX_RUNNING {
+        let mut running = state.repairs.iter().filter(|(_, it)| it.is_running);
+        // Each directory may run one attempt, since the others may wait for a disk that hangs.
+        if running.clone().count() >= MAX_RUNNING && running.any(|(key, _)| inside(key.0).is_some())
+        {
             return None;
         }
         let due = state
             .repairs
             .iter_mut()
-            .filter(|(_, it)| !it.is_running && now >= it.not_before);
-        let (key, repair) = due.min_by_key(|(_, it)| it.not_before)?;
-        let partition = self.in_service(key.0)?;
+            .filter(|(_, it)| !it.is_running && now >= it.not_before)
+            .filter_map(|(key, it)| Some((key, it, inside(key.0)?)))
+            // A short log is completed only after its fetcher has given it up, which may still truncate it.
+            .filter(|((_, base), _, it)| *base != Offset::NONE || self.route_of(it).is_none());
+        let (key, repair, partition) = due.min_by_key(|(_, it, _)| it.not_before)?;
         repair.is_running = true;
         Some((*key, partition))
     }
@@ -242,17 +252,19 @@ impl HostedPartitions {
                 hosted.skip_lost_start(now.mono, partition, out);
                 hosted.note_damage(now.mono, partition, out);
                 hosted.check_suspects(now.mono, partition, out);
-                hosted.scrubber.wake_fetchers(out);
+                hosted.wake_repairs(partition.directory(), out);
             },
         ));
     }
 
     /// Makes all repairs due.
     pub(in crate::partitions) fn retry_repairs(&self, out: &mut Vec<Output>) {
-        for repair in self.scrubber.state.lock().repairs.values_mut() {
+        for ((id, _), repair) in &mut self.scrubber.state.lock().repairs {
             (repair.not_before, repair.is_due_again) = (Mono(0), repair.is_running);
+            if let Some(partition) = self.in_service(*id) {
+                self.wake_repairs(partition.directory(), out);
+            }
         }
-        self.scrubber.wake_fetchers(out);
     }
 
     /// Records and returns a leader's holes that no copy has. A follower may lack what its leader has just deleted.

@@ -54,6 +54,9 @@ const MAX_INTERRUPTING_PAUSE: Duration = Duration::from_millis(200);
 /// A leader that has records to send answers within this time.
 const RESPONSE_DELAY: Duration = Duration::from_millis(10);
 
+/// A leader whose disks work reads and sends the records of a response within this time.
+const READ_PATIENCE: Duration = Duration::from_secs(1);
+
 /// First version of Fetch with the broker epoch of the follower.
 const WITH_REPLICA_STATE: i16 = 15;
 
@@ -118,6 +121,8 @@ pub(super) struct Fetcher {
     /// When that request was sent, and from when on a partition that it lacks can be fetched, if there is one.
     sent_at: Mono,
     others_from: Option<Mono>,
+    /// When a leader whose disks work would have answered that request.
+    overdue_at: Mono,
     /// Whether the connection was closed to fetch these partitions sooner.
     is_interrupted: bool,
     /// When the partitions were last checked for a request.
@@ -177,16 +182,17 @@ impl Fetcher {
             && member.requested_epoch.is_some()
         {
             self.forgotten.insert(id);
+            // The leader may have given the partition up because its disk hangs, with the unanswered request waiting for it.
+            self.others_from = Some(
+                self.others_from
+                    .map_or(self.overdue_at, |at| at.min(self.overdue_at)),
+            );
         }
         self.to_include.remove(&id);
     }
 
     pub(super) fn partition(&self, id: Id) -> Option<&Arc<Partition>> {
         self.members.get(&id).map(|member| &member.partition)
-    }
-
-    pub(super) fn partitions(&self) -> impl Iterator<Item = &Arc<Partition>> {
-        self.members.values().map(|member| &member.partition)
     }
 
     /// Whether it has no partitions, no unanswered request, and no session to close.
@@ -424,6 +430,7 @@ impl Fetcher {
         let settings = settings.clone();
         self.sent_to = Some(leader.clone());
         self.sent_at = now;
+        self.overdue_at = now + Duration::from_millis(max_wait_ms.saturate()) + READ_PATIENCE;
         Some(OutgoingRequest::by_version(move |version| {
             let mut request = FetchRequest {
                 max_wait_ms,
@@ -507,7 +514,7 @@ impl Fetcher {
                         self.try_later(id, now.mono, settings)
                     }
                     Some(Reaction::AskBounds) => out_of_range.push(id),
-                    // [`ReplicaFetchers`](super::ReplicaFetchers) adds it again when the metadata changes.
+                    // The group adds it again when the metadata changes.
                     Some(Reaction::AwaitMetadata) => self.remove(id),
                 }
             }
@@ -543,6 +550,9 @@ impl Fetcher {
             self.stalls
                 .failed(now.mono, partition, &Cause::Refused(data.error_code));
             return partition.fetch_refused(leader_epoch, data.error_code);
+        }
+        if node.partitions().is_held_by_move(partition) {
+            return Some(Reaction::Retry);
         }
         let diverging = &data.diverging_epoch;
         if diverging.epoch >= 0 || partition.lacks_deletions(Offset(data.high_watermark)) {

@@ -18,6 +18,7 @@ use ottla_records::{AnyBatch, any_batches};
 use ottla_storage::{AbortedTransaction, Patch};
 use ottla_types::{
     BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, ProducerId,
+    Uuid,
 };
 use tracing::{debug, warn};
 
@@ -100,15 +101,16 @@ impl Repairs {
         self.next_poll
     }
 
-    /// Advances all attempts, and returns the requests to send.
+    /// Advances all attempts, and returns the requests to send. `due_in` is the log directory, if it may have new ones.
     pub(super) fn step(
         &mut self,
         node: &Node,
         now: Now,
+        due_in: Option<Uuid>,
         out: &mut Vec<Output>,
     ) -> Vec<(BrokerId, OutgoingRequest, Question)> {
         let (hosted, mut requests) = (node.partitions(), Vec::new());
-        if hosted.take_scrub_news() {
+        if let Some(directory) = due_in {
             for (broker, ids) in hosted.take_cleaning_questions() {
                 requests.push((
                     broker.0,
@@ -116,7 +118,7 @@ impl Repairs {
                     Question::CleanedOffsets(broker),
                 ));
             }
-            while let Some((key, partition)) = hosted.take_repair(now.mono) {
+            while let Some((key, partition)) = hosted.take_repair(now.mono, directory) {
                 self.attempts
                     .insert(key, Attempt::new(node, key, partition));
             }

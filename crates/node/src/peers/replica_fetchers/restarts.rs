@@ -10,7 +10,11 @@
 //!
 //! Spec: KIP-405, KIP-1023.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_links::{OutgoingRequest, RawResponse, RequestResult};
 use ottla_protocol::messages::{
@@ -80,6 +84,8 @@ pub(super) type Outcome = Result<(), String>;
 pub(super) struct Restarts {
     all: BTreeMap<Id, Restart>,
     attempts: u64,
+    /// The unanswered calls to the store, including those of attempts that have ended.
+    calls: BTreeSet<u64>,
     checked_at: Mono,
 }
 
@@ -170,16 +176,19 @@ impl Restarts {
     ) -> Vec<((Id, u64), OutgoingRequest)> {
         self.checked_at = now.mono;
         let mut requests = Vec::new();
-        let replies = node.remote().take_follower_replies();
-        let is_downloading = |it: &&Restart| {
-            matches!(
-                it.stage,
-                Stage::Checking(.., Some(_)) | Stage::Downloading(_, Some(_))
-            )
+        if self.all.is_empty() && self.calls.is_empty() {
+            return requests;
+        }
+        let replies = node.remote().take_follower_replies(&mut self.calls);
+        let mut submit = |request| {
+            let call = node
+                .remote()
+                .submit_for_follower(now.mono, request, TIME_LIMIT);
+            self.calls.extend(call);
+            call
         };
-        let mut downloads = self.all.values().filter(is_downloading).count();
         self.all.retain(|id, restart| {
-            let outcome = restart.step(node, now, (&replies, &mut downloads), out);
+            let outcome = restart.step(node, now, (&replies, &mut submit), out);
             if outcome.is_none() && !restart.is_asking {
                 let request = restart.request(node.node_id());
                 restart.is_asking = request.is_some();
@@ -273,14 +282,13 @@ impl Restart {
         &mut self,
         node: &Node,
         now: Now,
-        (replies, downloads): (&[StoreReply], &mut usize),
+        (replies, submit): (&[StoreReply], &mut impl FnMut(StoreRequest) -> Option<u64>),
         out: &mut Vec<Output>,
     ) -> Option<Outcome> {
         if let Stage::Checking(.., call) = &mut self.stage
             && let Some(reply) = replies.iter().find(|reply| Some(reply.id) == *call)
         {
             (*call, self.started) = (None, now.mono);
-            *downloads = downloads.saturating_sub(1);
             if reply.result.is_err() {
                 self.stage = self.skip_nothing();
             }
@@ -290,12 +298,16 @@ impl Restart {
         {
             self.stage = Stage::Downloading(Arc::clone(last), None);
         }
-        let has_room = *downloads < node.config().tiering().max_follower_tasks;
         match &mut self.stage {
-            Stage::Checking(_, unchecked, call @ None) if has_room => {
-                *downloads += 1;
-                let check = |segment| node.remote().check_for_follower(now.mono, segment);
-                *call = unchecked.pop().map(check);
+            Stage::Checking(_, unchecked, call @ None) => {
+                *call = unchecked
+                    .last()
+                    .cloned()
+                    .map(StoreRequest::Check)
+                    .and_then(submit);
+                if call.is_some() {
+                    unchecked.pop();
+                }
             }
             Stage::Locating(offset, epoch) => {
                 let catalogue = node.remote().catalogue().read();
@@ -311,10 +323,9 @@ impl Restart {
                     )));
                 }
             }
-            Stage::Downloading(segment, call @ None) if has_room => {
-                *downloads += 1;
+            Stage::Downloading(segment, call @ None) => {
                 let request = StoreRequest::Indexes(Arc::clone(segment));
-                *call = Some(node.remote().submit(now.mono, request));
+                *call = submit(request);
             }
             Stage::Downloading(segment, Some(call)) => {
                 if let Some(reply) = replies.iter().find(|reply| reply.id == *call) {

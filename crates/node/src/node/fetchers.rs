@@ -1,0 +1,24 @@
+//! The methods of [`Node`] for a program that drives each [`FetcherGroup`](crate::FetcherGroup) on its own thread.
+
+use std::collections::BTreeSet;
+
+use super::Node;
+
+impl Node {
+    /// Adapts the fetchers to the machine. Call it before the first image is published.
+    ///
+    /// `processors` determines the number of fetchers if `num.replica.fetchers` is not set. Each leader gets groups of its own
+    /// while that takes at most `max_groups`. Without this call, all leaders share them.
+    #[doc(hidden)]
+    pub fn size_fetchers(&self, processors: usize, max_groups: usize) {
+        self.partitions.size_fetchers(processors, max_groups);
+    }
+
+    /// Takes the ids of the groups that need a turn, after [`Output::Fetch`](crate::Output::Fetch). The caller creates a group
+    /// when it first sees its id.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn take_due_fetchers(&self) -> BTreeSet<usize> {
+        self.partitions.take_due_fetchers()
+    }
+}
