@@ -30,10 +30,7 @@ class ShippedApache(Apache):
 class BenchCluster(Cluster):
     def __init__(self, server: str, ottla: Path, home: Path, settings: Sequence[str], directories: Sequence[int] = (1, 1, 1)) -> None:
         """`directories` has the number of log directories of each node."""
-        self.certificate, key, keys = home / "certificate.pem", home / "key.pem", home / "node.pem"
-        request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
-        process.run([*request.split(), "-keyout", key, "-out", self.certificate], 60)
-        keys.write_text(key.read_text() + self.certificate.read_text())
+        self.certificate, tls_settings = set_up_tls(home)
         places = {}
         for id in IDS:
             broker, controller, admin, self.tls_bootstrap = (f"127.0.0.1:{process.free_port()}" for _ in range(4))
@@ -41,9 +38,7 @@ class BenchCluster(Cluster):
             own = [f"listeners={listeners},CONTROLLER://{controller}", f"advertised.listeners={listeners}"]
             own.append(log_dirs(home / f"data-{id}", directories[id - 1]))
             places[id] = Place(broker, controller, admin, home / f"data-{id}", settings=own)
-        shared = ["listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL", "ssl.keystore.type=PEM",
-                  f"ssl.keystore.location={keys}", "group.initial.rebalance.delay.ms=0",
-                  f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
+        shared = [*tls_settings, "group.initial.rebalance.delay.ms=0", f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
         super().__init__(ShippedApache(cache_folder()), None if server == KAFKA else ottla, home, places, shared)
 
     @property
@@ -55,6 +50,16 @@ class BenchCluster(Cluster):
         self.ask(IDS[0], lambda broker: broker.create_topic(topic, layout, {}))
         for index, replicas in enumerate(layout):
             self.ask(replicas[0], partial(Broker.produce, topic=topic, index=index, value=""))
+
+
+def set_up_tls(home: Path) -> tuple[Path, list[str]]:
+    """Creates a certificate. Returns it, and the settings that a listener named SSL needs."""
+    certificate, key, keys = home / "certificate.pem", home / "key.pem", home / "node.pem"
+    request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
+    process.run([*request.split(), "-keyout", key, "-out", certificate], 60)
+    keys.write_text(key.read_text() + certificate.read_text())
+    return certificate, ["listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL", "ssl.keystore.type=PEM",
+                         f"ssl.keystore.location={keys}"]
 
 
 def log_dirs(first: Path, count: int) -> str:

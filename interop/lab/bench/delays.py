@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -13,9 +15,12 @@ from pathlib import Path
 from .. import process
 from ..default_cluster import PATIENCE_S
 from ..process import Failure
+from ..servers import OttlaNode
 from ..tiering.admin import Admin
 
 WRITES = "write,pwrite64,writev,pwritev,pwritev2"
+READS, SYNCS, SENDS = "read,pread64,preadv,preadv2,sendfile", "fsync,fdatasync", "write,writev,sendto,sendmsg"
+MAX_PROCESSORS = 64
 # No request tells when a broker has resized a pool.
 RESIZE_S = 0.5
 
@@ -45,6 +50,22 @@ def delayed(pid: int, calls: str, milliseconds: float, files: Sequence[Path | st
             process.end(tracer, signal.SIGINT)
         if b"DELAYED" not in trace.read_bytes():
             raise Failure(f"the server made no call of {calls} on {files[0]} or the other files")
+
+
+def start_with_processors(node: OttlaNode, count: int) -> None:
+    """Starts Ottla with the threads of a machine that has `count` processors. A cgroup's CPU quota still limits them."""
+    mask = ((1 << count) - 1).to_bytes(MAX_PROCESSORS // 8, "little").hex()
+    node.run_through(["strace", "-D", "-f", "-I2", "-o", os.devnull, "--trace=sched_getaffinity", f"--inject=sched_getaffinity:poke_exit=@arg3={mask}"])
+    node.start(PATIENCE_S)
+
+    def tracer() -> int:
+        return int(re.findall(r"TracerPid:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[0])
+
+    # A process has only one tracer, and `delayed` needs its own.
+    if not (pid := tracer()):
+        raise Failure(f"strace has not attached{process.last_lines(node.log.read_bytes())}")
+    os.kill(pid, signal.SIGTERM)
+    process.wait_until(lambda: not tracer(), PATIENCE_S, "strace has detached")
 
 
 def resize(address: str, setting: str, current: int, wanted: int) -> None:
