@@ -10,6 +10,7 @@ mod memory;
 mod open_files;
 mod os;
 mod platform;
+mod precedence;
 pub(crate) mod release;
 mod reserve;
 mod space;
@@ -19,6 +20,7 @@ use std::{
     ffi::OsString,
     fmt::Debug,
     io::{self, IoSlice},
+    ops::Range,
     os::fd::BorrowedFd,
     path::Path,
     sync::Arc,
@@ -29,6 +31,7 @@ pub use memory::{Crash, CrashPoint, MemoryFileSystem, enumerate_crashes};
 pub use open_files::{Evictions, OpenFiles};
 pub(crate) use open_files::{Slots, is_no_descriptor};
 pub use os::OsFileSystem;
+pub(crate) use precedence::{Background, SHARED_STEP};
 #[doc(hidden)]
 pub use reserve::ReserveFile;
 #[doc(hidden)]
@@ -317,6 +320,17 @@ pub(crate) fn write_whole(file: &dyn File, bytes: &[u8]) -> io::Result<()> {
     if is_longer {
         file.set_len(len)?;
     }
+    Ok(())
+}
+
+/// Starts writeback of the next part of a new file, once its earlier parts and the commits in progress are on the disk.
+/// The final sync of the file then has little left to write.
+pub(crate) fn write_back_step(file: &dyn File, part: Range<u64>) -> io::Result<()> {
+    if let Some(watch) = file.descriptor().and_then(WritebackWatch::open) {
+        watch.wait(0..part.end)?;
+    }
+    Background::on(file.descriptor()).give_way();
+    file.begin_writing(part.start, part.end - part.start);
     Ok(())
 }
 

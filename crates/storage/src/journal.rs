@@ -43,7 +43,7 @@ use parking_lot::Mutex;
 
 use crate::{
     fault::Fault,
-    fs::{Access, FileSystem, remove_leftover},
+    fs::{Access, FileSystem, remove_leftover, write_back_step},
     log::{EVERYTHING, Log, LogJournal, Member, Membership},
 };
 
@@ -264,7 +264,7 @@ impl Journal {
     }
 
     /// Creates the file at its full size for `logs` logs, so that commits only overwrite bytes.
-    /// This is slow: `pause` is called with 100 (percent) after each MiB, since other threads may
+    /// This is slow: `pause` is called with 50 (percent) after each write, since other threads may
     /// be waiting for the disk.
     ///
     /// `incarnations` are the registrations of this node under which the journal may be written
@@ -350,10 +350,11 @@ io::Error::new(io::ErrorKind::StorageFull, text)
             let count: usize = count.saturate();
             let part = zeros.get(..count).unwrap_or(&zeros);
             file.write_at(&[IoSlice::new(part)], at)?;
-            at += count as u64;
-            // Starts writeback of this part, and evicts the earlier ones, which are on the disk by now.
+            write_back_step(&*file, at..at + count as u64)?;
+            // The earlier parts are on the disk by now, so they can be evicted.
             file.advise_unneeded(0, at);
-            pause(100);
+            at += count as u64;
+            pause(50);
         }
         file.sync_data()?;
         // Otherwise each commit of the first lap would have to evict the zeros that it overwrites.
@@ -379,6 +380,10 @@ io::Error::new(io::ErrorKind::StorageFull, text)
     /// `None` if the log has to be [flushed](Log::flush) instead.
     pub fn commit(self: &Arc<Self>, logs: &[(&Log, Uuid)]) -> Vec<Option<Offset>> {
         let mut outcomes = vec![None; logs.len()];
+        // The lock is held for as long as the file is being created or removed.
+        if !self.is_ready() {
+            return outcomes;
+        }
         let mut writer = self.writer.lock();
         let Some(ring) = writer.as_mut().filter(|_| self.is_ready()) else {
             return outcomes;
@@ -478,6 +483,10 @@ io::Error::new(io::ErrorKind::StorageFull, text)
         if self.oldest().is_some() {
             return Ok(false);
         }
+        // Only a closed file is freed in steps. A journal that is ready needs its file if the removal fails.
+        if let Some(ring) = writer.as_mut().filter(|_| !self.is_ready()) {
+            ring.close();
+        }
         remove_file(&*self.fs, &self.path)
             .map_err(|error| Fault::new("remove", &self.path, error))?;
         *writer = None;
@@ -565,7 +574,7 @@ pub const BYTES_PER_LOG: u64 = 64 << 10;
 const SHARE_MAX: u64 = 8;
 
 /// Bytes per write when the file is created.
-const ZEROS: usize = 1 << 20;
+const ZEROS: usize = 256 << 10;
 
 /// Bytes that are kept free for entries that void others, so that files can change when the journal is full.
 const VOIDS: u64 = 16 * form::BLOCK as u64;

@@ -22,6 +22,7 @@ use super::{
     Access, DirEntry, File, FileSystem, Footprint, Lock, Metadata, Volume,
     open_files::with_room,
     platform::{self, Descriptor},
+    precedence::Commits,
     release,
 };
 
@@ -73,7 +74,7 @@ impl FileSystem for OsFileSystem {
         }
         Ok(Arc::new(OsFile {
             file: platform::open(path, options)?,
-            is_durable: false,
+            commits: None,
             is_direct: false,
         }))
     }
@@ -81,8 +82,8 @@ impl FileSystem for OsFileSystem {
     fn open_durable(&self, path: &Path) -> io::Result<Arc<dyn File>> {
         match platform::open_write_through(path)? {
             Some(file) => Ok(Arc::new(OsFile {
+                commits: Some(Commits::register(file.as_fd())),
                 file,
-                is_durable: true,
                 is_direct: false,
             })),
             None => self.open(path, Access::Write),
@@ -98,7 +99,7 @@ impl FileSystem for OsFileSystem {
         match platform::open_direct(path)?.filter(is_aligned) {
             Some(file) => Ok(Arc::new(OsFile {
                 file,
-                is_durable: false,
+                commits: None,
                 is_direct: true,
             })),
             None => self.open(path, Access::Read),
@@ -180,8 +181,8 @@ impl Lock for platform::FileLock {}
 #[derive(Debug)]
 struct OsFile {
     file: Descriptor,
-    /// Whether each write survives a power cut when it returns.
-    is_durable: bool,
+    /// Set if each write survives a power cut when it returns.
+    commits: Option<Arc<Commits>>,
     /// Whether reads bypass the page cache, and so have to be aligned.
     is_direct: bool,
 }
@@ -254,8 +255,8 @@ impl File for OsFile {
 
     fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let write = || self.write_at(&[IoSlice::new(bytes)], offset);
-        if self.is_durable {
-            return platform::write_through(&self.file, write);
+        if let Some(commits) = &self.commits {
+            return commits.run(|| platform::write_through(&self.file, write));
         }
         write()?;
         self.sync_data()

@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
     fs::{self, File},
     io,
-    os::unix::fs::MetadataExt as _,
+    os::{fd::AsFd as _, unix::fs::MetadataExt as _},
     path::Path,
     sync::Arc,
     thread,
@@ -20,7 +20,7 @@ use std::{
 use parking_lot::Mutex;
 use tracing::debug;
 
-use super::platform;
+use super::{Background, platform};
 
 /// The bytes that one step frees. It is a multiple of the page cache's largest unit: cutting one would zero bytes that
 /// `sendfile` has queued on a socket.
@@ -134,6 +134,7 @@ fn shrink(file: &File) {
         while let Some(last) = file.metadata()?.len().checked_sub(1)
             && !is_short_of_space(file)
         {
+            Background::on(Some(file.as_fd())).give_way();
             let started = Instant::now();
             file.set_len(last / STEP * STEP)?;
             thread::sleep(started.elapsed().max(MIN_PAUSE));

@@ -12,7 +12,8 @@ use crate::fs::File;
 /// The open file of a journal.
 #[derive(Debug)]
 pub(super) struct Ring {
-    file: Arc<dyn File>,
+    /// `None` once it is closed.
+    file: Option<Arc<dyn File>>,
     header: Header,
     /// The position after the last commit.
     end: u64,
@@ -30,10 +31,15 @@ impl Ring {
             end: header.start,
             wiped: header.start,
             skipped: 0..0,
-            file,
+            file: Some(file),
             header,
             buffer: Vec::new(),
         }
+    }
+
+    /// Closes the file. All later writes fail.
+    pub(super) fn close(&mut self) {
+        self.file = None;
     }
 
     pub(super) const fn end(&self) -> u64 {
@@ -69,7 +75,7 @@ impl Ring {
         }
         self.end = end;
         let at = COMMITS_AT + position % self.header.capacity;
-        self.file.write_durably(bytes, at)
+        opened(self.file.as_deref())?.write_durably(bytes, at)
     }
 
     /// Overwrites a part of the released commits before `position` with zeros. Returns `false` if none was left.
@@ -89,7 +95,7 @@ impl Ring {
             .min(capacity - from % capacity);
         if len > 0 {
             let (start, zeros) = aligned(vec![0; len.saturate()]);
-            self.file.write_durably(
+            opened(self.file.as_deref())?.write_durably(
                 zeros.get(start..).unwrap_or_default(),
                 COMMITS_AT + from % capacity,
             )?;
@@ -121,8 +127,12 @@ impl Ring {
         let block = aligned(self.header.encode());
         let (start, bytes) = &block;
         let bytes = bytes.get(*start..*start + BLOCK).unwrap_or_default();
-        self.file.write_durably(bytes, copy * BLOCK as u64)
+        opened(self.file.as_deref())?.write_durably(bytes, copy * BLOCK as u64)
     }
+}
+
+fn opened(file: Option<&dyn File>) -> io::Result<&dyn File> {
+    file.ok_or_else(|| io::Error::other("the journal is closed"))
 }
 
 /// The position of a commit of `len` bytes after `end`. A commit never wraps around the end of the

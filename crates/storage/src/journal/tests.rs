@@ -315,7 +315,7 @@ fn a_larger_journal_takes_the_place_of_one_that_is_too_small() {
     assert_eq!(values(&open(&fs, "a-0")), ["one", "two", "three"]);
 }
 
-/// If the truncation waited for the journal, this test would never end.
+/// If the truncation or the commit waited for the journal, this test would never end.
 #[test]
 fn a_log_is_truncated_while_a_larger_journal_is_made() {
     let home = Home::new(SMALLEST);
@@ -327,6 +327,7 @@ fn a_log_is_truncated_while_a_larger_journal_is_made() {
     log.flush().unwrap();
     assert!(home.journal.remove().unwrap());
     let truncate = |_| {
+        assert_eq!(home.commit(&[&log]), [None]);
         log.truncate_to(Now::default(), Offset(1)).unwrap();
     };
     home.journal.make(1, &[NODE], truncate).unwrap();

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     fault::Fault,
     file_names::{self, Kind, Suffix},
-    fs::{Access, File},
+    fs::{Access, File, SHARED_STEP, write_back_step},
     log::index::builder::{IndexBuilder, ResumePoint},
 };
 
@@ -247,9 +247,11 @@ impl<'a> Output<'a> {
         self.written += len;
         self.untold += len;
         self.buffer.clear();
-        // Most of the file is on disk then when its end is written, so that the sync takes little time.
-        if self.written >= self.written_back + WRITE_BACK_BYTES {
-            file.advise_unneeded(self.written_back, self.written - self.written_back);
+        if self.written >= self.written_back + SHARED_STEP {
+            write_back_step(&*file, self.written_back..self.written).map_err(|error| {
+                self.log
+                    .cleaned_failed("write back", self.base, Kind::Log, error)
+            })?;
             self.written_back = self.written;
         }
         Ok(())
@@ -321,7 +323,5 @@ impl From<Fault> for CleanError {
     }
 }
 
-/// After how many written bytes the system is asked to begin writing them to disk.
-const WRITE_BACK_BYTES: u64 = 4 << 20;
 /// Positions are 32 bits wide, with a sign.
 const MAX_BYTES: u64 = i32::MAX as u64;

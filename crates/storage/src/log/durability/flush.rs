@@ -84,6 +84,7 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn checkpoint(&self) -> Result<Offset, StorageError> {
+        self.prepare_background_sync()?;
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;
         self.checkpoint_locked(&mut flushing)?;
@@ -192,6 +193,7 @@ impl Log {
 
     /// Syncs all segments but the last, and writes their indexes.
     pub(in crate::log) fn flush_closed_segments(&self) -> Result<(), StorageError> {
+        self.prepare_background_sync()?;
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;
         self.sync_closed_segments(&self.view())?;

@@ -5,7 +5,7 @@ use std::{iter, ops::Range};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::WritebackWatch,
+    fs::{Background, SHARED_STEP, WritebackWatch},
     log::{Log, StorageError},
 };
 
@@ -17,13 +17,25 @@ const MIN_STEP: u64 = 128 << 10;
 const MAX_STEP: u64 = 2 << 20;
 
 /// The steps in which a backlog is written. They leave out its last pages, which appends still change.
-fn steps(backlog: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+/// `give_way` is called before each step, and returns whether commits use the disk.
+fn steps(
+    backlog: Range<u64>,
+    mut give_way: impl FnMut() -> bool,
+) -> impl Iterator<Item = Range<u64>> {
     let (mut from, end) = (backlog.start, backlog.end / PAGES * PAGES);
-    let size = (end.saturating_sub(from) / 4).clamp(MIN_STEP, MAX_STEP);
+    let bytes = end.saturating_sub(from);
     iter::from_fn(move || {
+        if from >= end {
+            return None;
+        }
+        let size = if give_way() && bytes > SHARED_STEP {
+            SHARED_STEP
+        } else {
+            (bytes / 4).clamp(MIN_STEP, MAX_STEP)
+        };
         let step = from..end.min((from + size) / PAGES * PAGES);
         from = step.end;
-        (!step.is_empty()).then_some(step)
+        Some(step)
     })
 }
 
@@ -62,13 +74,29 @@ impl Log {
     /// When the disk fails a write. The log is then out of service, as after a failed sync.
     #[doc(hidden)]
     pub fn write_behind_in_steps(&self) -> Result<(), StorageError> {
+        self.write_steps_if(|_| true)
+    }
+
+    /// Keeps a sync for which no client waits from writing the backlog in one burst, if that could delay commits.
+    pub(super) fn prepare_background_sync(&self) -> Result<(), StorageError> {
+        self.write_steps_if(Background::is_beside_journal)
+    }
+
+    fn write_steps_if(&self, is_wanted: fn(&Background) -> bool) -> Result<(), StorageError> {
         let (truncations, view) = (self.published.truncation_count(), self.view());
         let first = view.floor(self.synced_end_offset().plus(-1));
         for (index, segment) in view.segments.iter().enumerate().skip(first) {
-            let mut steps = steps(segment.written()..view.size_of(index)).peekable();
-            let file = steps.peek().and_then(|_| segment.log_if_open());
+            let backlog = segment.written()..view.size_of(index) / PAGES * PAGES;
+            if backlog.is_empty() {
+                continue;
+            }
+            let file = segment.log_if_open();
+            let mut work = Background::on(file.as_ref().and_then(|it| it.descriptor()));
+            if !is_wanted(&work) {
+                continue;
+            }
             let watch = file.and_then(|it| WritebackWatch::open(it.descriptor()?));
-            for step in steps {
+            for step in steps(backlog, || work.give_way()) {
                 if self.status.check_open().is_err()
                     || self.published.truncation_count() != truncations
                 {
@@ -102,15 +130,16 @@ mod tests {
         for _ in 0..1000 {
             let (start, end) = (random.below(4 << 20), random.below(16 << 20));
             let mut reached = start;
-            for step in steps(start..end) {
+            for step in steps(start..end, || random.below(2) == 0) {
                 assert_eq!((step.start, step.end % PAGES), (reached, 0));
                 assert!(step.end - step.start <= MAX_STEP);
                 reached = step.end;
             }
             assert_eq!(reached, start.max(end / PAGES * PAGES));
         }
-        assert_eq!(steps(0..512 << 10).next(), Some(0..MIN_STEP));
-        assert_eq!(steps(0..1 << 30).next(), Some(0..MAX_STEP));
+        assert_eq!(steps(0..512 << 10, || true).next(), Some(0..MIN_STEP));
+        assert_eq!(steps(0..1 << 30, || true).next(), Some(0..SHARED_STEP));
+        assert_eq!(steps(0..1 << 30, || false).next(), Some(0..MAX_STEP));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use ottla_types::{LeaderEpoch, Offset, Saturate};
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::File,
+    fs::{Background, File, SHARED_STEP},
     log::{
         Log, StorageError,
         index::{Entry, OnDisk},
@@ -85,6 +85,16 @@ impl SegmentReader {
         if position.saturating_add(to.len().saturate()) > self.size {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
+        let mut work = Background::on(self.file.descriptor());
+        let step: usize = SHARED_STEP.saturate();
+        for (part, position) in to.chunks_mut(step).zip((position..).step_by(step)) {
+            work.give_way();
+            self.read_step(position, part)?;
+        }
+        Ok(())
+    }
+
+    fn read_step(&self, position: u64, to: &mut [u8]) -> io::Result<()> {
         let mut bytes = Vec::with_capacity(to.len());
         let read = self.file.read_at(&mut bytes, to.len(), position);
         // Checked after the copy, which a later truncation can no longer change.
