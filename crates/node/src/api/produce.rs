@@ -14,6 +14,7 @@
 //! first batch of a transaction waits for the transaction coordinator, and one with an unknown schema id for the schema
 //! registry. It holds up the requests after it, since batches of a producer must not overtake one another.
 
+mod pacing;
 mod request_checks;
 mod restore;
 mod state;
@@ -247,7 +248,7 @@ impl<'a> ProduceRequests<'a> {
                     state.report_dropped(&call);
                     Reply::Close
                 }
-                Some(Acks::None) => call.end_without_response(),
+                Some(Acks::None) => state.pacing.finish_or_park(&call, deadline, None),
                 _ => state.finish_or_park(&call, deadline),
             };
             closed = matches!(reply, Reply::Close);
@@ -460,6 +461,13 @@ impl<'a> ProduceRequests<'a> {
                         self.connection.first_client_id(),
                         produced.base_offset,
                     );
+                }
+                if outcome.is_ok() {
+                    let is_synced = partition.syncs_for(pending.append.acks);
+                    request
+                        .state
+                        .pacing
+                        .note(self.now.mono, partition, is_synced);
                 }
                 request.state.appended(pending.position, partition, outcome);
             }

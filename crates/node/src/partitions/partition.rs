@@ -41,6 +41,7 @@ mod shared_ids;
 mod stalls;
 mod stored_start;
 mod sync_turn;
+mod synced_traffic;
 mod tail;
 mod tiered;
 mod unacknowledged;

@@ -27,6 +27,7 @@ mod log_settings;
 mod min_bytes;
 mod moving;
 mod odd_requests;
+mod pacing;
 mod private_messages;
 mod produce;
 mod recreated;

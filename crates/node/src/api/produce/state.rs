@@ -11,9 +11,10 @@ use ottla_protocol::messages::{
 };
 use ottla_types::{BrokerId, ErrorCode, Mono, RequestToken, TopicId};
 
+use super::pacing::Pacing;
 use crate::{
     node::Node,
-    partitions::{CommitWait, Partition, ProduceRefusal, Produced},
+    partitions::{Acks, CommitWait, Partition, ProduceRefusal, Produced},
     request::{Call, Reply, WaitingRequest, node_endpoints},
 };
 
@@ -22,6 +23,7 @@ use crate::{
 pub(crate) struct ProduceState<'a> {
     responses: Vec<TopicProduceResponse<'a>>,
     waits: Vec<Wait>,
+    pub(super) pacing: Pacing,
 }
 
 /// Indexes of a partition in the response.
@@ -43,6 +45,7 @@ impl<'a> ProduceState<'a> {
         Self {
             responses,
             waits: Vec::new(),
+            pacing: Pacing::Unneeded,
         }
     }
 
@@ -123,7 +126,7 @@ impl<'a> ProduceState<'a> {
 
     /// Answers the request, or parks it until its appends are committed.
     pub(super) fn finish_or_park(mut self, call: &Call<'_>, deadline: Mono) -> Reply {
-        let waiting = self.take_acknowledged();
+        let waiting = self.take_acknowledged(call.now.mono);
         if waiting && call.now.mono < deadline {
             let state = Box::new(self.into_owned());
             return call.park(Some(deadline), state);
@@ -131,7 +134,7 @@ impl<'a> ProduceState<'a> {
         if waiting {
             self.time_out(call.token);
         }
-        self.respond(call)
+        std::mem::take(&mut self.pacing).finish_or_park(call, deadline, Some(self))
     }
 
     /// Ends the waits of the request.
@@ -142,10 +145,14 @@ impl<'a> ProduceState<'a> {
     }
 
     /// Removes the waits that have ended, and sets their errors. `true` if others are left.
-    fn take_acknowledged(&mut self) -> bool {
+    fn take_acknowledged(&mut self, now: Mono) -> bool {
+        let has_synced = matches!(self.pacing, Pacing::Exempt);
         for wait in std::mem::take(&mut self.waits) {
             match wait.partition.acknowledged(&wait.commit) {
                 None => self.waits.push(wait),
+                Some(Ok(())) if has_synced && wait.partition.syncs_for(Acks::All) => {
+                    wait.partition.note_synced_write(now);
+                }
                 Some(Ok(())) => {}
                 Some(Err(code)) => self.refuse(wait.position, ProduceRefusal::bare(code).into()),
             }
@@ -178,15 +185,16 @@ impl<'a> ProduceState<'a> {
         topic.partition_responses.get_mut(position.partition)
     }
 
-    fn into_owned(self) -> ProduceState<'static> {
+    pub(super) fn into_owned(self) -> ProduceState<'static> {
         let responses = self.responses.into_iter();
         ProduceState {
             responses: responses.map(TopicProduceResponse::into_owned).collect(),
             waits: self.waits,
+            pacing: self.pacing,
         }
     }
 
-    fn respond(self, call: &Call<'_>) -> Reply {
+    pub(super) fn respond(self, call: &Call<'_>) -> Reply {
         let mut response = ProduceResponse {
             responses: self.responses,
             ..ProduceResponse::default()

@@ -21,7 +21,9 @@ use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;
 use tracing::warn;
 
-use super::{PartitionLog, SetAsideFiles, preallocated::Preallocated};
+use super::{
+    PartitionLog, SetAsideFiles, preallocated::Preallocated, synced_traffic::SyncedTraffic,
+};
 
 /// The credit that each write costs beyond its bytes, since it may begin a block, or a segment.
 const WRITE_BYTES: u64 = 4096;
@@ -81,6 +83,7 @@ pub(crate) struct VolumeSpace {
     settling: Mutex<()>,
     preallocated: Preallocated,
     has_failed: AtomicBool,
+    pub(super) synced_traffic: SyncedTraffic,
 }
 
 #[derive(Debug, Default)]
@@ -113,6 +116,7 @@ impl VolumeSpace {
             settling: Mutex::default(),
             preallocated: Preallocated::default(),
             has_failed: AtomicBool::new(false),
+            synced_traffic: SyncedTraffic::default(),
         }
     }
 
