@@ -181,7 +181,7 @@ impl Broker {
         metrics.attach(&node, &disks.metrics, clock);
         admin.attach(&node);
         let mut guard = StartGuard(Some(Arc::clone(&node)));
-        let (metadata, messages) = unbounded();
+        let (metadata, messages) = std::sync::mpsc::channel();
         let (deadlines, deadline_receiver) = unbounded();
         let (wake_movers, mover_wakeups) = bounded(1);
         let (peer_messages, messages_to_send) = unbounded();

@@ -1,6 +1,6 @@
 //! Carries out the outputs of the node: hands each to the thread that is responsible for it.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use crossbeam_channel::Sender;
 use ottla_net::{ConnectionQuota, Wakers, let_others_run};
@@ -24,7 +24,7 @@ pub(crate) struct Dispatch {
     pub(crate) clock: Clock,
     pub(crate) wakers: Wakers,
     pub(crate) disks: Arc<DiskThreads>,
-    pub(crate) metadata: Sender<MetadataMessage>,
+    pub(crate) metadata: mpsc::Sender<MetadataMessage>,
     pub(crate) deadlines: Sender<Mono>,
     /// Wakes the threads that move partitions between log directories.
     pub(crate) wake_movers: Sender<()>,

@@ -2,9 +2,16 @@
 
 mod backlog;
 
-use std::{sync::Arc, thread::JoinHandle, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        mpsc::{self, RecvTimeoutError},
+    },
+    thread::JoinHandle,
+    time::Duration,
+};
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
+use crossbeam_channel::{Receiver, Sender};
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
 use ottla_node::health::{Problem, Raised, Severity};
@@ -55,7 +62,8 @@ pub(crate) enum MetadataMessage {
 /// broker.
 #[derive(Debug)]
 pub(crate) struct MetadataInbox {
-    pub(crate) messages: Receiver<MetadataMessage>,
+    /// A channel of the standard library, since that of crossbeam yields the processor several times before each sleep.
+    pub(crate) messages: mpsc::Receiver<MetadataMessage>,
     /// Receives a message when logs of new partitions were created.
     pub(crate) logs_created: Receiver<()>,
     /// Runs the connections to other nodes.
@@ -161,7 +169,7 @@ struct QuorumThread {
 }
 
 impl QuorumThread {
-    fn run(mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
+    fn run(mut self, messages: &mpsc::Receiver<MetadataMessage>) -> Result<(), StartError> {
         let outcome = self.run_turns(messages);
         if let Err(StartError::Metadata(fault)) = &outcome {
             let remedy = if fault.is_no_space() {
@@ -203,7 +211,7 @@ impl QuorumThread {
         }
     }
 
-    fn run_turns(&mut self, messages: &Receiver<MetadataMessage>) -> Result<(), StartError> {
+    fn run_turns(&mut self, messages: &mpsc::Receiver<MetadataMessage>) -> Result<(), StartError> {
         let mut woken_at = self.clock.mono();
         while !self.must_end {
             self.turn()?;
@@ -256,7 +264,7 @@ impl QuorumThread {
     /// Handles the messages that have arrived, without waiting.
     fn handle_arrived(
         &mut self,
-        messages: &Receiver<MetadataMessage>,
+        messages: &mpsc::Receiver<MetadataMessage>,
     ) -> Result<(), MetadataLogError> {
         messages
             .try_iter()
@@ -267,7 +275,7 @@ impl QuorumThread {
     /// Submits the commands of clients for a limited time.
     fn work_on_backlog(
         &mut self,
-        messages: &Receiver<MetadataMessage>,
+        messages: &mpsc::Receiver<MetadataMessage>,
     ) -> Result<(), MetadataLogError> {
         if self.backlog.due().is_none_or(|due| due > self.clock.mono()) || self.must_end {
             return Ok(());
