@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Delays one operation of a node with strace, and measures whether throughput grows with the threads.
 
-It takes about two minutes for each server and number of threads, and needs neither an idle machine nor an optimized build.
+It takes one or two minutes for each server and number of threads, and needs neither an idle machine nor an optimized build.
 """
 
 from __future__ import annotations
