@@ -6,7 +6,6 @@ import os
 import re
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -39,16 +38,6 @@ def read(pids: Sequence[int], directory: Path) -> Counters:
     packets = int(Path("/sys/class/net/lo/statistics/tx_packets").read_text())
     wake_ups = sum(_field(thread, "voluntary_ctxt_switches") for pid in pids for thread in Path(f"/proc/{pid}/task").iterdir())
     return Counters(time.monotonic(), sum(map(cpu_of, pids)), wake_ups, packets, disk[2] * SECTOR_BYTES, disk[4], disk[6] * SECTOR_BYTES, disk[15])
-
-
-def compiler_and_total_cpu(pids: Sequence[int]) -> tuple[float, float]:
-    """The CPU seconds of the just-in-time compilers of JVMs, and of all their threads."""
-    ticks = 0
-    for thread in (it for pid in pids for it in Path(f"/proc/{pid}/task").iterdir()):
-        with suppress(FileNotFoundError, ProcessLookupError):
-            name, fields = (thread / "stat").read_text().rsplit(")", 1)
-            ticks += sum(map(int, fields.split()[11:13])) if "CompilerThre" in name else 0
-    return ticks / os.sysconf("SC_CLK_TCK"), sum(map(cpu_of, pids))
 
 
 def resident_megabytes(pids: Sequence[int]) -> float:

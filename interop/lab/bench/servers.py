@@ -22,7 +22,7 @@ from .clusters import KAFKA, SYNCED, BenchCluster, ShippedApache
 
 NULL = "null"
 # Apache Kafka keeps running between the runs, so their topics must not fill the disk.
-PROMPT_DELETION = "log.segment.delete.delay.ms=100"
+PROMPT_DELETION = ["log.segment.delete.delay.ms=100", "log.initial.task.delay.ms=100"]
 # On, as by default, but not on the default ports.
 OTTLA_LISTENERS = ["ottla.admin.listener=127.0.0.1:0", "ottla.schema.registry.listener=127.0.0.1:0"]
 
@@ -44,7 +44,7 @@ class Running(NamedTuple):
 @contextmanager
 def started(server: str, nodes: int, ottla: Path, settings: Sequence[str] = ()) -> Iterator[Running]:
     if nodes > 1:
-        with clusters.started(server, ottla, [PROMPT_DELETION] if server == KAFKA else settings) as cluster:
+        with clusters.started(server, ottla, PROMPT_DELETION if server == KAFKA else settings) as cluster:
             try:
                 yield Running([it.broker for it in cluster.places.values()], cluster.pids, cluster.home, cluster)
             except (Failure, Unavailable):
@@ -53,7 +53,7 @@ def started(server: str, nodes: int, ottla: Path, settings: Sequence[str] = ()) 
         return
     with tempfile.TemporaryDirectory(prefix="ottla-bench-") as name:
         home, own = Path(name), [*OTTLA_LISTENERS, f"ottla.acks.all.sync={str(server == SYNCED).lower()}", *settings]
-        node = ApacheNode(ShippedApache(cache_folder()), home, [PROMPT_DELETION]) if server == KAFKA else OttlaNode(ottla, home, own)
+        node = ApacheNode(ShippedApache(cache_folder()), home, PROMPT_DELETION) if server == KAFKA else OttlaNode(ottla, home, own)
         try:
             node.start(PATIENCE_S)
         except BaseException:
