@@ -24,6 +24,9 @@ use crate::{
     support::with_causes,
 };
 
+/// A copy is written back whenever it passes a multiple of this size, so that its final sync delays no commits.
+const WRITEBACK_BYTES: u64 = 8 << 20;
+
 impl HostedPartitions {
     /// Implements [`Node::take_move`](crate::Node::take_move).
     pub(crate) fn take_move(&self) -> Option<Arc<Move>> {
@@ -120,6 +123,9 @@ impl HostedPartitions {
         let copied = copied?;
         copy.release_transactions(partition.high_watermark());
         if copied > 0 {
+            if copy.size() % WRITEBACK_BYTES < copied {
+                copy.write_behind_in_steps()?;
+            }
             return Ok(MoveStep::Copied(copied));
         }
         if copy.log_end_offset() < current.log_end_offset() {
