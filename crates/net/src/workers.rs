@@ -15,23 +15,22 @@
 //!     processors, and at least [`FREE`]
 //! W6  a call that computes for long counts as hanging. If it announces its work, it also takes turns in [`lanes`]
 //!
-//! A separate thread, the watcher, detects calls that hang. It sleeps while there are no calls.
+//! A separate thread, the watcher, detects calls that hang. It sleeps while calls are rare and short; see [`alarm`].
 
+mod alarm;
 mod lanes;
+mod next_task;
 mod resting;
 mod waiting;
 
 use std::{
     any::Any,
-    cell::Cell,
     fmt,
-    future::poll_fn,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{
         Arc, OnceLock, Weak,
         atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
     },
-    task::{Context, Poll, Waker},
     thread::{self, Thread},
     time::Duration,
 };
@@ -41,14 +40,20 @@ use ottla_types::{
     sharded::{Permit, Permits},
 };
 use parking_lot::Mutex;
-use tokio::runtime::{Handle, Id, RuntimeFlavor};
+use tokio::{
+    runtime::{Handle, Id, RuntimeFlavor},
+    time::Instant,
+};
 
-pub use self::lanes::thread_time;
+pub(crate) use self::next_task::wake;
 use self::{
+    alarm::{Alarm, Timed, WokenBy},
     lanes::{Lanes, Turns},
+    next_task::give_tasks_away,
     resting::Resting,
     waiting::{Callers, WaitsFor},
 };
+pub use self::{lanes::thread_time, next_task::let_others_run};
 
 /// Workers that are never inside of a call that may wait for a disk.
 const FREE: usize = 2;
@@ -75,6 +80,12 @@ const STEADY: usize = 4;
 /// again (W5).
 const IDLE: usize = 40;
 
+/// Rounds without a call before the watcher goes back to sleep, if a long call has ended a [`LONG_SLEEP`].
+const IDLE_AFTER_LONG_CALL: usize = 3;
+
+/// After a shorter sleep, long calls are so common that regular checks cost less than an alarm for each.
+const LONG_SLEEP: Duration = Duration::from_millis(150);
+
 /// The workers of a runtime, as the connections on it see them. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Workers {
@@ -92,8 +103,9 @@ struct Calls {
     may_keep: AtomicUsize,
     /// Number of the round. Only the watcher changes it.
     round: AtomicUsize,
-    /// Whether the watcher sleeps, and has to be woken when a call begins.
+    /// Whether the watcher sleeps, so that a call has to set the alarm or wake it.
     is_asleep: AtomicBool,
+    alarm: Arc<Alarm>,
     watcher: OnceLock<Thread>,
     callers: Callers,
     lanes: Arc<Lanes>,
@@ -104,11 +116,14 @@ static RUNTIMES: Mutex<Vec<(Id, Weak<Calls>)>> = Mutex::new(Vec::new());
 
 /// A call under way.
 struct Call<'a> {
+    /// Dropped before the permit, so that no earlier call is timed when the watcher goes to sleep.
+    _timed: Option<Timed<'a>>,
     _permit: Permit<'a>,
 }
 
 impl Drop for Call<'_> {
     fn drop(&mut self) {
+        next_task::after_call();
         effort::finish();
         Callers::end();
     }
@@ -148,59 +163,10 @@ impl Workers {
         let (_under_way, may_stay) = calls.begin();
         if may_stay {
             // For W4. A worker that is replaced gives its tasks to the new one anyway.
-            give_tasks_away();
+            next_task::before_call();
             call()
         } else {
             tokio::task::block_in_place(call)
-        }
-    }
-}
-
-thread_local! {
-    /// Whether this thread has woken a task since it last gave its tasks away.
-    static HAS_WOKEN: Cell<bool> = const { Cell::new(false) };
-
-    /// An [empty task](take_place) that ran on this thread last and waits to be woken.
-    static EMPTY_TASK: Cell<Option<Waker>> = const { Cell::new(None) };
-}
-
-/// Wakes the task of a connection, so that [`let_others_run`] knows of it.
-pub(crate) fn wake(task: Waker) {
-    HAS_WOKEN.set(true);
-    task.wake();
-}
-
-/// Lets other workers run the connections that the current call has woken. To be called after waking one and
-/// before waiting for a disk in the same call.
-pub fn let_others_run() {
-    if HAS_WOKEN.get() {
-        give_tasks_away();
-    }
-}
-
-/// Lets other workers run all tasks of this one. The runtime reserves the task that was woken last for this
-/// worker, so an empty task is woken to take that place.
-fn give_tasks_away() {
-    HAS_WOKEN.set(false);
-    if let Some(task) = EMPTY_TASK.take() {
-        task.wake();
-    } else if let Ok(runtime) = Handle::try_current() {
-        drop(runtime.spawn(poll_fn(take_place)));
-    }
-}
-
-/// An empty task, which only takes the place of another one in [`give_tasks_away`]. It is woken again and
-/// again, which costs less than spawning one. A thread wakes only the empty task that ran on it last, which
-/// is neither queued nor running then.
-fn take_place(cx: &mut Context<'_>) -> Poll<()> {
-    match EMPTY_TASK.take() {
-        Some(other) => {
-            EMPTY_TASK.set(Some(other));
-            Poll::Ready(())
-        }
-        None => {
-            EMPTY_TASK.set(Some(cx.waker().clone()));
-            Poll::Pending
         }
     }
 }
@@ -218,6 +184,7 @@ impl Calls {
             may_keep: AtomicUsize::new(may_keep),
             round: AtomicUsize::new(0),
             is_asleep: AtomicBool::new(false),
+            alarm: Arc::new(Alarm::new(ROUND / PARTS)),
             watcher: OnceLock::new(),
             callers: Callers::default(),
             lanes: Arc::new(Lanes::new(
@@ -234,13 +201,27 @@ impl Calls {
         let kept = self.kept.try_acquire(self.may_keep.load(SeqCst));
         let keeps = kept.is_some();
         let permit = kept.unwrap_or_else(|| self.replaced.acquire());
-        if self.is_asleep.load(SeqCst) && self.is_asleep.swap(false, SeqCst) {
+        let call = Call {
+            _timed: self.time_call(),
+            _permit: permit,
+        };
+        (call, keeps)
+    }
+
+    /// If the watcher sleeps, sets the alarm for a call, or wakes the watcher.
+    fn time_call(&self) -> Option<Timed<'_>> {
+        if !self.is_asleep.load(SeqCst) {
+            return None;
+        }
+        let timed = self.alarm.time(Instant::now());
+        if timed.is_none() && self.is_asleep.swap(false, SeqCst) {
             self.wake_watcher();
         }
-        (Call { _permit: permit }, keeps)
+        timed
     }
 
     fn wake_watcher(&self) {
+        self.alarm.ring();
         if let Some(watcher) = self.watcher.get() {
             watcher.unpark();
         }
@@ -266,7 +247,7 @@ impl Calls {
         self.kept.held() + self.replaced.held() == 0
     }
 
-    /// Whether the watcher may sleep, since there are no calls. If so, the next call wakes it.
+    /// Whether the watcher may sleep, since there are no calls. If so, further calls set the alarm or wake it.
     fn may_sleep(&self) -> bool {
         if !self.is_idle() {
             return false;
@@ -326,7 +307,7 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
     let mut awake = least;
     let mut seen = Seen::default();
     let (mut idle_rounds, mut calm_rounds, mut steady_rounds) = (0, 0, 0);
-    let mut is_second_look = false;
+    let (mut is_second_look, mut sleeps_after) = (false, IDLE);
     while let Some(watched) = calls.upgrade() {
         seen.look(&watched, awake);
         let hangs = seen.hanging_rounds > 0;
@@ -351,11 +332,16 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
         }
         let is_idle = watched.is_idle();
         idle_rounds = if is_idle { idle_rounds + 1 } else { 0 };
-        let sleeps = idle_rounds >= IDLE && resting.is_settled() && watched.may_sleep();
+        let is_calm = calm_rounds >= IDLE && steady_rounds >= STEADY;
+        let sleeps =
+            idle_rounds >= sleeps_after && is_calm && resting.is_settled() && watched.may_sleep();
         let may_need_more = awake < all && (hangs || seen.waits || watched.keep_all(awake));
         if sleeps {
-            drop(watched);
-            thread::park();
+            let began = Instant::now();
+            sleeps_after = match sleep(watched) {
+                WokenBy::LongCall if began.elapsed() >= LONG_SLEEP => IDLE_AFTER_LONG_CALL,
+                WokenBy::LongCall | WokenBy::Ring => IDLE,
+            };
             idle_rounds = 0;
         } else if may_need_more {
             // Once all active workers hang, no connection is served until the others are activated: check
@@ -374,6 +360,21 @@ fn watch(calls: &Weak<Calls>, runtime: &Handle) {
     }
 }
 
+/// The watcher's sleep, which also ends when all [`Workers`] are dropped.
+fn sleep(calls: Arc<Calls>) -> WokenBy {
+    let (alarm, weak) = (Arc::clone(&calls.alarm), Arc::downgrade(&calls));
+    drop(calls);
+    let cause = alarm.wait();
+    if let Some(calls) = weak.upgrade() {
+        calls.is_asleep.store(false, SeqCst);
+        if cause == WokenBy::LongCall {
+            // The alarm stands for a first check, so the next one finds the call late.
+            calls.round.fetch_add(1, SeqCst);
+        }
+    }
+    cause
+}
+
 impl Drop for Calls {
     fn drop(&mut self) {
         self.wake_watcher();
@@ -388,6 +389,8 @@ impl fmt::Debug for Workers {
 
 #[cfg(test)]
 mod tests {
+    use std::{future::poll_fn, task::Poll};
+
     use super::*;
 
     #[test]
@@ -545,9 +548,13 @@ mod tests {
 
     #[test]
     fn the_watcher_sleeps_only_while_there_are_no_calls() {
-        let calls = Calls::new(8);
+        let calls = Arc::new(Calls::new(8));
+        calls.watcher.set(thread::current()).unwrap();
         assert!(calls.may_sleep());
         let (_call, _) = calls.begin();
+        let (cause, mut seen) = (sleep(Arc::clone(&calls)), Seen::default());
+        seen.look(&calls, 8);
+        assert_eq!(seen.is_late, cause == WokenBy::LongCall);
         assert!(!calls.is_asleep.load(SeqCst), "it was woken");
         assert!(!calls.may_sleep());
     }

@@ -1,10 +1,12 @@
-//! `sendfile`, `MSG_MORE`, and thread states from `/proc`.
+//! `sendfile`, `MSG_MORE`, `timerfd`, and thread states from `/proc`.
 
 use std::{
     fs,
     io::{self, IoSlice},
+    os::fd::OwnedFd,
     task::{Context, Poll, ready},
     thread,
+    time::Duration,
 };
 
 use ottla_wire::FileRange;
@@ -12,6 +14,10 @@ use rustix::{
     fs::sendfile,
     io::Errno,
     net::{SendAncillaryBuffer, SendFlags, sendmsg},
+    time::{
+        Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
+        timerfd_settime,
+    },
 };
 use tokio::{io::Interest, net::TcpStream};
 
@@ -109,4 +115,22 @@ pub(crate) fn has_free_processor() -> bool {
         .nth(3)
         .and_then(|count| count.parse().ok());
     running.is_none_or(|running: usize| running <= processors)
+}
+
+/// A timer that can be set without waking the thread that waits for it. A read blocks until it expires.
+pub(crate) fn new_timer() -> io::Result<OwnedFd> {
+    let timer = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC)?;
+    // A sandbox may forbid this call alone.
+    set_timer(&timer, Duration::ZERO)?;
+    Ok(timer)
+}
+
+/// Lets the timer expire after `delay`. Zero cancels it.
+pub(crate) fn set_timer(timer: &OwnedFd, delay: Duration) -> io::Result<()> {
+    let times = Itimerspec {
+        it_interval: Timespec::default(),
+        it_value: Timespec::try_from(delay).map_err(io::Error::other)?,
+    };
+    timerfd_settime(timer, TimerfdTimerFlags::empty(), &times)?;
+    Ok(())
 }

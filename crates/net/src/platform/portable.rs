@@ -2,8 +2,10 @@
 
 use std::{
     io::{self, IoSlice},
+    os::fd::OwnedFd,
     pin::Pin,
     task::{Context, Poll},
+    time::Duration,
 };
 
 use ottla_wire::FileRange;
@@ -41,4 +43,12 @@ pub(crate) fn thread_ticks(_thread: &str) -> Option<u64> {
 
 pub(crate) fn has_free_processor() -> bool {
     true
+}
+
+pub(crate) fn new_timer() -> io::Result<OwnedFd> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub(crate) fn set_timer(_timer: &OwnedFd, _delay: Duration) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
 }
