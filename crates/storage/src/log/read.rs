@@ -49,6 +49,8 @@ struct SegmentRead {
     at_least_one: bool,
     /// How often the log was truncated before this read began.
     truncations: u64,
+    /// The first bytes of the extent, if they were read for their check.
+    front: Bytes,
 }
 
 impl SegmentRead {
@@ -183,6 +185,7 @@ impl Log {
                     next,
                     at_least_one,
                     truncations,
+                    front: Bytes::new(),
                 };
                 let taken = segment
                     .extent(&wanted, size, &self.published.append_positions)
@@ -281,10 +284,17 @@ impl Segment {
 
     /// Reads the requested part of the extent into memory.
     fn read(&self, extent: Extent, wanted: &SegmentRead) -> Result<Bytes, ScanError> {
+        let bytes = |len: u64| {
+            let count: usize = len.min(extent.len()).saturate();
+            if count <= wanted.front.len() {
+                return Ok(wanted.front.slice(..count));
+            }
+            self.bytes(extent, len)
+        };
         let size = match extent.first_size {
             Some(size) => extent.check_first(size)?,
             None => {
-                let data = self.bytes(extent, wanted.max_bytes.max(HEADER_BYTES))?;
+                let data = bytes(wanted.max_bytes.max(HEADER_BYTES))?;
                 // If the upper bound lies inside the first batch, the extent is empty.
                 if data.is_empty() {
                     return Ok(data);
@@ -297,7 +307,7 @@ impl Segment {
                 size
             }
         };
-        let data = self.bytes(extent, wanted.bytes_with_first(size))?;
+        let data = bytes(wanted.bytes_with_first(size))?;
         if size <= wanted.max_bytes {
             self.note_read(extent.position, &data, wanted)?;
         }

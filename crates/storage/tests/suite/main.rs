@@ -6,3 +6,4 @@
 mod apache;
 mod compat;
 mod corpus;
+mod fetches;

@@ -2,6 +2,7 @@
 
 use std::{cell::Cell, io, ops::Range, sync::Arc};
 
+use bytes::Bytes;
 use ottla_records::{AnyBatch, AnyHeader, BatchError};
 use ottla_types::{LeaderEpoch, Offset, Saturate};
 
@@ -42,6 +43,9 @@ pub(in crate::log) struct Walk {
     pub(in crate::log) offsets: Range<Offset>,
     buffer: Vec<u8>,
     buffer_at: u64,
+    /// Bytes of the file that the caller has read, and their position.
+    given: Bytes,
+    given_at: u64,
     chunk: u64,
     /// Whether the offsets after the last batch are a hole.
     is_short: bool,
@@ -103,6 +107,8 @@ impl Walk {
             offsets,
             buffer: BUFFER.take(),
             buffer_at: 0,
+            given: Bytes::new(),
+            given_at: 0,
             chunk: CHUNK,
             is_short: false,
             has_current_format: false,
@@ -118,6 +124,11 @@ impl Walk {
         let mut walk = Self::new(TolerantFile::of(file), bytes, offsets);
         walk.chunk = CACHED_CHUNK;
         walk
+    }
+
+    /// Makes a new walk take the bytes at `position` from `bytes` instead of the file.
+    pub(in crate::log) fn use_bytes(&mut self, position: u64, bytes: Bytes) {
+        (self.given_at, self.given) = (position, bytes);
     }
 
     /// Reads ahead by at most `bytes`.
@@ -290,6 +301,20 @@ impl Walk {
         let (start, end) = (range.start, range.end.min(self.bytes.end));
         if start >= end {
             return &[];
+        }
+        let given_end = self.given_at.saturating_add(self.given.len().saturate());
+        if (self.given_at..given_end).contains(&start) {
+            let [from, to]: [usize; 2] = [start, end].map(|it| (it - self.given_at).saturate());
+            if end <= given_end {
+                return self.given.get(from..to).unwrap_or_default();
+            }
+            // The buffer continues the given bytes, so that a batch looks the same in every read.
+            if self.buffer.is_empty() || !(self.given_at..=start).contains(&self.buffer_at) {
+                self.buffer.clear();
+                self.buffer
+                    .extend_from_slice(self.given.get(from..).unwrap_or_default());
+                self.buffer_at = start;
+            }
         }
         let buffered_end = self.buffer_at.saturating_add(self.buffer.len().saturate());
         if start < self.buffer_at || end > buffered_end {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ottla_types::{Mono, Offset, Saturate};
 use ottla_wire::Chunk;
 
-use super::{Extent, SegmentRead, outcomes::Transactions};
+use super::{Extent, HEADER_BYTES, LEAST_RANGE, SegmentRead, outcomes::Transactions};
 use crate::log::{
     AbortedTransaction, Log, ReadError, Segment, StorageError, append::fresh::FreshStart,
     scan::ScanError,
@@ -98,7 +98,13 @@ impl Log {
         self.search(wanted, |segment, size, mut extent, wanted| {
             let fresh = read.now.and_then(|now| self.published.fresh.lock().at(now));
             let place = extent.map(|it| (segment.base(), it.position));
-            let proof = match fresh.filter(|it| Some(it.place) <= place) {
+            let fresh = fresh.filter(|it| Some(it.place) <= place);
+            let front = match (fresh, extent) {
+                (None, Some(extent)) => segment.read_front(extent, wanted, read.copy_bytes),
+                _ => Bytes::new(),
+            };
+            let wanted = &SegmentRead { front, ..*wanted };
+            let proof = match fresh {
                 Some(start) => Proof::Fresh(start),
                 None => Proof::Checked(self.verify((segment, size), extent.as_mut(), wanted)?),
             };
@@ -122,5 +128,21 @@ impl Log {
                 self.confirm_aborted(it, self.aborted_since(None, read.offset, size))
             }
         }
+    }
+}
+
+impl Segment {
+    /// The bytes of a short read and the header after them, so that one copy serves both the check and the response.
+    /// Empty if the bytes may stay in their file.
+    fn read_front(&self, extent: Extent, wanted: &SegmentRead, copy_bytes: usize) -> Bytes {
+        let most = extent
+            .first_size
+            .map_or(wanted.max_bytes, |size| wanted.bytes_with_first(size));
+        let (len, copy_bytes): (u64, u64) = (most.min(extent.len()), copy_bytes.saturate());
+        if len == 0 || len >= LEAST_RANGE || len > copy_bytes {
+            return Bytes::new();
+        }
+        // After an error, the check reads the file itself. It reports the error, and finds the batches before it.
+        self.bytes(extent, len + HEADER_BYTES).unwrap_or_default()
     }
 }

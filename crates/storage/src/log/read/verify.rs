@@ -27,6 +27,7 @@ impl Log {
         let mut walk = segment.walk_before_hole(wanted.offset..wanted.next, size)?;
         walk.limit_reads(wanted.max_bytes.saturating_add(HEADER_BYTES));
         let start = extent.as_ref().map_or(walk.bytes.end, |it| it.position);
+        walk.use_bytes(start, wanted.front.clone());
         // No checksum covers a base offset, so a neighbour has to confirm it.
         if walk.is_confirmed(start, wanted.offset) {
             walk.bytes.start = start;
@@ -42,6 +43,10 @@ impl Log {
         let Some(extent) = extent else {
             return Ok(transactions);
         };
+        if !wanted.front.is_empty() {
+            // Only the rest of the last batch is missing.
+            walk.limit_reads(0);
+        }
         let is_too_large =
             |it: AnyHeader| wanted.bytes_with_first(it.size_in_bytes().saturate()) == 0;
         if walk.header_at(start).is_some_and(is_too_large) {
