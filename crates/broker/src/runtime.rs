@@ -20,6 +20,9 @@ const MAX_WAITING_THREADS: usize = 4096;
 /// The idle time after which such a thread ends and frees its buffers. Idle threads take work in turn, so with a long
 /// time, occasional work would keep all threads of an earlier peak alive.
 const WAITING_THREAD_KEEP_ALIVE: Duration = Duration::from_millis(250);
+/// A busy thread polls the sockets after this many tasks. The turn of a bulk producer takes up to 2 ms, so with Tokio's
+/// default of 61, the requests of other clients would go unnoticed for a long time.
+const TASKS_PER_POLL: u32 = 5;
 
 /// The number of threads for the connections of a node that owns its process.
 pub(crate) fn connection_threads() -> usize {
@@ -38,7 +41,12 @@ impl NodeRuntime {
         } else {
             EMBEDDED_CONNECTION_THREADS
         };
+        Self::with_threads(threads)
+    }
+
+    fn with_threads(threads: usize) -> Result<Self, StartError> {
         let runtime = Builder::new_multi_thread()
+            .event_interval(TASKS_PER_POLL)
             .worker_threads(threads)
             .max_blocking_threads(MAX_WAITING_THREADS)
             .thread_keep_alive(WAITING_THREAD_KEEP_ALIVE)
@@ -78,4 +86,43 @@ pub(crate) fn outside_async<T: Send>(work: impl FnOnce() -> T + Send) -> io::Res
         let outcome = thread.spawn_scoped(scope, work)?.join();
         Ok(outcome.unwrap_or_else(|panic| resume_unwind(panic)))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        future::poll_fn,
+        io::Write as _,
+        os::unix::net::UnixStream,
+        sync::{
+            Arc,
+            atomic::{AtomicU32, Ordering::SeqCst},
+        },
+        task::Poll,
+    };
+
+    use super::*;
+
+    #[test]
+    fn a_request_is_noticed_within_a_few_turns_of_a_busy_connection() {
+        let runtime = NodeRuntime::with_threads(1).unwrap();
+        let (mut client, server) = UnixStream::pair().unwrap();
+        server.set_nonblocking(true).unwrap();
+        let served = runtime.get().spawn(async move {
+            let server = tokio::net::UnixStream::from_std(server).unwrap();
+            client.write_all(b"request").unwrap();
+            let turns = Arc::new(AtomicU32::new(0));
+            let counted = Arc::clone(&turns);
+            let busy = tokio::spawn(poll_fn(move |cx| {
+                counted.fetch_add(1, SeqCst);
+                cx.waker().wake_by_ref();
+                Poll::<()>::Pending
+            }));
+            server.readable().await.unwrap();
+            busy.abort();
+            turns.load(SeqCst)
+        });
+        let turns = runtime.get().block_on(served).unwrap();
+        assert!(turns <= 2 * TASKS_PER_POLL, "{turns}");
+    }
 }

@@ -9,12 +9,30 @@
 //! R3  the watcher learns of each worker that begins to rest: it may have been the one that polled the
 //!     sockets, so that another one has to be woken
 
-use std::sync::Arc;
+use std::{
+    future::poll_fn,
+    sync::{Arc, mpsc},
+    task::Poll,
+    time::Duration,
+};
 
 use parking_lot::{Condvar, Mutex};
 use tokio::{runtime::Handle, sync::Notify};
 
 use super::give_tasks_away;
+
+/// How long a worker waits for others to take its tasks, before it runs them itself and tries again.
+const HANDOVER: Duration = Duration::from_millis(1);
+
+/// Offers the tasks of this worker to the others, and returns whether they have taken all of them (R1). A worker takes
+/// tasks only when it has none of its own, which may not happen for as long as a bulk load lasts.
+fn hand_over_tasks() -> bool {
+    let (ran, has_run) = mpsc::channel();
+    // Tasks are taken in their order, and this one is the last.
+    drop(tokio::spawn(async move { ran.send(()) }));
+    give_tasks_away();
+    has_run.recv_timeout(HANDOVER).is_ok()
+}
 
 /// The workers of a runtime that may rest. All of them work again when it is dropped.
 #[derive(Debug)]
@@ -40,6 +58,13 @@ struct State {
     resting: usize,
     told: usize,
     has_ended: bool,
+}
+
+impl State {
+    /// Whether the workers that were sent at `time` should rest.
+    const fn is_time(&self, time: u64) -> bool {
+        self.may_rest && self.time == time
+    }
 }
 
 impl Resting {
@@ -77,10 +102,15 @@ impl Resting {
         drop(state);
         for _ in 0..self.workers {
             let shared = Arc::clone(&self.shared);
-            drop(self.runtime.spawn(async move {
-                give_tasks_away();
+            drop(self.runtime.spawn(poll_fn(move |cx| {
+                let is_due = shared.state.lock().is_time(time);
+                if is_due && !hand_over_tasks() {
+                    cx.waker().wake_by_ref();
+                    return Poll::Pending;
+                }
                 shared.rest(time);
-            }));
+                Poll::Ready(())
+            })));
         }
     }
 
@@ -113,8 +143,7 @@ impl Shared {
         if state.time == time {
             state.resting += 1;
         }
-        let is_time = |state: &mut State| state.may_rest && state.time == time;
-        self.changed.wait_while(&mut state, is_time);
+        self.changed.wait_while(&mut state, |it| it.is_time(time));
     }
 
     /// Makes all workers active for good.
@@ -162,6 +191,19 @@ mod tests {
             }));
         }
         (0..workers).all(|_| arrived.recv_timeout(Duration::from_secs(20)).is_ok())
+    }
+
+    #[test]
+    fn a_worker_does_not_rest_while_no_other_takes_its_tasks() {
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .build()
+            .unwrap();
+        let resting = Resting::start(1, runtime.handle());
+        let (ran, has_run) = mpsc::channel();
+        drop(runtime.spawn(async move { ran.send(()) }));
+        has_run.recv_timeout(Duration::from_secs(20)).unwrap();
+        assert!(!resting.has_more());
     }
 
     #[test]
