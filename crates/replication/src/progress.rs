@@ -51,6 +51,12 @@ impl FollowerProgress {
         }
     }
 
+    /// The time of the last fetch that has reported its position.
+    #[must_use]
+    pub fn fetched_at(&self) -> Option<Mono> {
+        self.last_fetch.map(|(at, _)| at)
+    }
+
     /// Forgets that it was caught up, so that the high watermark waits for it only after it has caught up anew.
     pub(crate) const fn forget_catching_up(&mut self) {
         (self.last_caught_up, self.last_fetch) = (None, None);

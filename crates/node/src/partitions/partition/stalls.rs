@@ -24,6 +24,8 @@ pub(crate) struct FollowerSample {
     pub(crate) id: BrokerId,
     /// Its log end; `None` until it has fetched in this leader epoch.
     pub(crate) end: Option<Offset>,
+    /// The time of the last request of the fetch session that has this partition.
+    pub(crate) fetched_at: Option<Mono>,
     pub(crate) is_in_sync: bool,
     /// Whether the high watermark waits for records that it lacks.
     pub(crate) is_awaited: bool,
@@ -77,6 +79,7 @@ impl Partition {
         let followers = leader.followers().map(|(id, follower)| FollowerSample {
             id,
             end: follower.log_end,
+            fetched_at: follower.fetched_at(),
             is_in_sync: leader.isr().any(|member| member == id),
             is_awaited: leader.waits_for(id),
         });

@@ -45,6 +45,9 @@ pub(crate) struct Fetches(Sharded<Mutex<BTreeMap<BrokerId, Activity>>>);
 struct Activity {
     /// Number of its requests whose records are being read.
     reading: usize,
+    /// Number of those reads that had begun before the last round.
+    long_reads: usize,
+    round: u64,
     has_fetched: bool,
 }
 
@@ -61,11 +64,19 @@ impl Fetches {
 
     fn count<T>(&self, follower: BrokerId, read: impl FnOnce() -> (T, bool)) -> T {
         let shard = self.0.of_key(follower.0.saturate());
-        shard.lock().entry(follower).or_default().reading += 1;
+        let round = {
+            let mut all = shard.lock();
+            let activity = all.entry(follower).or_default();
+            activity.reading += 1;
+            activity.round
+        };
         let (result, is_replica) = read();
         let mut all = shard.lock();
         let activity = all.entry(follower).or_default();
         activity.reading = activity.reading.saturating_sub(1);
+        if activity.round != round {
+            activity.long_reads = activity.long_reads.saturating_sub(1);
+        }
         activity.has_fetched |= is_replica;
         if activity.reading == 0 && !activity.has_fetched {
             all.remove(&follower);
@@ -98,6 +109,8 @@ pub(super) struct FollowerWatch {
 struct Follower {
     heard_at: Mono,
     is_reading: bool,
+    /// Whether one read has lasted since the previous round.
+    has_long_read: bool,
     limit: SilenceLimit,
     /// The longest stall that has ended in this round.
     delay: Duration,
@@ -109,6 +122,7 @@ struct Follower {
 #[derive(Clone, Copy, Debug)]
 struct Stall {
     position: (LeaderEpoch, Option<Offset>),
+    fetched_at: Option<Mono>,
     since: Mono,
     /// Its length when it was last seen, if writes waited.
     length: Duration,
@@ -136,7 +150,10 @@ impl FollowerWatch {
                 };
                 if let Some(follower) = known {
                     (follower.heard_at, follower.is_reading) = (clock.now(), activity.reading > 0);
+                    follower.has_long_read = activity.long_reads > 0;
                 }
+                activity.long_reads = activity.reading;
+                activity.round += 1;
                 activity.reading > 0
             });
         }
@@ -210,8 +227,12 @@ impl FollowerWatch {
     ) -> Duration {
         let (key, position) = ((id, sample.id), (epoch, sample.end));
         let follower = self.followers.entry(key.1).or_default();
+        // Short reads for the follower's other sessions do not explain why this one sends no requests.
+        let waits_for_read = |stall: &Stall| {
+            follower.has_long_read || follower.is_reading && stall.fetched_at != sample.fetched_at
+        };
         let since = match self.previous.remove(&key) {
-            Some(stall) if stall.position == position && !follower.is_reading => stall.since,
+            Some(stall) if stall.position == position && !waits_for_read(&stall) => stall.since,
             Some(ended) => {
                 follower.delay = follower.delay.max(ended.length);
                 now
@@ -221,6 +242,7 @@ impl FollowerWatch {
         let length = now.since(since);
         let stall = Stall {
             position,
+            fetched_at: sample.fetched_at,
             since,
             length: if sample.is_awaited {
                 length
@@ -252,7 +274,7 @@ impl FollowerWatch {
             if follower.heard_at == clock.now() {
                 follower.limit.observe(clock.now(), delay);
             }
-            follower.is_reading = false;
+            (follower.is_reading, follower.has_long_read) = (false, false);
         }
     }
 
@@ -297,6 +319,7 @@ mod tests {
         let follower = |(id, end)| FollowerSample {
             id,
             end: Some(Offset(end)),
+            fetched_at: None,
             is_in_sync: true,
             is_awaited: end < 10,
         };
@@ -325,6 +348,44 @@ mod tests {
         assert_eq!(silent, Some((1400, Verdict::Stalled(vec![B]))));
         let busy = first_verdict([5, 10], &[B, C], |_| true);
         assert_eq!(busy, Some((4200, Verdict::Stalled(vec![B]))));
+    }
+
+    #[test]
+    fn reads_for_other_sessions_do_not_hide_a_stalled_session() {
+        for (rounds_per_read, sends_requests, stalled_ms) in
+            [(1, false, 4600), (1, true, 0), (24, false, 0)]
+        {
+            let (mut watch, mut clock) = (FollowerWatch::default(), AwakeClock::default());
+            let (fetches, mut ms, mut length) = (Fetches::default(), 0, Duration::ZERO);
+            let mut round = || {
+                clock.advance(Mono::from_ms(ms));
+                ms += 200;
+                let sample = FollowerSample {
+                    id: B,
+                    end: Some(Offset(5)),
+                    fetched_at: sends_requests.then(|| clock.now()),
+                    is_in_sync: true,
+                    is_awaited: true,
+                };
+                watch.begin_round(&clock, &fetches);
+                let id = (Uuid::ZERO, PartitionIndex(0));
+                length = watch.time_stall(clock.now(), id, LeaderEpoch(1), &sample);
+                watch.end_round(&clock);
+            };
+            for _ in 0..24 / rounds_per_read {
+                fetches.count(B, || {
+                    for _ in 0..rounds_per_read {
+                        round();
+                    }
+                    ((), true)
+                });
+            }
+            assert_eq!(
+                length.as_millis(),
+                stalled_ms,
+                "{rounds_per_read} {sends_requests}"
+            );
+        }
     }
 
     #[test]

@@ -56,6 +56,7 @@ impl Disk {
                 followers: vec![FollowerSample {
                     id: BrokerId(2),
                     end: Some(end),
+                    fetched_at: None,
                     is_in_sync: true,
                     is_awaited: end == start,
                 }],
