@@ -16,11 +16,11 @@ use parking_lot::Mutex;
 use tokio::{
     runtime::Handle,
     sync::{
-        Semaphore,
+        OwnedSemaphorePermit, Semaphore,
         mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     },
     task::spawn_blocking,
-    time::Instant,
+    time::{Instant, sleep},
 };
 use tracing::{debug, warn};
 
@@ -29,6 +29,8 @@ use crate::failure::pass_on_panic;
 
 /// The most threads that wait for a KDC or a token endpoint, however often connections time out and are opened again.
 const MAX_THREADS: usize = 4;
+/// How often a login checks whether one of those threads has become free.
+const THREAD_POLL: Duration = Duration::from_millis(5);
 /// The least time between two warnings.
 const WARNING_PAUSE: Duration = Duration::from_secs(10);
 
@@ -208,7 +210,7 @@ impl Relay {
     ) -> Result<(ClientExchange, Option<Vec<u8>>), Failure> {
         let threads = Arc::clone(&self.login.threads);
         let stepped = async move {
-            let permit = threads.acquire_owned().await.ok()?;
+            let permit = wait_for_thread(&threads).await;
             let step = move || {
                 let _permit = permit;
                 exchange.step(&challenge).map(|token| (exchange, token))
@@ -219,6 +221,17 @@ impl Relay {
             stepped = stepped => Ok(stepped.ok_or(Failure::Ended)??),
             _ = self.events.recv() => Err(Failure::Ended),
         }
+    }
+}
+
+/// Waits for a permit without joining the semaphore's queue. The tasks of a replica fetcher do not run while its disk hangs, so
+/// they would keep the permits that the queue gives them, and no other connection could log in.
+async fn wait_for_thread(threads: &Arc<Semaphore>) -> OwnedSemaphorePermit {
+    loop {
+        if let Ok(permit) = Arc::clone(threads).try_acquire_owned() {
+            return permit;
+        }
+        sleep(THREAD_POLL).await;
     }
 }
 
@@ -319,6 +332,19 @@ mod tests {
         ends.answer(&SaslAuthenticateResponse::default());
         assert_eq!(ends.next_api().await, ApiKey::FETCH);
         ends.answer_request().await;
+    }
+
+    #[tokio::test]
+    async fn a_login_whose_task_does_not_run_keeps_no_thread() {
+        let threads = Arc::new(Semaphore::new(1));
+        let running = wait_for_thread(&threads).await;
+        let mut blocked = Box::pin(wait_for_thread(&threads));
+        let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+        assert!(blocked.as_mut().poll(&mut context).is_pending());
+        drop(running);
+        assert_eq!(threads.available_permits(), 1);
+        let _permit = blocked.await;
+        assert_eq!(threads.available_permits(), 0);
     }
 
     #[tokio::test]
