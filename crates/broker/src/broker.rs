@@ -195,7 +195,7 @@ impl Broker {
             metadata,
             deadlines,
             wake_movers,
-            fetchers: FetcherThreads::new(&node, runtime.get().handle(), owns_process),
+            fetchers: FetcherThreads::new(&node, runtime.get(), &descriptors, owns_process),
             peer_messages,
             logs_created,
             index_writes,

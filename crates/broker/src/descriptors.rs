@@ -8,6 +8,7 @@
 //! D2  admitting a connection never waits for a disk. Files that need a sync are closed by the housekeeper of their
 //!     log directory, so a hanging disk keeps only its own unsynced files, and never the minimum of the connections
 //! D3  all nodes of a process share one budget
+//! D4  the replica fetchers need more with each leader and log directory, so theirs are taken from the shared part
 
 use std::{
     sync::{
@@ -62,6 +63,49 @@ struct Pool {
     limit: fn() -> usize,
     /// The connections of all nodes (D3).
     connections: Mutex<usize>,
+    /// The sum of all [`Reservation`]s.
+    reserved: AtomicUsize,
+}
+
+static POOL: Pool = Pool::new(limit);
+
+impl Pool {
+    const fn new(limit: fn() -> usize) -> Self {
+        Self {
+            limit,
+            connections: Mutex::new(0),
+            reserved: AtomicUsize::new(0),
+        }
+    }
+}
+
+/// Descriptors that neither accepted connections nor logs may use (D4).
+#[derive(Debug)]
+pub(crate) struct Reservation<'a> {
+    node: &'a Descriptors,
+    count: usize,
+}
+
+impl Reservation<'_> {
+    /// Never lowers the reservation, so that a connection that has failed can be opened again.
+    pub(crate) fn raise_to(&mut self, count: usize) {
+        if count > self.count {
+            self.node
+                .pool
+                .reserved
+                .fetch_add(count - self.count, Relaxed);
+            self.count = count;
+            self.node.divide(None);
+            // Logs may hold these descriptors.
+            self.node.shortage.notify_one();
+        }
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        self.node.pool.reserved.fetch_sub(self.count, Relaxed);
+    }
 }
 
 /// One node's access to the descriptors of the process.
@@ -78,10 +122,6 @@ pub(crate) struct Descriptors {
 impl Descriptors {
     /// Limits the open files of `fs` to their part of the descriptors.
     pub(crate) fn of_process(fs: Arc<dyn FileSystem>) -> Arc<Self> {
-        static POOL: Pool = Pool {
-            limit,
-            connections: Mutex::new(0),
-        };
         Arc::new(Self::new(&POOL, fs))
     }
 
@@ -119,13 +159,23 @@ impl Descriptors {
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
-}
 
-impl DescriptorBudget for Descriptors {
-    fn claim(&self, open: usize) -> usize {
+    /// An empty reservation.
+    pub(crate) const fn reservation(&self) -> Reservation<'_> {
+        Reservation {
+            node: self,
+            count: 0,
+        }
+    }
+
+    /// Sets the limit of the logs, and returns that of the node's connections. `open` is their number, if it has changed.
+    fn divide(&self, open: Option<usize>) -> usize {
         let limit = (self.pool.limit)();
-        let (shared, minimum) = (limit - limit / 16, limit / 16 * 3);
+        // Half of the limit leaves both sides their minimum.
+        let reserved = self.pool.reserved.load(Relaxed).min(limit / 2);
+        let (shared, minimum) = (limit - limit / 16 - reserved, limit / 16 * 3);
         let mut all = self.pool.connections.lock();
+        let open = open.unwrap_or_else(|| self.connections.load(Relaxed));
         let of_others = *all - self.connections.swap(open, Relaxed);
         *all = of_others + open;
         // An eighth is reserved for connections of other nodes. The margin gives logs time to close files.
@@ -142,6 +192,12 @@ impl DescriptorBudget for Descriptors {
     }
 }
 
+impl DescriptorBudget for Descriptors {
+    fn claim(&self, open: usize) -> usize {
+        self.divide(Some(open))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use ottla_storage::{Log, LogConfig, OpenState, fs::MemoryFileSystem};
@@ -149,8 +205,7 @@ mod tests {
     use super::*;
 
     fn pool(limit: fn() -> usize) -> &'static Pool {
-        let connections = Mutex::new(0);
-        Box::leak(Box::new(Pool { limit, connections }))
+        Box::leak(Box::new(Pool::new(limit)))
     }
 
     fn memory() -> Arc<dyn FileSystem> {
@@ -205,6 +260,24 @@ mod tests {
         assert_eq!((second.claim(50), fs.open_files().limit()), (164, 496));
         first.claim(0);
         assert_eq!((second.claim(50), fs.open_files().limit()), (192, 768));
+    }
+
+    #[test]
+    fn reserved_descriptors_are_not_shared() {
+        let (fs, pool) = (memory(), pool(|| 1024));
+        let node = Descriptors::new(pool, Arc::clone(&fs));
+        let mut reservation = node.reservation();
+        reservation.raise_to(68);
+        assert_eq!(fs.open_files().limit(), 700);
+        for (reserved, connections) in [(100, 668), (50, 668), (5000, 256)] {
+            reservation.raise_to(reserved);
+            assert_eq!(
+                (node.claim(900), fs.open_files().limit()),
+                (connections, 192)
+            );
+        }
+        drop(reservation);
+        assert_eq!(node.claim(900), 768);
     }
 
     #[test]

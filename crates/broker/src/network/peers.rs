@@ -167,6 +167,10 @@ impl Peers {
         }
     }
 
+    pub(crate) fn connection_count(&self) -> usize {
+        self.open.len()
+    }
+
     /// Removes a connection after its `LinkEvent::Closed`.
     pub(crate) fn closed(&mut self, link: LinkId) {
         self.open.remove(&link);

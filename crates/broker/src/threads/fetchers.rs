@@ -29,10 +29,12 @@ use super::{
     dispatch::Dispatch,
     peer_clients::{MAX_SLEEP, peers_of},
 };
-use crate::network::peers::Peers;
+use crate::{descriptors::Descriptors, network::peers::Peers};
 
 /// Leaders share threads above two threads for each processor, or above this number on a small machine.
 const LEAST_THREAD_LIMIT: usize = 16;
+/// A runtime has two descriptors for its poller, one for wake-ups, and one for signals.
+const RUNTIME_DESCRIPTORS: usize = 4;
 /// The pause after the system has refused a thread or its descriptors.
 const START_PAUSE: Duration = Duration::from_secs(2);
 
@@ -42,6 +44,7 @@ pub(crate) struct FetcherThreads {
     started: RwLock<Option<BTreeMap<usize, Started>>>,
     /// The runtime of the node, which repeats failed starts.
     runtime: Handle,
+    descriptors: Arc<Descriptors>,
 }
 
 #[derive(Debug)]
@@ -54,14 +57,20 @@ struct Started {
 
 impl FetcherThreads {
     /// A node that shares its process uses as few threads and descriptors as its settings allow.
-    pub(crate) fn new(node: &Node, runtime: &Handle, owns_process: bool) -> Arc<Self> {
+    pub(crate) fn new(
+        node: &Node,
+        runtime: &Runtime,
+        descriptors: &Arc<Descriptors>,
+        owns_process: bool,
+    ) -> Arc<Self> {
         if owns_process {
             let processors = thread::available_parallelism().map_or(1, usize::from);
             node.size_fetchers(processors, LEAST_THREAD_LIMIT.max(2 * processors));
         }
         Arc::new(Self {
             started: RwLock::new(Some(BTreeMap::new())),
-            runtime: runtime.clone(),
+            runtime: runtime.handle().clone(),
+            descriptors: Arc::clone(descriptors),
         })
     }
 
@@ -165,6 +174,7 @@ impl<'a> FetcherThread<'a> {
         } = self.dispatch;
         let on_failure = Arc::clone(stop);
         failed.on_set(move || on_failure.notify_one());
+        let mut descriptors = self.dispatch.fetchers.descriptors.reservation();
         while !failed.is_set() {
             // Waiting responses share a turn, so that the records of several leaders share a commit.
             while let Ok(event) = self.events.try_recv() {
@@ -181,6 +191,7 @@ impl<'a> FetcherThread<'a> {
                     yield_now().await;
                 });
             }
+            descriptors.raise_to(RUNTIME_DESCRIPTORS + self.peers.connection_count());
             // A commit on this thread saves two thread switches, but would delay the responses that wait.
             if self.events.is_empty() {
                 self.dispatch.carry_out_waiting(out);
