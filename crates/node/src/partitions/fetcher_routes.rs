@@ -153,12 +153,6 @@ impl HostedPartitions {
             .max(1)
     }
 
-    /// The number of sessions with a leader that has enough partitions.
-    pub(crate) fn sessions_per_leader(&self) -> usize {
-        self.sessions_per_directory(&self.fetcher_routes.state.lock())
-            * self.directories.all().len().max(1)
-    }
-
     fn position_of(&self, directory: Uuid) -> Option<usize> {
         self.directories
             .all()

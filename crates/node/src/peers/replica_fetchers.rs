@@ -175,21 +175,6 @@ impl FetcherGroup {
         if std::mem::replace(&mut self.configured, configured) != configured {
             changed.extend(self.owned.values().cloned());
         }
-        if changed.is_empty() {
-            return;
-        }
-        // Sessions that the operator has not asked for share the memory of the configured ones.
-        let limit: usize = node
-            .config()
-            .replication
-            .fetch_response_max_bytes
-            .saturate();
-        let share =
-            limit.saturating_mul(configured.unwrap_or(1)) / node.partitions().sessions_per_leader();
-        self.settings.max_bytes = share
-            .max(self.settings.partition_max_bytes.saturate())
-            .min(limit)
-            .saturate();
         for partition in &changed {
             self.assign(node, now, partition, out);
         }
