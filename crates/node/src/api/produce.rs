@@ -248,7 +248,7 @@ impl<'a> ProduceRequests<'a> {
                     state.report_dropped(&call);
                     Reply::Close
                 }
-                Some(Acks::None) => state.pacing.finish_or_park(&call, deadline, None),
+                Some(Acks::None) => call.end_without_response(),
                 _ => state.finish_or_park(&call, deadline),
             };
             closed = matches!(reply, Reply::Close);
@@ -463,11 +463,10 @@ impl<'a> ProduceRequests<'a> {
                     );
                 }
                 if outcome.is_ok() {
-                    let is_synced = partition.syncs_for(pending.append.acks);
                     request
                         .state
                         .pacing
-                        .note(self.now.mono, partition, is_synced);
+                        .note(self.now.mono, partition, pending.append.acks);
                 }
                 request.state.appended(pending.position, partition, outcome);
             }

@@ -8,8 +8,10 @@ use ottla_protocol::{
     messages::{ProduceResponse, RequestHeader},
 };
 use ottla_storage::fs::MemoryFileSystem;
-use ottla_testkit::{TestNode, batch, config, produce_request};
+use ottla_testkit::{Answer, TestNode, batch, config, produce_request};
 use ottla_types::{ErrorCode, RequestToken};
+
+use crate::replicas::{broker, publish};
 
 /// A node with a backlog in partition 0 of the topic `bulk`, and the writeback that has not run yet.
 fn with_backlog(topic_settings: &[(&str, &str)]) -> (TestNode, CoordinatorTask) {
@@ -86,7 +88,7 @@ fn run(node: &TestNode, task: CoordinatorTask) -> Vec<RequestToken> {
 
 #[test]
 fn unsynced_requests_end_after_the_writeback_but_are_readable_at_once() {
-    for acks in [0, 1, -1] {
+    for acks in [1, -1] {
         let (mut node, task) = with_backlog(&[("ottla.acks.all.sync", "false")]);
         write_synced(&mut node, 50);
         let token = put(&mut node, acks, "bulk", 0);
@@ -97,15 +99,31 @@ fn unsynced_requests_end_after_the_writeback_but_are_readable_at_once() {
         node.wake(token);
         put(&mut node, acks, "bulk", 0);
         assert_eq!(node.parked(), 0, "acks={acks}");
-        if acks == 0 {
-            assert!(matches!(
-                node.answer(token),
-                Some(ottla_testkit::Answer::None)
-            ));
-        } else {
-            assert_accepted(&mut node, token);
-        }
+        assert_accepted(&mut node, token);
     }
+}
+
+#[test]
+fn a_request_without_a_response_is_never_held() {
+    let (mut node, _task) = with_backlog(&[]);
+    write_synced(&mut node, 50);
+    let [unanswered, _held] = [0, 1].map(|acks| put(&mut node, acks, "bulk", 0));
+    assert_eq!(node.parked(), 1);
+    assert!(matches!(node.answer(unanswered), Some(Answer::None)));
+}
+
+#[test]
+fn a_pause_outdates_a_held_response_unless_its_write_is_committed() {
+    let (mut node, _task) = with_backlog(&[("ottla.acks.all.sync", "false")]);
+    // Pauses are noticed from the first tick on.
+    node.advance(Duration::from_secs(2));
+    write_synced(&mut node, 50);
+    let [uncommitted, committed] = [1, -1].map(|acks| put(&mut node, acks, "bulk", 0));
+    assert_eq!(node.parked(), 2);
+    publish(&node, vec![broker()]);
+    node.stall(Duration::from_secs(3));
+    assert!(matches!(node.answer(uncommitted), Some(Answer::Closed)));
+    assert_accepted(&mut node, committed);
 }
 
 #[test]

@@ -51,7 +51,7 @@ fn add_follower(node: &TestNode, in_sync: &[i32]) {
     publish(node, vec![broker(), replicas(node, 0, in_sync, leader)]);
 }
 
-fn broker() -> MetadataRecord<'static> {
+pub(crate) fn broker() -> MetadataRecord<'static> {
     MetadataRecord::RegisterBrokerRecord(RegisterBrokerRecord {
         broker_id: FOLLOWER,
         end_points: vec![BrokerEndpoint {
@@ -84,7 +84,7 @@ fn replicas(
 }
 
 /// Publishes a metadata image with these additional records.
-fn publish(node: &TestNode, records: Vec<MetadataRecord<'_>>) {
+pub(crate) fn publish(node: &TestNode, records: Vec<MetadataRecord<'_>>) {
     let mut image = Image::clone(&node.node().image());
     for record in records {
         let applied = image.apply(image.position(), &record);

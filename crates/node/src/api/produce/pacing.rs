@@ -1,7 +1,7 @@
 //! Holds unsynced producers to the speed of a disk that synced writes use too.
 //!
-//! Only the end of a request is delayed, when its outcome is final. A producer with `acks=0` waits for no response, but
-//! a connection is not read while it has too many unfinished requests.
+//! Only the response is delayed. A request with `acks=0` is never held: its producer would keep sending, and the unread
+//! requests would be lost with the connection.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,7 +10,7 @@ use ottla_types::{Mono, RequestToken};
 use super::ProduceState;
 use crate::{
     node::Node,
-    partitions::Partition,
+    partitions::{Acks, Partition},
     request::{Call, Reply, WaitingRequest},
 };
 
@@ -25,58 +25,56 @@ pub(super) enum Pacing {
     /// The request has a synced write, which is never delayed.
     Exempt,
     /// The request has appended to this partition, which is ahead of its disk.
-    Behind(Arc<Partition>),
+    Behind(Arc<Partition>, Acks),
 }
 
 impl Pacing {
     /// Notes an append of the request.
-    pub(super) fn note(&mut self, now: Mono, partition: &Arc<Partition>, is_synced: bool) {
-        if is_synced {
+    pub(super) fn note(&mut self, now: Mono, partition: &Arc<Partition>, acks: Acks) {
+        if partition.syncs_for(acks) {
             *self = Self::Exempt;
         } else if matches!(self, Self::Unneeded)
             && partition.is_ahead_of_disk()
             && partition.is_beside_synced_writes(now)
         {
-            *self = Self::Behind(Arc::clone(partition));
+            *self = Self::Behind(Arc::clone(partition), acks);
         }
     }
 
-    /// Ends the request, or parks it for at most half of the time until `deadline`. `response` is `None` with `acks=0`.
+    /// Answers the request, or parks it for at most half of the time until `deadline`.
     pub(super) fn finish_or_park(
         self,
         call: &Call<'_>,
         deadline: Mono,
-        response: Option<ProduceState<'_>>,
+        response: ProduceState<'_>,
     ) -> Reply {
         let now = call.now.mono;
         match self {
-            Self::Behind(partition)
+            Self::Behind(partition, acks)
                 if now < deadline && partition.wait_for_writeback(call.token) =>
             {
                 let until = now + MAX_DELAY.min(deadline.since(now) / 2);
-                let response = response.map(ProduceState::into_owned);
+                let response = response.into_owned();
                 call.park(
                     Some(until),
                     Box::new(Delayed {
                         partition,
+                        acks,
                         response,
                     }),
                 )
             }
-            _ => finish(call, response),
+            _ => response.respond(call),
         }
     }
-}
-
-fn finish(call: &Call<'_>, response: Option<ProduceState<'_>>) -> Reply {
-    response.map_or_else(|| call.end_without_response(), |it| it.respond(call))
 }
 
 /// A parked request that waits for a writeback.
 #[derive(Debug)]
 struct Delayed {
     partition: Arc<Partition>,
-    response: Option<ProduceState<'static>>,
+    acks: Acks,
+    response: ProduceState<'static>,
 }
 
 impl WaitingRequest for Delayed {
@@ -88,7 +86,14 @@ impl WaitingRequest for Delayed {
         {
             return call.park(Some(deadline), self);
         }
-        finish(call, self.response)
+        let (began, now) = (call.context.received_at, call.now.mono);
+        if self.acks != Acks::All && call.node.partitions().has_paused_since(began, now) {
+            call.connection.closing(
+                "this broker has paused during a write with acks=1, and may no longer lead",
+            );
+            return Reply::Close;
+        }
+        self.response.respond(call)
     }
 
     fn cancel(self: Box<Self>, _: &Node, token: RequestToken) {

@@ -134,7 +134,7 @@ impl<'a> ProduceState<'a> {
         if waiting {
             self.time_out(call.token);
         }
-        std::mem::take(&mut self.pacing).finish_or_park(call, deadline, Some(self))
+        std::mem::take(&mut self.pacing).finish_or_park(call, deadline, self)
     }
 
     /// Ends the waits of the request.
