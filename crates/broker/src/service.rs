@@ -351,10 +351,14 @@ impl Service for NodeService {
         if self
             .node
             .is_ack_outdated(first, now.mono, self.clock.mono())
-            && decided.iter().all(|it| matches!(it, Reply::Ready(_)))
+            && decided.iter().any(|it| matches!(it, Reply::Ready(_)))
         {
             // The outcome of the writes is unknown, which a closed connection tells the producer.
-            decided = vec![Reply::Close];
+            for reply in std::mem::replace(&mut decided, vec![Reply::Close]) {
+                if let Reply::Parked(parked) = reply {
+                    self.node.cancel(parked);
+                }
+            }
         }
         replies.extend(decided.into_iter().map(|reply| {
             let reply = self.reply(&connection.session.node, reply);
