@@ -51,6 +51,11 @@ pub(crate) fn for_visitors() -> usize {
     limit() / 128 * 3
 }
 
+/// The number of descriptors for the threads of the replica fetchers, without their connections.
+pub(crate) fn for_fetcher_threads() -> usize {
+    limit() / 8
+}
+
 /// The soft limit of the process. It is read each time, since it may change.
 fn limit() -> usize {
     let limit = getrlimit(Resource::Nofile).current;

@@ -29,7 +29,10 @@ use super::{
     dispatch::Dispatch,
     peer_clients::{MAX_SLEEP, peers_of},
 };
-use crate::{descriptors::Descriptors, network::peers::Peers};
+use crate::{
+    descriptors::{Descriptors, for_fetcher_threads},
+    network::peers::Peers,
+};
 
 /// Leaders share threads above two threads for each processor, or above this number on a small machine.
 const LEAST_THREAD_LIMIT: usize = 16;
@@ -63,6 +66,7 @@ impl FetcherThreads {
         descriptors: &Arc<Descriptors>,
         owns_process: bool,
     ) -> Arc<Self> {
+        node.limit_fetchers(for_fetcher_threads() / RUNTIME_DESCRIPTORS);
         if owns_process {
             let processors = thread::available_parallelism().map_or(1, usize::from);
             node.size_fetchers(processors, LEAST_THREAD_LIMIT.max(2 * processors));

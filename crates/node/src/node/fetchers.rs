@@ -14,6 +14,13 @@ impl Node {
         self.partitions.size_fetchers(processors, max_groups);
     }
 
+    /// Sets the number of groups for which the process has file descriptors. It overrides `num.replica.fetchers`, with a warning.
+    /// Each log directory still gets a group.
+    #[doc(hidden)]
+    pub fn limit_fetchers(&self, groups: usize) {
+        self.partitions.limit_fetchers(groups);
+    }
+
     /// Takes the ids of the groups that need a turn, after [`Output::Fetch`](crate::Output::Fetch). The caller creates a group
     /// when it first sees its id.
     #[doc(hidden)]

@@ -15,6 +15,7 @@ use std::{
 use ottla_metadata::ConfigKind;
 use ottla_types::{BrokerId, Saturate, TopicId, Uuid};
 use parking_lot::Mutex;
+use tracing::warn;
 
 use super::{HostedPartitions, Output, Partition};
 use crate::context::{NodeContext, stored_config};
@@ -56,6 +57,9 @@ struct State {
     processors: usize,
     /// Above this number of groups, leaders share them.
     max_groups: usize,
+    /// The most groups for which the process has descriptors, and the last setting that was logged for exceeding it.
+    affordable_groups: Option<usize>,
+    warned_of: usize,
     /// The id of each group, by log directory, session number and slot of leaders.
     groups: BTreeMap<(usize, usize, usize), usize>,
     /// The news of each group, by its id.
@@ -128,6 +132,11 @@ impl HostedPartitions {
         (state.processors, state.max_groups) = (processors, max_groups);
     }
 
+    /// Implements [`Node::limit_fetchers`](crate::Node::limit_fetchers).
+    pub(crate) fn limit_fetchers(&self, groups: usize) {
+        self.fetcher_routes.state.lock().affordable_groups = Some(groups);
+    }
+
     /// `num.replica.fetchers`, if the operator has set it.
     pub(crate) fn configured_fetchers(&self) -> Option<usize> {
         let (routes, count) = (
@@ -143,14 +152,26 @@ impl HostedPartitions {
 
     /// The number of sessions for each leader and log directory. The directories divide `num.replica.fetchers` among them,
     /// since a leader has room for only so many sessions.
-    fn sessions_per_directory(&self, state: &State) -> usize {
-        let per_leader = self.configured_fetchers().unwrap_or_else(|| {
+    fn sessions_per_directory(&self, state: &mut State) -> usize {
+        let (configured, directories) = (
+            self.configured_fetchers(),
+            self.directories.all().len().max(1),
+        );
+        let per_leader = configured.unwrap_or_else(|| {
             let others = self.context.image().cluster().brokers().skip(1).count();
             state.processors / PROCESSORS_PER_FETCHER / others.max(1)
         });
-        per_leader
-            .div_ceil(self.directories.all().len().max(1))
-            .max(1)
+        let affordable = state.affordable_groups.unwrap_or(usize::MAX) / directories;
+        let sessions = per_leader.div_ceil(directories).min(affordable).max(1);
+        let used = sessions * directories;
+        if configured > Some(used)
+            && std::mem::replace(&mut state.warned_of, per_leader) != per_leader
+        {
+            warn!(
+                "{FETCHERS} is {per_leader}, but the limit of open files allows only {used}. Raise ulimit -n, and restart the node."
+            );
+        }
+        sessions
     }
 
     fn position_of(&self, directory: Uuid) -> Option<usize> {
@@ -188,7 +209,10 @@ impl HostedPartitions {
         for topic in topics {
             *state.counts.entry((route, topic)).or_default() += 1;
         }
-        let slots = (state.max_groups / sessions / self.directories.all().len()).max(1);
+        let groups = state
+            .max_groups
+            .min(state.affordable_groups.unwrap_or(usize::MAX));
+        let slots = (groups / sessions / self.directories.all().len()).max(1);
         let next_rank = state.ranks.len();
         let slot = *state.ranks.entry(leader).or_insert(next_rank) % slots;
         let group = state.group((directory, route.number, slot));

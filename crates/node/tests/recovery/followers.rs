@@ -94,11 +94,12 @@ fn a_hanging_directory_holds_up_only_its_own_followers() {
 
 #[test]
 fn the_fetchers_follow_the_setting_the_directories_and_the_machine() {
-    let _capture = capture();
+    let (lines, _guard) = capture();
     for (directories, configured, processors, expected) in [
         ("/a", None, 2, 1),
         ("/a", None, 12, 3),
         ("/a", Some("1"), 12, 1),
+        ("/a", Some("6"), 2, 4),
         ("/a,/b", None, 2, 2),
         ("/a,/b", Some("4"), 2, 4),
     ] {
@@ -106,6 +107,7 @@ fn the_fetchers_follow_the_setting_the_directories_and_the_machine() {
         settings.extend(configured.map(|it| ("num.replica.fetchers", it)));
         let mut cluster = Cluster::separate(2, 1, &settings);
         cluster.node(2).node().size_fetchers(processors, 16);
+        cluster.node(2).node().limit_fetchers(4);
         for topic in ["a", "b", "c", "d", "e", "f"] {
             cluster.create_topic(topic, &[1, 2], &[]);
             assert_eq!(cluster.produce(topic, &["a"]), OK);
@@ -121,6 +123,7 @@ fn the_fetchers_follow_the_setting_the_directories_and_the_machine() {
             "{directories} {configured:?} {processors}"
         );
     }
+    lines.check(&["num.replica.fetchers is 6, but the limit of open files allows only 4"]);
 }
 
 #[test]
