@@ -47,7 +47,7 @@ use crate::{
 };
 
 /// First connection id of the messenger. The replica fetchers use lower ones.
-const FIRST_LINK: u64 = 1 << 62;
+pub(super) const FIRST_LINK: u64 = 1 << 62;
 
 /// The use of a connection. Responses arrive in the order of the requests, so requests that may wait long have a
 /// connection of their own.

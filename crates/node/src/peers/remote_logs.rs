@@ -58,7 +58,7 @@ use crate::{
 };
 
 /// First connection id. The messenger's own connections have lower ones.
-const FIRST_LINK: u64 = 1 << 34;
+const FIRST_LINK: u64 = 2 * super::messenger::FIRST_LINK;
 /// The pause before a step that waits for something without an event, such as a follower's log start.
 const POLL: Duration = Duration::from_secs(1);
 
