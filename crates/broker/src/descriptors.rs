@@ -10,12 +10,9 @@
 //! D3  all nodes of a process share one budget
 //! D4  the replica fetchers need more with each leader and log directory, so theirs are taken from the shared part
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
 use ottla_net::DescriptorBudget;
@@ -23,15 +20,9 @@ use ottla_storage::fs::FileSystem;
 use ottla_types::Saturate;
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::{runtime::Runtime, sync::Notify};
+use tokio::sync::Notify;
 
-use crate::{
-    platform,
-    threads::{dispatch::Dispatch, housekeeping::HousekeepingTask},
-};
-
-/// How often a waiting connection checks whether descriptors have become free.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+use crate::platform;
 
 /// Raises the soft limit of the process to its hard limit.
 pub(crate) fn raise_limit() {
@@ -117,11 +108,11 @@ impl Drop for Reservation<'_> {
 #[derive(Debug)]
 pub(crate) struct Descriptors {
     pool: &'static Pool,
-    fs: Arc<dyn FileSystem>,
+    pub(crate) fs: Arc<dyn FileSystem>,
     /// This node's part of [`Pool::connections`]. Changed under that lock.
     connections: AtomicUsize,
     /// Notified when connections get less than they claim.
-    shortage: Notify,
+    pub(crate) shortage: Notify,
 }
 
 impl Descriptors {
@@ -139,30 +130,6 @@ impl Descriptors {
         };
         descriptors.claim(0);
         descriptors
-    }
-
-    /// Admits the node's connections by this budget, and starts the task that closes files for them.
-    pub(crate) fn share(self: Arc<Self>, dispatch: &Dispatch, runtime: &Runtime) {
-        dispatch.connections.share_descriptors(self.clone());
-        runtime.spawn(dispatch.failed.catch_task(self.reclaim(dispatch.clone())));
-    }
-
-    /// Closes files whenever connections lack descriptors (D2). A waiting connection claims again at each retry, which
-    /// starts the next round.
-    async fn reclaim(self: Arc<Self>, dispatch: Dispatch) {
-        let files = self.fs.open_files();
-        loop {
-            self.shortage.notified().await;
-            files.close_synced_excess();
-            if files.count() > files.limit() {
-                for (directory, threads) in dispatch.disks.all() {
-                    let task = HousekeepingTask::CloseFiles(directory);
-                    threads.housekeeper.submit_once(&dispatch, task);
-                }
-            }
-            dispatch.connections.retry_waiting();
-            tokio::time::sleep(RETRY_INTERVAL).await;
-        }
     }
 
     /// An empty reservation.

@@ -12,6 +12,7 @@ pub(crate) mod new_logs;
 pub(crate) mod peer_clients;
 pub(crate) mod publisher;
 pub(crate) mod rate;
+mod reclaim;
 #[cfg(feature = "console")]
 pub(crate) mod service_thread;
 pub(crate) mod worker_pool;

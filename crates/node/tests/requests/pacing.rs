@@ -15,7 +15,7 @@ use crate::replicas::{broker, publish};
 
 /// A node with a backlog in partition 0 of the topic `bulk`, and the writeback that has not run yet.
 fn with_backlog(topic_settings: &[(&str, &str)]) -> (TestNode, CoordinatorTask) {
-    let mut node = TestNode::start(Arc::new(MemoryFileSystem::new()), config(&[])).unwrap();
+    let mut node = TestNode::start(Arc::new(MemoryFileSystem::new()), config(&[])).expect("a node");
     node.create_topic("synced", 1, &[]);
     node.create_topic("bulk", 2, topic_settings);
     let batches = [(0, batch(node.now().wall, &[&"v".repeat(800_000)], None))];
@@ -24,7 +24,7 @@ fn with_backlog(topic_settings: &[(&str, &str)]) -> (TestNode, CoordinatorTask) 
         &RequestHeader::default(),
         &produce_request(1, "bulk", &batches),
     );
-    let frame = frame.unwrap().to_vec().unwrap();
+    let frame = frame.expect("a request").to_vec().expect("no file is sent");
     let address = ([127, 0, 0, 1], 9092).into();
     let connection = ConnectionFacts {
         id: 7,
