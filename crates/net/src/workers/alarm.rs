@@ -121,8 +121,8 @@ mod tests {
     const NEVER: Duration = Duration::from_secs(100_000);
 
     fn is_set(alarm: &Alarm) -> bool {
-        let times = rustix::time::timerfd_gettime(alarm.timer.as_ref().unwrap());
-        times.unwrap().it_value.tv_sec > 0
+        let times = rustix::time::timerfd_gettime(alarm.timer.as_ref().expect("a timer"));
+        times.expect("a readable timer").it_value.tv_sec > 0
     }
 
     #[test]
