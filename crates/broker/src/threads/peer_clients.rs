@@ -77,7 +77,7 @@ impl<C: PeerClient> ClientThread<C> {
             for message in self.messages.try_iter().take(self.messages.len()) {
                 self.client.receive(self.clock.now(), message);
             }
-            // So do the responses.
+            // Responses that have arrived meanwhile share that turn too.
             for _ in 0..self.events.len() {
                 if let Ok((link, event)) = self.events.try_recv() {
                     self.link_event(link, event);

@@ -34,7 +34,7 @@ pub(crate) struct Route {
     number: usize,
 }
 
-/// What a group has to look at in its next turn.
+/// The changes that a group of fetchers must process in its next turn.
 #[derive(Debug, Default)]
 pub(crate) struct FetcherNews {
     /// Partitions that are new to the group, or whose leader, role or log directory may have changed.
