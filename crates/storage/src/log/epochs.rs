@@ -366,7 +366,8 @@ impl Log {
         let none = Epochs::default();
         // Tiering may be turned on later. A log that starts after offset 0 then needs the file as proof that it has
         // no remote part.
-        if self.is_tiered() || self.log_start_offset() > Offset(0) {
+        let is_proof = self.is_tiered() || self.log_start_offset() > Offset(0);
+        if is_proof || !self.epochs.is_saved_before(i64::MAX) || self.latest_epoch().is_some() {
             match self.replace_epochs(&none.encode()) {
                 // Without the file, the log is opened at its stored start and knows no remote epoch.
                 Err(fault) if fault.is_no_space() => {
@@ -374,10 +375,10 @@ impl Log {
                 }
                 replaced => replaced?,
             }
-            self.remove_if_there(&self.dir.join(LOST_EPOCHS))?;
+            if is_proof {
+                self.remove_if_there(&self.dir.join(LOST_EPOCHS))?;
+            }
             self.sync_names()?;
-        } else if !self.epochs.is_saved_before(i64::MAX) || self.latest_epoch().is_some() {
-            self.replace_epochs(&none.encode())?;
         }
         self.epochs.reset(none);
         Ok(())

@@ -208,10 +208,14 @@ impl Log {
         file.sync_data().map_err(failed)?;
         self.check_earlier_syncs(segment)?;
         segment.set_synced(cut.kept.position);
-        // The indexes on disk must neither lead to batches that are written here next, nor lack an
-        // entry that a recovery point at the new end relies on.
+        // The indexes on disk must not lead to the batches that are written here next.
+        self.cut_indexes(segment)?;
         segment.push_largest_timestamp();
-        self.write_indexes(segment, None)?;
+        match self.write_indexes(segment, None) {
+            // The next checkpoint writes the missing entries. Until then, recovery rebuilds them (X3).
+            Err(fault) if fault.is_shortage() => self.status.check_readable()?,
+            written => written?,
+        }
         self.drop_snapshots_after(flushing, cut.kept.end)?;
         self.sync_names()?;
         segment.raise_promised(cut.kept.position);

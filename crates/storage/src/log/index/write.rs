@@ -177,25 +177,34 @@ impl Log {
         Ok(true)
     }
 
+    /// Cuts the index files of a truncated segment to their valid entries, the offset index first (X1). This needs no
+    /// free space.
+    pub(in crate::log) fn cut_indexes(&self, segment: &Segment) -> Result<(), Fault> {
+        for (kind, len) in valid_lengths(segment) {
+            if self.is_longer(segment, kind, len)? {
+                self.index_file(segment, kind)?.set_len(len)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Whether an index file of the segment is longer than its valid entries.
     pub(in crate::log) fn is_index_longer(&self, segment: &Segment) -> Result<bool, Fault> {
-        let offsets = segment.offsets.lock().missing();
-        let times = segment.times.lock().index.missing();
-        let longer = |kind, pending: Option<MissingEntries>| {
-            let Some(pending) = pending else {
-                return Ok(false);
-            };
-            let path = segment.path(kind);
-            match self.fs.metadata(&path) {
-                Ok(metadata) => Ok(metadata.len > pending.keep),
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(false),
-                Err(error) => Err(self.failed("look at", &path, error)),
+        for (kind, len) in valid_lengths(segment) {
+            if self.is_longer(segment, kind, len)? {
+                return Ok(true);
             }
-        };
-        let aborted = pending_if_any(&segment.aborted);
-        Ok(longer(Kind::OffsetIndex, offsets)?
-            || longer(Kind::TimeIndex, times)?
-            || longer(Kind::TxnIndex, aborted)?)
+        }
+        Ok(false)
+    }
+
+    fn is_longer(&self, segment: &Segment, kind: Kind, len: u64) -> Result<bool, Fault> {
+        let path = segment.path(kind);
+        match self.fs.metadata(&path) {
+            Ok(metadata) => Ok(metadata.len > len),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(false),
+            Err(error) => Err(self.failed("look at", &path, error)),
+        }
     }
 
     fn index_file(&self, segment: &Segment, kind: Kind) -> Result<IndexFile<'_>, Fault> {
@@ -257,6 +266,20 @@ impl IndexFile<'_> {
     fn failed(&self, error: std::io::Error) -> Fault {
         self.log.failed("write to", &self.path, error)
     }
+}
+
+/// The length of the valid part of each index file that differs from its index.
+fn valid_lengths(segment: &Segment) -> impl Iterator<Item = (Kind, u64)> {
+    let offsets = segment.offsets.lock().missing();
+    let times = segment.times.lock().index.missing();
+    let indexes = [
+        (Kind::OffsetIndex, offsets),
+        (Kind::TimeIndex, times),
+        (Kind::TxnIndex, pending_if_any(&segment.aborted)),
+    ];
+    indexes
+        .into_iter()
+        .filter_map(|(kind, pending)| Some((kind, pending?.keep)))
 }
 
 /// The entries that the file lacks. A segment without an aborted transaction has no file for them.

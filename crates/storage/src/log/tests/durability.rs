@@ -102,6 +102,20 @@ fn a_log_is_not_cut_while_there_is_no_space_to_write_its_epochs() {
 }
 
 #[test]
+fn a_log_is_emptied_on_a_full_disk() {
+    for start in [Offset(0), Offset(7)] {
+        let fs = disk();
+        let log = open_small(&fs);
+        try_append(&log, &batch(&["a"], 0), LeaderEpoch(3)).unwrap();
+        log.checkpoint().unwrap();
+        fs.limit_space(Some(0));
+        log.truncate_fully_and_start_at(at(0), start).unwrap();
+        let log = open_small(&fs.crash(Crash::LoseUnsynced));
+        assert_eq!((log.log_end_offset(), log.latest_epoch()), (start, None));
+    }
+}
+
+#[test]
 fn lack_of_space_at_any_step_loses_nothing_that_was_flushed() {
     let run = |limit: u64| -> bool {
         let fs = disk();

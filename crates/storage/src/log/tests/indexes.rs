@@ -3,7 +3,10 @@
 use std::cell::Cell;
 
 use super::*;
-use crate::{StorageError, fs::enumerate_crashes};
+use crate::{
+    StorageError,
+    fs::{Crash, enumerate_crashes},
+};
 
 /// Timestamps that fill several sectors of a time index.
 const BATCHES: i64 = 120;
@@ -107,6 +110,39 @@ fn indexes_that_found_no_space_are_written_later() {
     fs.limit_space(None);
     log.flush().unwrap();
     assert!(indexes(&fs) == expected);
+}
+
+#[test]
+fn a_truncation_without_space_for_index_entries_leaves_no_outdated_entry() {
+    let fs = disk();
+    let (log, _) = open_with(&fs, LogConfig::default(), OpenState::default());
+    try_append(&log, &batch(&["kept"], 5), EPOCH).unwrap();
+    try_append(&log, &batch(&["cut"], 9), EPOCH).unwrap();
+    try_append(&log, &transactional(1, 0, 0, &["cut"]), EPOCH).unwrap();
+    end_transaction(&log, 1, 0, false).unwrap();
+    log.checkpoint().unwrap();
+    fs.limit_space(Some(0));
+    assert_eq!(log.truncate_to(at(0), Offset(1)).unwrap(), Offset(1));
+    assert!(file(&fs, "00000000000000000000.txnindex").is_empty());
+    fs.limit_space(None);
+    let start = OpenState {
+        recovery_point: log.recovery_point(),
+        ..OpenState::default()
+    };
+    append(&log, &["new"]);
+    try_append(&log, &transactional(1, 0, 0, &["new"]), EPOCH).unwrap();
+    end_transaction(&log, 1, 0, true).unwrap();
+    log.flush().unwrap();
+    let crashed = fs.fork().crash(Crash::LoseUnsynced);
+    let end = log.close_clean().unwrap();
+    for (log, _) in [
+        open_with(&crashed, LogConfig::default(), start),
+        reopen_clean(&fs, end),
+    ] {
+        assert_eq!(log.log_end_offset(), Offset(4));
+        assert_eq!(log.max_timestamp_offset().unwrap().unwrap().timestamp, 5);
+        assert!(log.aborted_transactions(Offset(0), end).unwrap().is_empty());
+    }
 }
 
 /// A checkpoint adds an entry to the time index whose batch has no entry in the offset index.
