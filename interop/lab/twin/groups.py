@@ -56,6 +56,8 @@ class Group:
         summary = {"version": version, "generation": generation, "member": member, **producer(self._pair.apache), **shown}
         codes = set(error_codes(self._pair.change(api, summary, ask)))
         if OFFSET_METADATA_TOO_LARGE in codes and 0 not in codes:
+            # Apache Kafka shows a group that is only in its memory once the coordinator has committed another write.
+            self._commit_as(f"bystander-of-{self._topic}", SHARED_TOPIC)
             self._pair.change("group after oversized metadata", {}, self._describe)
 
     def compare(self) -> None:
@@ -67,14 +69,18 @@ class Group:
     @contextmanager
     def awaiting_topic_deletion(self) -> Iterator[None]:
         """Waits after the block until the coordinator has seen the deletion of the topic. Another group's offset shows that."""
-        witness, topics = f"witness-of-{self._topic}", [{"name": self._topic, "partitions": [{"committedOffset": 1}]}]
+        witness = f"witness-of-{self._topic}"
 
         def is_deleted(client: Client) -> bool:
             return not client.ask(OFFSETS, "OffsetFetch", 7, groupId=witness, topics=None)["topics"]
 
-        self._pair.change("OffsetCommit", {"group": witness}, lambda it: it.ask(OFFSETS, "OffsetCommit", 8, groupId=witness, topics=topics))
+        self._commit_as(witness, self._topic)
         yield
         self._pair.both(lambda client: client.wait_until(f"the offsets of {self._topic} are deleted", is_deleted, client))
+
+    def _commit_as(self, group: str, topic: str) -> None:
+        topics = [{"name": topic, "partitions": [{"committedOffset": 1}]}]
+        self._pair.change("OffsetCommit", {"group": group}, lambda it: it.ask(OFFSETS, "OffsetCommit", 8, groupId=group, topics=topics))
 
     def _describe(self, client: Client) -> Message:
         (group,) = client.ask(OFFSETS, "DescribeGroups", 6, groups=[self.name])["groups"]
