@@ -62,8 +62,12 @@ pub fn respell<'a>(
             .first()
             .map(String::as_str)
             .or_else(|| lookup::value(&words, "group"));
-        let group = group.filter(|_| !line.has("help") && !line.has_unknown);
+        let runs = !line.has("help") && !line.has_unknown;
+        if runs && group.is_none() {
+            err.line("note: This covers only consumer groups. For the others, use `ottla share-groups` or `ottla streams-groups`.");
+        }
         tool = group
+            .filter(|_| runs)
             .and_then(|it| lookup::tool_of_group(it, &words, local))
             .unwrap_or(GROUP_TOOLS[0]);
     }

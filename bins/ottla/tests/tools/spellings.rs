@@ -48,6 +48,9 @@ fn verbs_do_what_the_options_do() {
     ] {
         assert_eq!(run(short).ok(), run(long).ok(), "{short}");
     }
+    let is_partial = |line| run(line).err.contains("only consumer groups");
+    assert!(is_partial("groups list --state"));
+    assert!(!is_partial("groups list") && !is_partial("groups describe workers"));
     assert_eq!(run("topics delete a.*").code, Some(1));
     run("topics delete a.b").ok();
     assert_eq!(run("topics delete -t a.b").code, Some(1));
