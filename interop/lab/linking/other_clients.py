@@ -53,7 +53,7 @@ COMMANDS = (
     ("consumer-groups --describe --group shop-old", "shop-old shop 2 1"),
     ("share-groups --describe --group shop-queue", "shop-queue shop 2"),
     ("why lag shop-old", f"{COUNT - 3} records behind"),
-    ("top --once", f"shop-old Classic Empty 0 {COUNT - 3}"),
+    ("top --once", f"shop-old ... Classic Empty 0 {COUNT - 3} ... Groups that this user may not describe are left out."),
     ("acls --list --topic shop --resource-pattern-type match", "User:tenant"),
     ("log-dirs --describe --topic-list shop", "shop-2"),
     ("health --verbose", "This user may not describe ... 3 of 3 brokers running"),

@@ -14,7 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::{join3, try_join_all};
-use ottla_types::TopicPartition;
+use ottla_types::{ErrorCode, TopicPartition};
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -466,6 +466,10 @@ impl Errors {
     fn note<T>(&mut self, result: Result<T, ClientError>) -> Option<T> {
         let error = match result {
             Ok(value) => return Some(value),
+            // Describe on the cluster lists all groups, including those that the user may not describe.
+            Err(error) if error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED) => {
+                "Groups that this user may not describe are left out.".to_owned()
+            }
             Err(error) => error.to_string(),
         };
         if self.0.len() < Self::LIMIT && !self.0.contains(&error) {
