@@ -91,6 +91,16 @@ impl ClientError {
         }
     }
 
+    /// The error code that a broker gave for `topic`. The message names a forbidden or invalid topic, as in Java.
+    pub(crate) fn of_topic(code: ErrorCode, topic: &str) -> Self {
+        let cause = match code {
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED => "Not authorized to access topics",
+            ErrorCode::INVALID_TOPIC_EXCEPTION => "Invalid topics",
+            _ => return Self::api(code),
+        };
+        Self::api_with(code, Some(&format!("{cause}: [{topic}]")))
+    }
+
     /// Turns the error code of a response into a result.
     ///
     /// # Errors

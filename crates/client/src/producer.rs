@@ -370,13 +370,11 @@ impl Producer {
             };
             if let Some(metadata) = metadata {
                 match metadata.topics.get(topic) {
-                    Some(known) if known.error == ErrorCode::INVALID_TOPIC_EXCEPTION => {
-                        let text = format!("Invalid topics: [{topic}]");
-                        return Err(ClientError::api_with(known.error, Some(&text)));
-                    }
-                    Some(known) if known.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-                        let text = format!("Not authorized to access topics: [{topic}]");
-                        return Err(ClientError::api_with(known.error, Some(&text)));
+                    Some(known)
+                        if known.error == ErrorCode::INVALID_TOPIC_EXCEPTION
+                            || known.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED =>
+                    {
+                        return Err(ClientError::of_topic(known.error, topic));
                     }
                     Some(known) if known.error.is_none() && !known.partitions.is_empty() => {
                         self.shared.accumulator.learn(topic, known, asked_at);

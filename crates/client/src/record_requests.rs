@@ -89,6 +89,9 @@ pub(crate) fn result_of(
         .ok_or(ClientError::Disconnected)?;
     match partition.error_code {
         ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => Ok(partition.base_offset),
+        code @ ErrorCode::TOPIC_AUTHORIZATION_FAILED if partition.error_message.is_none() => {
+            Err(ClientError::of_topic(code, name))
+        }
         code => Err(refusal(partition, code)),
     }
 }

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_types::{ErrorCode, TopicPartition, Uuid};
+use ottla_types::{TopicPartition, Uuid};
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep},
@@ -217,13 +217,7 @@ pub(crate) fn check_topics(
 ) -> Result<(), ClientError> {
     for (name, topic) in &metadata.topics {
         if !topic.error.is_none() && !topic.error.is_retriable() && names.contains(name) {
-            let text = match topic.error {
-                ErrorCode::INVALID_TOPIC_EXCEPTION => {
-                    format!("Invalid topics: [{name}]")
-                }
-                _ => format!("Not authorized to access topics: [{name}]"),
-            };
-            return Err(ClientError::api_with(topic.error, Some(&text)));
+            return Err(ClientError::of_topic(topic.error, name));
         }
     }
     Ok(())

@@ -102,10 +102,8 @@ async fn refresh(shared: &Shared, topics: &[Arc<str>], auto_create: bool) -> boo
             shared.accumulator.refresh(metadata, asked_at);
             let denial = |topic: &str| {
                 let code = metadata.topics.get(topic)?.error;
-                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED).then(|| {
-                    let text = format!("Not authorized to access topics: [{topic}]");
-                    ClientError::api_with(code, Some(&text))
-                })
+                (code == ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+                    .then(|| ClientError::of_topic(code, topic))
             };
             give_up(shared, shared.accumulator.refused(denial));
         }

@@ -70,7 +70,7 @@ struct FakeBroker {
     preferred_replica: Option<i32>,
     /// Whether broker 0 leads all partitions.
     leads_all: bool,
-    /// A partition that may not be read.
+    /// A partition that may be neither read nor written.
     forbidden: Option<i32>,
     /// The partition that each fetch asked for first.
     first_asked: Mutex<Vec<i32>>,
@@ -163,9 +163,18 @@ impl FakeBroker {
         }
     }
 
+    fn access_to(&self, partition: i32) -> ErrorCode {
+        if self.forbidden == Some(partition) {
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED
+        } else {
+            ErrorCode::NONE
+        }
+    }
+
     fn produced(&self) -> ProduceResponse<'static> {
         let partition = |(index, _): (i32, &u16)| PartitionProduceResponse {
             index,
+            error_code: self.access_to(index),
             ..PartitionProduceResponse::default()
         };
         ProduceResponse {
@@ -184,11 +193,7 @@ impl FakeBroker {
         let batch = Records::View(&batch.build().unwrap()).into_owned();
         let partition = |(partition_index, _): (i32, &u16)| PartitionData {
             partition_index,
-            error_code: if self.forbidden == Some(partition_index) {
-                ErrorCode::TOPIC_AUTHORIZATION_FAILED
-            } else {
-                ErrorCode::NONE
-            },
+            error_code: self.access_to(partition_index),
             records: (preferred_replica.is_none()
                 && (partition_index == 0 || !self.truncates_fetches))
                 .then(|| batch.clone()),
@@ -465,6 +470,32 @@ async fn records_are_returned_before_the_error_of_a_later_partition() {
     assert_eq!(consumer.poll(limit).await.unwrap().len(), 1);
     let error = consumer.poll(limit).await.unwrap_err();
     assert_eq!(error.code(), Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+}
+
+#[tokio::test]
+async fn a_denied_write_or_read_names_the_topic() {
+    let (_, client) = sole_leader(FakeBroker {
+        forbidden: Some(0),
+        ..FakeBroker::default()
+    });
+    let denial = format!("Not authorized to access topics: [{TOPIC}]");
+    let config = ProducerConfig {
+        idempotent: false,
+        ..ProducerConfig::default()
+    };
+    let producer = Producer::new(client.clone(), config);
+    let record = ProduceRecord {
+        topic: TOPIC,
+        partition: Some(0),
+        ..ProduceRecord::default()
+    };
+    let written = producer.send(&record).await.unwrap().wait().await;
+    assert_eq!(written.unwrap_err().to_string(), denial);
+
+    let mut consumer = consumer_of_both(client);
+    consumer.assign([TopicPartition::new(TOPIC, 0)]);
+    let read = consumer.poll(Duration::from_secs(20)).await;
+    assert_eq!(read.unwrap_err().to_string(), denial);
 }
 
 #[tokio::test]

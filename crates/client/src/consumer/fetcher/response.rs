@@ -147,7 +147,7 @@ impl Fetcher {
 
     /// The position of a partition after an error code. Fails if the error is permanent.
     fn after_error(&mut self, asked: &Asked, code: ErrorCode) -> Result<Position, ClientError> {
-        let error = ClientError::api(code);
+        let error = ClientError::of_topic(code, &asked.partition.topic);
         let is_out_of_range = code == ErrorCode::OFFSET_OUT_OF_RANGE;
         // The current leader may not have the error of a follower, or of a former leader.
         if may_pass(&error)
