@@ -180,7 +180,8 @@ class Pair:
             return {it.segment for it in updates if (it.state, it.broker) == (state, broker)}
 
         uploaded = segments(catalogue.COPY_FINISHED, uploader)
-        if not uploaded or segments(catalogue.COPY_FINISHED, deleter) or uploaded & segments(catalogue.DELETE_STARTED, uploader):
+        # Ottla records a topic's retention by repeating COPY_FINISHED for the last segment, which is not an upload.
+        if not uploaded or segments(catalogue.COPY_FINISHED, deleter) - uploaded or uploaded & segments(catalogue.DELETE_STARTED, uploader):
             raise Failure(f"broker {uploader} must be the only one to upload segments of {topic}-{index}, and delete none of them")
         wait(lambda: uploaded <= segments(catalogue.DELETE_FINISHED, deleter), f"broker {deleter} records the deletions in {topic}-{index}")
         return len(uploaded)
