@@ -1,15 +1,20 @@
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.utils.Utils;
@@ -58,7 +63,30 @@ final class Clients {
     }
 
     static void createTopic(Admin admin, String topic, int partitions, Map<String, String> settings) throws Exception {
-        admin.createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(settings))).all().get();
+        createTopic(admin, new NewTopic(topic, partitions, (short) 1).configs(settings));
+    }
+
+    /**
+     * Creates a topic, and waits until its leaders answer. Before that, Apache Kafka can refuse a producer's first batch and
+     * accept its second, after which the first can never be written.
+     */
+    static void createTopic(Admin admin, NewTopic topic) throws Exception {
+        admin.createTopics(List.of(topic)).all().get();
+        Map<TopicPartition, OffsetSpec> ends = new HashMap<>();
+        for (int index = 0; index < topic.numPartitions(); index++) {
+            ends.put(new TopicPartition(topic.name(), index), OffsetSpec.latest());
+        }
+        Instant deadline = Instant.now().plusSeconds(60);
+        while (true) {
+            try {
+                admin.listOffsets(ends).all().get();
+                return;
+            } catch (ExecutionException error) {
+                if (!(error.getCause() instanceof UnknownTopicOrPartitionException) || Instant.now().isAfter(deadline)) {
+                    throw error;
+                }
+            }
+        }
     }
 
     /** Sends all and tells where they went; fails when one of them is not acknowledged. */

@@ -130,7 +130,8 @@ final class Mirrored {
     private Void create(String topic, int partitions, short replicas, List<String> pairs) throws Exception {
         Map<String, String> configs = new HashMap<>();
         pairs.forEach(pair -> configs.put(pair.split("=", 2)[0], pair.split("=", 2)[1]));
-        return admin.createTopics(List.of(new NewTopic(topic, partitions, replicas).configs(configs))).all().get();
+        Clients.createTopic(admin, new NewTopic(topic, partitions, replicas).configs(configs));
+        return null;
     }
 
     /** Sets each {@code key=value}, and deletes each key that has no value. */
