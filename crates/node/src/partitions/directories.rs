@@ -71,9 +71,9 @@ use self::{
 use super::{
     log_config::log_config,
     map::Partitions,
-    partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog},
+    partition::{DirectoryRequests, DirectorySpace, Partition, PartitionLog, UnstoredCut},
 };
-use crate::support::Random;
+use crate::support::{Random, with_causes};
 
 /// A log directory, online or failed.
 #[derive(Debug)]
@@ -185,6 +185,7 @@ impl Directory {
             requests: Arc::clone(&self.requests),
             space: Arc::clone(&self.space),
             has_grown: AtomicBool::new(false),
+            unstored_cut: UnstoredCut::new(None),
         }
     }
 
@@ -277,7 +278,8 @@ impl Directories {
     }
 
     /// Lowers the checkpointed offsets to the new end of a truncated log. This must happen before the next append,
-    /// which would be taken for synced, deleted or compacted otherwise.
+    /// which would be taken for synced, deleted or compacted otherwise. After a shortage, the log therefore refuses
+    /// appends until a later checkpoint succeeds.
     pub(crate) fn note_cut(
         &self,
         partition: &Partition,
@@ -286,7 +288,18 @@ impl Directories {
         let directory = self.log_dir_of(partition);
         let directory = directory.ok_or(DirectoryError::NoneOnline)?;
         let lowered = directory.lower_offsets(partition, end);
-        self.report_error(directory, lowered)
+        partition.set_unstored_cut(lowered.is_err().then_some(end));
+        match self.report_error(directory, lowered) {
+            Err(error) if error.is_shortage() => {
+                tracing::warn!(
+                    "{} was truncated, and takes no records until its checkpoints can be written: {}",
+                    partition.name(),
+                    with_causes(&error)
+                );
+                Ok(())
+            }
+            outcome => outcome,
+        }
     }
 
     /// The checkpointed first dirty offset of a partition, if there is one.
@@ -334,6 +347,12 @@ impl Directories {
             return Ok(());
         }
         self.report_error(directory, directory.write_checkpoints(hosted))?;
+        for partition in hosted.iter() {
+            if partition.unstored_cut().is_some() && partition.directory() == directory.id {
+                let stored = partition.store_cut(|end| directory.lower_offsets(partition, end));
+                self.report_error(directory, stored)?;
+            }
+        }
         self.report_error(directory, self.write_replica_list(directory, hosted))
     }
 

@@ -47,6 +47,7 @@ mod tail;
 mod tiered;
 mod unacknowledged;
 mod uncommitted_bytes;
+mod unstored_cut;
 mod volume_space;
 mod writeback;
 mod writers;
@@ -89,6 +90,7 @@ pub(crate) use share_read::SharedRead;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
 use tracing::{debug, warn};
+pub(crate) use unstored_cut::UnstoredCut;
 pub(crate) use volume_space::{Claim, SEGMENT_FILES, VolumeSpace};
 
 use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
@@ -118,6 +120,7 @@ pub(crate) struct PartitionLog {
     pub(crate) space: Arc<DirectorySpace>,
     /// Whether this process has appended to the log.
     pub(crate) has_grown: AtomicBool,
+    pub(crate) unstored_cut: UnstoredCut,
 }
 
 /// The log of a partition when this value was created. A later move to another log directory replaces the

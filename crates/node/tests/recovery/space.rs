@@ -192,6 +192,35 @@ fn lost_records_wait_for_space_until_their_loss_is_acknowledged() {
 }
 
 #[test]
+fn a_truncated_log_takes_no_records_until_its_checkpoints_are_lowered() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1, 2], &[("unclean.leader.election.enable", "true")]);
+    assert_eq!(cluster.produce("t", &["a"]), OK);
+    cluster.stop(2);
+    cluster.wait_until("it has left", |it| it.isr("t") == [1]);
+    assert_eq!(cluster.produce("t", &["lost"]), OK);
+    cluster.run_for(Duration::from_secs(20));
+    cluster.pause(1, Duration::from_secs(30));
+    cluster
+        .disk(1)
+        .fail_directory_syncs(Some(Path::new("/data")));
+    cluster.start(2);
+    cluster.wait_until("it leads", |it| it.leader("t") == Some(2));
+    cluster.run_for(Duration::from_secs(40));
+    assert_eq!(cluster.values(1, "t"), ["a"]);
+
+    cluster.stop(2);
+    cluster.wait_until("it leads again", |it| it.leader("t") == Some(1));
+    cluster.run_for(Duration::from_secs(5));
+    assert_eq!(cluster.produce("t", &["refused"]), FULL);
+    cluster.disk(1).fail_directory_syncs(None);
+    cluster.run_for(Duration::from_secs(20));
+    assert_eq!(cluster.produce("t", &["b"]), OK);
+    assert_eq!(cluster.values(1, "t"), ["a", "b"]);
+}
+
+#[test]
 fn the_budget_removes_lost_records_only_after_their_acknowledgement() {
     let _capture = capture();
     let mut cluster = after_unclean_election();

@@ -248,10 +248,14 @@ impl Directory {
         let lower = |offsets: &mut PartitionOffsets| {
             is_above(offsets) && offsets.insert(name.clone(), end).is_some()
         };
-        self.lower_recovery_point(&name, end)?;
         let mut checkpoints = self.checkpoints.lock();
-        if is_above(&checkpoints.log_starts) || is_above(&checkpoints.high_watermarks) {
+        if checkpoints.is_stale
+            || is_above(&checkpoints.recovery_points)
+            || is_above(&checkpoints.log_starts)
+            || is_above(&checkpoints.high_watermarks)
+        {
             let mut lowered = checkpoints.clone();
+            lower(&mut lowered.recovery_points);
             lower(&mut lowered.log_starts);
             lower(&mut lowered.high_watermarks);
             self.replace_checkpoints(&mut checkpoints, lowered)?;
@@ -279,16 +283,16 @@ impl Directory {
     }
 
     /// Lowers the checkpointed recovery point of a log to its end, if it is above. Otherwise the next appended
-    /// records would be taken for synced.
+    /// records would be taken for synced. Returns false if the disk has no space for the file.
     pub(super) fn lower_recovery_point(
         &self,
         name: &TopicPartition,
         end: Offset,
-    ) -> Result<(), StorageDirectoryError> {
+    ) -> Result<bool, StorageDirectoryError> {
         let mut checkpoints = self.checkpoints.lock();
         let known = checkpoints.recovery_points.get(name);
         if known.is_none_or(|known| *known <= end) {
-            return Ok(());
+            return Ok(true);
         }
         checkpoints.recovery_points.insert(name.clone(), end);
         let lower = &checkpoints.recovery_points;
@@ -299,9 +303,9 @@ impl Directory {
             // A log must open on a full disk too. The next checkpoint writes the file.
             Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => {
                 checkpoints.is_stale = true;
-                Ok(())
+                Ok(false)
             }
-            written => written,
+            written => written.map(|()| true),
         }
     }
 

@@ -11,7 +11,7 @@ use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, Plan};
-use crate::partitions::partition::PartitionLog;
+use crate::partitions::partition::{PartitionLog, UnstoredCut};
 
 /// An opened log with its high watermark.
 pub(crate) struct OpenedLog {
@@ -149,6 +149,7 @@ impl Directories {
                     ..start
                 })?;
             }
+            let mut unstored_cut = None;
             if !is_new {
                 let stop = start.recovery_point.min(log.log_end_offset());
                 if let Some(base) = directory.first_restored(id, &log)? {
@@ -161,13 +162,15 @@ impl Directories {
                     };
                     (log, recovered) = open_log(start)?;
                 }
-                directory.lower_recovery_point(name, log.log_end_offset())?;
+                if !directory.lower_recovery_point(name, log.log_end_offset())? {
+                    unstored_cut = Some(log.log_end_offset());
+                }
                 let findings = &directory.scrub_state.findings;
                 findings
                     .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
                     .for_each(|(_, base)| log.suspect(*base));
             }
-            Ok::<_, DirectoryError>(Some((log, recovered)))
+            Ok::<_, DirectoryError>(Some((log, recovered, unstored_cut)))
         };
         let opened = if is_new {
             self.report_error(directory, open())
@@ -176,7 +179,7 @@ impl Directories {
         };
         match opened {
             Ok(None) => Ok(None),
-            Ok(Some((log, recovered))) => {
+            Ok(Some((log, recovered, unstored_cut))) => {
                 if let Origin::Kept(file, Source::Complete) = origin
                     && log.log_end_offset() < file.end
                 {
@@ -191,7 +194,10 @@ impl Directories {
                     has_crashed: !start.clean,
                     high_watermark: high_watermark
                         .clamp(log.log_start_offset(), log.log_end_offset()),
-                    log: directory.partition_log(log),
+                    log: PartitionLog {
+                        unstored_cut: UnstoredCut::new(unstored_cut),
+                        ..directory.partition_log(log)
+                    },
                 }))
             }
             Err(error) => {

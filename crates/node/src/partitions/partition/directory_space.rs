@@ -151,6 +151,7 @@ impl Partition {
         bytes: u64,
     ) -> Result<(), AppendError> {
         let log = self.log.load();
+        log.check_cut_stored()?;
         if !log.has_grown.load(Ordering::Relaxed) && !log.has_grown.swap(true, Ordering::Relaxed) {
             log.space.volume.note_growth(&log);
         }
