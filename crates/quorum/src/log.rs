@@ -17,12 +17,12 @@ use ottla_metadata::{FinalizedFeatures, VersionedRecord};
 use ottla_raft::{EpochStart, LogState};
 use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft};
 use ottla_storage::{
-    Cut, Log, LogConfig, OpenState,
+    Cut, Log, LogConfig, OpenState, SetAside,
     fs::{FileSystem, Footprint},
     snapshot::{self, SnapshotId},
 };
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
-use tracing::warn;
+use tracing::{info, warn};
 
 pub use self::error::MetadataLogError;
 pub(crate) use self::voter_sets::LoggedVoters;
@@ -213,11 +213,16 @@ impl MetadataLog {
     }
 
     /// Truncates the log to `to`, since the leader's log has other records from there on. Returns the new end.
+    ///
+    /// The removed records are set aside. A node that has just started does not know which records are committed, and has
+    /// perhaps their last copy if the leader was elected by voters with empty disks.
     pub(crate) fn truncate(&mut self, now: Now, to: Offset) -> Result<Offset, MetadataLogError> {
+        let former_end = self.log.log_end_offset();
         let end = self
             .log
-            .truncate_to(now, to)
+            .truncate_keeping(now, to, SetAside::Diverged)
             .map_err(MetadataLogError::of_storage)?;
+        info!(target: LOGGER, "Truncated the metadata log to match its leader: the log end offset changes from {former_end} to {end}.");
         self.forget_removals_from(end);
         self.voters.retain(|voters| voters.offset < end);
         self.allocated = (Offset::NONE, 0);

@@ -177,6 +177,26 @@ impl MetadataLog {
             }
         }
         self.log.delete_pending(now)?;
+        if self.log.has_set_aside()
+            && let Err(error) = self.remove_old_diverged(now.wall)
+        {
+            warn!(target: LOGGER, "Cannot remove old .diverged files from {}: {error}", self.directory.display());
+        }
+        Ok(())
+    }
+
+    /// Removes the records that truncations have set aside, after a week. Quarantined files are left to the operator.
+    fn remove_old_diverged(&self, now: WallMs) -> std::io::Result<()> {
+        const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+        for file in self.fs.read_dir(&self.directory)? {
+            let is_diverged = file
+                .name
+                .to_string_lossy()
+                .ends_with(ottla_storage::SetAside::Diverged.suffix());
+            if is_diverged && now.0.saturating_sub(file.metadata.modified_ms) > WEEK_MS {
+                self.fs.remove_file(&self.directory.join(&file.name))?;
+            }
+        }
         Ok(())
     }
 

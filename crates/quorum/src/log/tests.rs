@@ -87,6 +87,33 @@ fn a_delegation_token_that_is_gone_can_be_removed() {
 }
 
 #[test]
+fn truncated_records_are_set_aside_for_a_week() {
+    let (mut log, image) = open();
+    for _ in 0..3 {
+        let record = MetadataRecord::NoOpRecord(NoOpRecord::default());
+        log.append(
+            at(0),
+            LeaderEpoch(1),
+            &[VersionedRecord { record, version: 0 }],
+        )
+        .unwrap();
+    }
+    let set_aside = |log: &MetadataLog| -> u64 {
+        let files = log.fs.read_dir(&log.directory).unwrap().into_iter();
+        files
+            .filter(|it| it.name.to_string_lossy().ends_with(".diverged"))
+            .map(|it| it.metadata.len)
+            .sum()
+    };
+    let size = log.log.size();
+    assert_eq!(log.truncate(at(0), Offset(1)).unwrap(), Offset(1));
+    log.snapshot_if_due(at(6), &image).unwrap();
+    assert_eq!(set_aside(&log), size / 3 * 2);
+    log.snapshot_if_due(at(8), &image).unwrap();
+    assert_eq!(set_aside(&log), 0);
+}
+
+#[test]
 fn snapshots_expire_after_a_week_except_the_newest() {
     let (mut log, mut image) = open();
     for day in [1, 3, 5] {
