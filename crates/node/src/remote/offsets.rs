@@ -29,7 +29,15 @@ impl RemoteLogs {
         }
         let (purpose, timestamp) = match query {
             OffsetQuery::LatestTiered | OffsetQuery::PendingUpload => {
-                return self.upload_offset(partition, query, bound).map(Poll::Ready);
+                let found = self.upload_offset(partition, query, bound)?;
+                // An operator takes an empty answer to mean that no record depends on the bucket.
+                if found == FoundOffset::NONE
+                    && query == OffsetQuery::LatestTiered
+                    && bound != ReadBound::LogEnd
+                {
+                    self.remote_part(partition)?;
+                }
+                return Ok(Poll::Ready(found));
             }
             OffsetQuery::Timestamp(timestamp) => (Purpose::Search, WallMs(timestamp)),
             OffsetQuery::MaxTimestamp => {

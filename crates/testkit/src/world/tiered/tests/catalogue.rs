@@ -160,6 +160,8 @@ fn a_leader_without_its_epochs_skips_only_offsets_that_the_catalogue_lacks() {
         script.start_and_wait(1);
         script.run_for(A_WHILE);
         assert_eq!(script.starts(1, T), Some((start, 8)));
+        let latest_tiered = script.list_offset(T, -5);
+        assert_eq!(latest_tiered.is_ok(), start == 8, "{latest_tiered:?}");
 
         // An upload without the earlier epochs would pass the loss on to new followers.
         script.write(T, 2);
