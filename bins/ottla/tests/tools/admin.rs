@@ -114,6 +114,23 @@ fn settings_quotas_and_credentials_are_changed_and_described() {
 }
 
 #[test]
+fn top_shows_no_sizes_to_a_user_who_may_not_read_them() {
+    let cluster = Cluster::up_with(
+        "--nodes 1",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n",
+    );
+    run(&cluster, "topics --create --topic orders").ok();
+    let grant = "acls --add --cluster --operation ClusterAction --allow-principal User:ANONYMOUS";
+    run(&cluster, grant).ok();
+    let top = "top --interval-ms 100";
+    shows(&cluster, top, "/brokers/0/bytes", &json!(null));
+    let text = run(&cluster, top).out;
+    let row = text.lines().find(|it| it.starts_with("orders ")).unwrap();
+    let cells = Vec::from_iter(row.split_whitespace());
+    assert_eq!(cells[4..], ["-", "0", "-"], "{text}");
+}
+
+#[test]
 fn acls_are_added_listed_and_removed() {
     let cluster = Cluster::up_with(
         "--nodes 1",

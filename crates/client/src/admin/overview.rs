@@ -64,7 +64,8 @@ pub struct Load {
     pub bytes: i64,
     /// The growth of the end offsets. `None` without an earlier overview.
     pub records_per_second: Option<f64>,
-    /// The growth of the leaders' logs. A log that retention or compaction has shrunk counts as 0.
+    /// The growth of the leaders' logs. A log that retention or compaction has shrunk counts as 0. `None` without an
+    /// earlier overview, or if no broker has described its log directories.
     pub bytes_per_second: Option<f64>,
 }
 
@@ -321,7 +322,7 @@ impl Overview {
         let rate = earlier.map(|_| 0.0);
         let idle = Load {
             records_per_second: rate,
-            bytes_per_second: rate,
+            bytes_per_second: rate.filter(|_| !sizes.is_empty()),
             ..Load::default()
         };
         let brokers = metadata.brokers.iter().map(|(id, node)| {

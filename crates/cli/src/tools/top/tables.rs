@@ -272,6 +272,7 @@ fn topics(overview: &Overview, order: Order) -> Table {
             ))
         });
     }
+    let has_sizes = overview.brokers.iter().any(|it| it.bytes.is_some());
     let rows = topics.into_iter().map(|it| Row {
         subject: Subject::Topic(it.name.clone()),
         cells: vec![
@@ -279,7 +280,7 @@ fn topics(overview: &Overview, order: Order) -> Table {
             it.load.partitions.to_string(),
             it.load.under_replicated.to_string(),
             it.load.offline.to_string(),
-            bytes(Some(it.replica_bytes)),
+            bytes(has_sizes.then_some(it.replica_bytes)),
             rate(it.load.records_per_second),
             byte_rate(it.load.bytes_per_second),
         ],
