@@ -185,15 +185,21 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Removes the records that truncations have set aside, after a week. Quarantined files are left to the operator.
+    /// Removes the `.diverged` files that are a week old, once the log start has passed their truncation. A renamed segment keeps
+    /// its time, so it can be old from the start. Quarantined files are left to the operator.
     fn remove_old_diverged(&self, now: WallMs) -> std::io::Result<()> {
         const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+        let cut_of = |part: &str| match part.strip_prefix("after") {
+            Some(last) => last.parse::<i64>().ok()?.checked_add(1),
+            None => part.strip_prefix("at")?.parse().ok(),
+        };
         for file in self.fs.read_dir(&self.directory)? {
-            let is_diverged = file
-                .name
-                .to_string_lossy()
-                .ends_with(ottla_storage::SetAside::Diverged.suffix());
-            if is_diverged && now.0.saturating_sub(file.metadata.modified_ms) > WEEK_MS {
+            let name = file.name.to_string_lossy();
+            if let Some(stem) = name.strip_suffix(ottla_storage::SetAside::Diverged.suffix())
+                && let Some(cut) = stem.split('.').find_map(cut_of)
+                && cut < self.log.log_start_offset().0
+                && now.0.saturating_sub(file.metadata.modified_ms) > WEEK_MS
+            {
                 self.fs.remove_file(&self.directory.join(&file.name))?;
             }
         }

@@ -87,8 +87,8 @@ fn a_delegation_token_that_is_gone_can_be_removed() {
 }
 
 #[test]
-fn truncated_records_are_set_aside_for_a_week() {
-    let (mut log, image) = open();
+fn truncated_records_are_set_aside_until_the_log_start_passes_them() {
+    let (mut log, mut image) = open();
     for _ in 0..3 {
         let record = MetadataRecord::NoOpRecord(NoOpRecord::default());
         log.append(
@@ -107,9 +107,14 @@ fn truncated_records_are_set_aside_for_a_week() {
     };
     let size = log.log.size();
     assert_eq!(log.truncate(at(0), Offset(1)).unwrap(), Offset(1));
-    log.snapshot_if_due(at(6), &image).unwrap();
+    for day in [8, 9] {
+        let record = MetadataRecord::NoOpRecord(NoOpRecord::default());
+        commit(&mut log, &mut image, at(day), record).unwrap();
+        assert!(log.snapshot_if_due(at(day), &image).unwrap());
+    }
+    log.snapshot_if_due(at(10), &image).unwrap();
     assert_eq!(set_aside(&log), size / 3 * 2);
-    log.snapshot_if_due(at(8), &image).unwrap();
+    log.snapshot_if_due(at(20), &image).unwrap();
     assert_eq!(set_aside(&log), 0);
 }
 
