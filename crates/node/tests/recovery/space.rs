@@ -202,6 +202,9 @@ fn a_truncated_log_takes_no_records_until_its_checkpoints_are_lowered() {
     assert_eq!(cluster.produce("t", &["lost"]), OK);
     cluster.run_for(Duration::from_secs(20));
     cluster.pause(1, Duration::from_secs(30));
+    // The cluster tolerates errors of a disk that it has filled. Here, only the checkpoints fail, and appends would fit.
+    cluster.fill_disk(1);
+    cluster.disk(1).limit_space(None);
     cluster
         .disk(1)
         .fail_directory_syncs(Some(Path::new("/data")));

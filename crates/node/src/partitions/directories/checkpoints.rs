@@ -283,16 +283,16 @@ impl Directory {
     }
 
     /// Lowers the checkpointed recovery point of a log to its end, if it is above. Otherwise the next appended
-    /// records would be taken for synced. Returns false if the disk has no space for the file.
+    /// records would be taken for synced. Returns `end` if it remains to be stored, because the disk is full.
     pub(super) fn lower_recovery_point(
         &self,
         name: &TopicPartition,
         end: Offset,
-    ) -> Result<bool, StorageDirectoryError> {
+    ) -> Result<Option<Offset>, StorageDirectoryError> {
         let mut checkpoints = self.checkpoints.lock();
         let known = checkpoints.recovery_points.get(name);
         if known.is_none_or(|known| *known <= end) {
-            return Ok(true);
+            return Ok(None);
         }
         checkpoints.recovery_points.insert(name.clone(), end);
         let lower = &checkpoints.recovery_points;
@@ -303,9 +303,9 @@ impl Directory {
             // A log must open on a full disk too. The next checkpoint writes the file.
             Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => {
                 checkpoints.is_stale = true;
-                Ok(false)
+                Ok(Some(end))
             }
-            written => written.map(|()| true),
+            written => written.map(|()| None),
         }
     }
 

@@ -11,7 +11,7 @@ use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, Plan};
-use crate::partitions::partition::{PartitionLog, UnstoredCut};
+use crate::partitions::partition::PartitionLog;
 
 /// An opened log with its high watermark.
 pub(crate) struct OpenedLog {
@@ -162,9 +162,7 @@ impl Directories {
                     };
                     (log, recovered) = open_log(start)?;
                 }
-                if !directory.lower_recovery_point(name, log.log_end_offset())? {
-                    unstored_cut = Some(log.log_end_offset());
-                }
+                unstored_cut = directory.lower_recovery_point(name, log.log_end_offset())?;
                 let findings = &directory.scrub_state.findings;
                 findings
                     .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
@@ -194,10 +192,7 @@ impl Directories {
                     has_crashed: !start.clean,
                     high_watermark: high_watermark
                         .clamp(log.log_start_offset(), log.log_end_offset()),
-                    log: PartitionLog {
-                        unstored_cut: UnstoredCut::new(unstored_cut),
-                        ..directory.partition_log(log)
-                    },
+                    log: directory.partition_log(log).with_cut(unstored_cut),
                 }))
             }
             Err(error) => {

@@ -27,6 +27,12 @@ impl UnstoredCut {
 }
 
 impl PartitionLog {
+    /// Adds the unstored cut that the log's recovery has left, if any.
+    pub(crate) fn with_cut(mut self, end: Option<Offset>) -> Self {
+        self.unstored_cut = UnstoredCut::new(end);
+        self
+    }
+
     /// Refuses an append while the checkpoint files may have offsets beyond the log's end.
     pub(super) fn check_cut_stored(&self) -> Result<(), AppendError> {
         if self.unstored_cut.get().is_none() {
