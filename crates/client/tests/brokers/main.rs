@@ -1,6 +1,7 @@
 //! Clients of a cluster with faults, such as a broker that does not respond, or a group without a coordinator.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod admin;
 mod consuming;
 mod health;
 mod model;

@@ -75,6 +75,7 @@ impl Admin {
         let mut pause = config.retry_backoff;
         let mut results = PartitionResults::new();
         let (mut lookups, mut asked) = (0, BTreeSet::new());
+        let mut last_codes = BTreeMap::new();
         while !pending.is_empty() {
             let topics = topics_of(&pending);
             let mut batches: BTreeMap<i32, Vec<(TopicPartition, I)>> = BTreeMap::new();
@@ -107,6 +108,8 @@ impl Admin {
                         call.log_failure(config, &partition, code);
                     }
                     results.insert(partition, result);
+                } else {
+                    last_codes.insert(partition, error.and_then(ClientError::code));
                 }
             }
             pending.retain(|partition, _| !results.contains_key(partition));
@@ -116,7 +119,14 @@ impl Admin {
             pause = longer(pause);
         }
         for partition in pending.into_keys() {
-            let error = call.timeout(asked.contains(&partition), lookups);
+            let has_leader = asked.contains(&partition);
+            let error = match last_codes.get(&partition) {
+                Some(Some(code)) if has_leader => {
+                    let text = format!("Timed out. The leader last answered with {}.", code.name());
+                    ClientError::Timeout(text.into())
+                }
+                _ => call.timeout(has_leader, lookups),
+            };
             results.insert(partition, Err(error));
         }
         results
