@@ -332,7 +332,8 @@ impl TestNode {
         if !self.holds_logs && !self.data_disk_hangs() {
             self.make_partitions(out);
         }
-        self.node.publish(self.now, publication, out)
+        let faults = self.node.publish(self.now, publication, out);
+        self.note_lost_copies(faults)
     }
 
     fn make_partitions(&self, out: &mut Vec<Output>) {
@@ -369,7 +370,7 @@ impl TestNode {
         let faults = self.node.host_created(self.now, &mut out);
         self.order(out);
         self.settle();
-        faults
+        self.note_lost_copies(faults)
     }
 
     /// Runs one step of one move between log directories. Returns `None` if there is no move.

@@ -4,10 +4,15 @@
 //! stops after one that a real disk would have kept waiting. All log directories are on one disk, unless a test lets a single
 //! one hang. The metadata log is on another disk.
 
-use std::{collections::BTreeMap, mem, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+    time::Duration,
+};
 
 use ottla_links::{LinkEvent, LinkId};
-use ottla_node::{Node, Output, ReplicaFetchers};
+use ottla_node::{ApplyFault, DirectoryError, Node, Output, ReplicaFetchers};
 use ottla_types::{Mono, Uuid};
 
 use super::{Order, TestNode};
@@ -26,6 +31,8 @@ pub(super) struct Disks {
     hanging: Option<(Uuid, Vec<Output>)>,
     /// The messages that wait for the metadata thread; `None` if it is not blocked.
     metadata_queue: Option<Vec<MetadataMessage>>,
+    /// The undeleted topics for which a real node would have logged [`DirectoryError::KeptCopyLost`].
+    lost_copies: BTreeSet<Arc<str>>,
 }
 
 #[derive(Debug)]
@@ -138,6 +145,22 @@ impl TestNode {
                 drop(self.create_logs());
             }
         }
+    }
+
+    /// Remembers the lost copies among `faults`, and returns all faults.
+    pub(super) fn note_lost_copies(&mut self, faults: Vec<ApplyFault>) -> Vec<ApplyFault> {
+        let lost = faults
+            .iter()
+            .filter(|it| matches!(it.source, DirectoryError::KeptCopyLost));
+        self.disks
+            .lost_copies
+            .extend(lost.map(|it| Arc::clone(&it.topic)));
+        faults
+    }
+
+    /// Whether the node has reported that the copy on which the undelete of `topic` relies is lost.
+    pub(crate) fn has_lost_copy(&self, topic: &str) -> bool {
+        self.disks.lost_copies.contains(topic)
     }
 
     /// Blocks the metadata thread until [`Self::resume_metadata_disk`].

@@ -1,12 +1,14 @@
 //! A procedure that writes to a topic, deletes it, creates its name again, and undeletes it.
 //!
-//! The undelete accepts no loss, and must return every acknowledged record at its offset (V5).
+//! The undelete accepts no loss, and must return every acknowledged record at its offset (V5). If a full disk erases the chosen
+//! copy after the plan was made, the operator follows the broker's advice, and deletes and undeletes the topic again. The controller
+//! can then vouch for no copy, so the operator accepts a loss, but the records must still return.
 
 use std::time::Duration;
 
 use ottla_metadata::deleted;
 use ottla_protocol::{
-    deleted_topics::Action,
+    deleted_topics::{Action, Undelete},
     messages::{FetchResponse, ProduceResponse},
 };
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, TopicId};
@@ -53,7 +55,7 @@ pub(super) async fn delete_and_undelete(client: &Client) {
             .await;
     }
     if is_deleted && client.one_in(2) {
-        try_undelete(client, id, &new_name).await;
+        try_undelete(client, id, &new_name, false).await;
     }
     if let Some(absent) = absent {
         client.world().switch_on(place_of(absent));
@@ -104,7 +106,7 @@ async fn change(client: &Client, id: TopicId, action: Action) -> Result<(), Erro
 }
 
 /// Tries the undelete with the copies of the brokers that answer.
-async fn try_undelete(client: &Client, id: TopicId, name: &str) {
+async fn try_undelete(client: &Client, id: TopicId, name: &str, accepts_loss: bool) {
     let mut copies = Vec::new();
     for broker in client.nodes(|is_broker, _| is_broker) {
         if let Ok(response) = client
@@ -118,18 +120,40 @@ async fn try_undelete(client: &Client, id: TopicId, name: &str) {
             );
         }
     }
-    _ = change(client, id, undelete::lossless(name, copies)).await;
+    let terms = Undelete {
+        name: name.to_owned(),
+        copies,
+        accept_loss: Vec::from_iter(accepts_loss.then_some(PartitionIndex(0))),
+        validate_only: false,
+    };
+    _ = change(client, id, Action::Undelete(terms)).await;
+}
+
+fn has_lost_copy(client: &Client, name: &str) -> bool {
+    let world = client.world();
+    let mut nodes = world.machines.iter().filter_map(|it| it.node.as_ref());
+    nodes.any(|it| it.has_lost_copy(name))
 }
 
 /// Repeats the steps until the topic is open, and its leader has returned the `acknowledged` records.
 async fn finish(client: &Client, id: TopicId, name: &str, acknowledged: &[(i64, String)]) {
     let mut deadline = client.now() + RECOVERY_TIMEOUT * 2;
+    let mut is_repeated = false;
     while client.now() < deadline {
         if client.phase() == Phase::Trouble {
             deadline = client.now() + RECOVERY_TIMEOUT * 2;
         }
         if deleted::is_kept(&client.world().image, id) {
-            try_undelete(client, id, name).await;
+            try_undelete(client, id, name, is_repeated).await;
+        } else if !is_repeated
+            && client.now() + RECOVERY_TIMEOUT > deadline
+            && has_lost_copy(client, name)
+        {
+            // All brokers are back by now, so the plan sees every copy.
+            is_repeated = client
+                .change(&requests::delete_topic_by_id(id))
+                .await
+                .is_ok();
         } else if has_records(client, id, name, acknowledged).await
             && change(client, id, Action::Open).await.is_ok()
         {
