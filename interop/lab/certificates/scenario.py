@@ -99,7 +99,9 @@ def outcome(case: Record, verdict: Record) -> str:
         if case["chain"][0] in case["trusted"] and re.search("it expired on|it is not valid before", case["refusal"]):
             return OUTSIDE_ITS_DATES
         name = re.search(r"it has the name DNS:(\S*\*\S*), which is (outside|excluded by) the name constraints", case["refusal"])
-        if name and f"CN={name[1]}" in case["refusal"] and not any(f"dns:{name[1]}" in change for change in case["description"] if change.startswith("0: ")):
+        leaf = " ".join(change for change in case["description"] if change.startswith("0: "))
+        # A refusal shows a common name of the type UniversalString, marked `u:`, in hexadecimal.
+        if name and (f"CN={name[1]}" in case["refusal"] or f"CN=u:{name[1]}" in leaf) and f"dns:{name[1]}" not in leaf:
             return WILDCARD_COMMON_NAME
         excludes = any(re.search("[ ,]-", change) for change in constraints)
         if "is outside the name constraints of \"" in case["refusal"] and len(constraints) > 1 and excludes:
