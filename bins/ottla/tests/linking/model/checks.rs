@@ -55,6 +55,7 @@ impl History<'_> {
             causes.extend(self.shortened.remove(topic).then_some("NoRoom"));
             causes.extend((topic == TABLE && self.expires_tombstones).then_some("MissedDeletions"));
             let mut recoveries = Vec::new();
+            let mut has_missed_deletions = false;
             wait::retry(|| {
                 let status = target.status(topic);
                 if status["state"] == "FAILED" {
@@ -62,6 +63,13 @@ impl History<'_> {
                     assert!(causes.contains(&cause), "{status}");
                     self.steps.push(format!("recover {topic} from {cause}"));
                     source.kafka.clear_faults();
+                    // A recovery must itself end within `delete.retention.ms`, so the manual says to raise it.
+                    if cause == "MissedDeletions"
+                        && std::mem::replace(&mut has_missed_deletions, true)
+                    {
+                        self.steps.push("raise delete.retention.ms".to_owned());
+                        source.tool(&format!("configs --alter --topic {topic} --add-config delete.retention.ms=86400000"));
+                    }
                     let options = format!("--recover --topics {topic}");
                     match topic {
                         EVENTS => recoveries.push(Planned::execute((source, target), &options)),
