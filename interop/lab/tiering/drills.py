@@ -173,7 +173,7 @@ class Drills:
         for key, total in Counter(key for key, _ in records).items():
             if counts[key] != list(range(1, total + 1)):
                 raise Failure(f"{key} has {total} input records, but {len(counts[key])} counts that end with {counts[key][-3:]}")
-        self._follow("After each of these")
+        self._follow("After a restore")
         self._checked = values
         return f"the counts agree with {len(records)} input records, which include all {len(saved)} that had to survive"
 
