@@ -242,3 +242,31 @@ fn an_epoch_that_compaction_has_removed_is_no_loss() {
     assert!(open(cluster).is_empty());
     lines.check(&["the log end offset changes from 5 to 4"]);
 }
+
+#[test]
+fn a_log_that_has_lost_its_end_lowers_its_stored_high_watermark_when_it_opens() {
+    let _capture = capture();
+    let rarely = ("replica.high.watermark.checkpoint.interval.ms", "600000");
+    let mut cluster = Cluster::separate(2, 1, &[rarely]);
+    cluster.create_topic("t", &[1, 2], &[]);
+    for value in ["a", "b", "c", "d"] {
+        assert_eq!(cluster.produce("t", &[value]), OK);
+    }
+    cluster.stop(2);
+    cluster.stop(1);
+    let stored = |cluster: &Cluster| {
+        let path = Path::new("/data/replication-offset-checkpoint");
+        String::from_utf8(cluster.disk(1).read(path).expect("a checkpoint")).expect("text")
+    };
+    assert_eq!(stored(&cluster), "0\n1\nt 0 4\n");
+
+    let (disk, path) = (cluster.disk(1), Path::new(SEGMENT));
+    let first_batch = disk.read(path).expect("a log").len() as u64 / 4;
+    let file = disk.open(path, Access::Write).expect("a log");
+    file.set_len(first_batch + 20).expect("a disk");
+    cluster.start(1);
+    cluster.run_for(Duration::from_secs(3));
+    assert_eq!(cluster.values(1, "t"), ["a"]);
+    // After a crash, a higher offset would make the next records count as committed.
+    assert_eq!(stored(&cluster), "0\n1\nt 0 1\n");
+}

@@ -45,6 +45,15 @@ pub(super) fn read_or_reset(
     })
 }
 
+/// Lowers the offset of a partition to `end`. Returns whether it was higher.
+fn lower(offsets: &mut PartitionOffsets, name: &TopicPartition, end: Offset) -> bool {
+    let is_above = offsets.get(name).is_some_and(|it| *it > end);
+    if is_above {
+        offsets.insert(name.clone(), end);
+    }
+    is_above
+}
+
 impl Checkpoints {
     pub(super) fn read(handle: &LogDirectory) -> Result<Self, StorageDirectoryError> {
         let read = |which| read_or_reset(handle, which);
@@ -99,6 +108,26 @@ impl Checkpoints {
         self.recovery_points.contains_key(partition)
             || self.log_starts.contains_key(partition)
             || self.high_watermarks.contains_key(partition)
+    }
+
+    /// Whether any offset of the partition is above `end`.
+    fn exceed(&self, partition: &TopicPartition, end: Offset) -> bool {
+        [
+            &self.recovery_points,
+            &self.log_starts,
+            &self.high_watermarks,
+        ]
+        .iter()
+        .any(|offsets| offsets.get(partition).is_some_and(|it| *it > end))
+    }
+
+    /// A copy in which no offset of the partition is above `end`.
+    fn lowered(&self, partition: &TopicPartition, end: Offset) -> Self {
+        let mut copy = self.clone();
+        lower(&mut copy.recovery_points, partition, end);
+        lower(&mut copy.log_starts, partition, end);
+        lower(&mut copy.high_watermarks, partition, end);
+        copy
     }
 
     /// Removes the offsets of partitions without a directory. Returns those that had committed records. After
@@ -244,25 +273,14 @@ impl Directory {
         end: Offset,
     ) -> Result<(), StorageDirectoryError> {
         let name = partition.name();
-        let is_above = |offsets: &PartitionOffsets| offsets.get(&name).is_some_and(|it| *it > end);
-        let lower = |offsets: &mut PartitionOffsets| {
-            is_above(offsets) && offsets.insert(name.clone(), end).is_some()
-        };
         let mut checkpoints = self.checkpoints.lock();
-        if checkpoints.is_stale
-            || is_above(&checkpoints.recovery_points)
-            || is_above(&checkpoints.log_starts)
-            || is_above(&checkpoints.high_watermarks)
-        {
-            let mut lowered = checkpoints.clone();
-            lower(&mut lowered.recovery_points);
-            lower(&mut lowered.log_starts);
-            lower(&mut lowered.high_watermarks);
+        if checkpoints.is_stale || checkpoints.exceed(&name, end) {
+            let lowered = checkpoints.lowered(&name, end);
             self.replace_checkpoints(&mut checkpoints, lowered)?;
         }
         partition.note_stored_start(partition.stored_start().min(end));
         drop(checkpoints);
-        self.change_first_dirty(lower)
+        self.change_first_dirty(|offsets| lower(offsets, &name, end))
     }
 
     /// Writes the files. If that fails, they may have old and new entries.
@@ -282,29 +300,21 @@ impl Directory {
         written
     }
 
-    /// Lowers the checkpointed recovery point of a log to its end, if it is above. Otherwise the next appended
-    /// records would be taken for synced. Returns `end` if it remains to be stored, because the disk is full.
-    pub(super) fn lower_recovery_point(
+    /// Lowers the checkpointed offsets of a log that was just opened to its end. Otherwise a crash would make the next
+    /// appended records count as synced or committed. Returns `end` if it remains to be stored, because the disk is full.
+    pub(super) fn lower_opened(
         &self,
         name: &TopicPartition,
         end: Offset,
     ) -> Result<Option<Offset>, StorageDirectoryError> {
         let mut checkpoints = self.checkpoints.lock();
-        let known = checkpoints.recovery_points.get(name);
-        if known.is_none_or(|known| *known <= end) {
+        if !checkpoints.exceed(name, end) {
             return Ok(None);
         }
-        checkpoints.recovery_points.insert(name.clone(), end);
-        let lower = &checkpoints.recovery_points;
-        let written = self
-            .handle
-            .write_checkpoint(OffsetCheckpoint::RecoveryPoint, lower);
-        match written {
-            // A log must open on a full disk too. The next checkpoint writes the file.
-            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => {
-                checkpoints.is_stale = true;
-                Ok(Some(end))
-            }
+        let lowered = checkpoints.lowered(name, end);
+        match self.replace_checkpoints(&mut checkpoints, lowered) {
+            // A log must open on a full disk too. The next checkpoint writes the files.
+            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => Ok(Some(end)),
             written => written.map(|()| None),
         }
     }

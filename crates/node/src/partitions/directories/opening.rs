@@ -162,7 +162,7 @@ impl Directories {
                     };
                     (log, recovered) = open_log(start)?;
                 }
-                unstored_cut = directory.lower_recovery_point(name, log.log_end_offset())?;
+                unstored_cut = directory.lower_opened(name, log.log_end_offset())?;
                 let findings = &directory.scrub_state.findings;
                 findings
                     .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
