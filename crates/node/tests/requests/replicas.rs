@@ -373,6 +373,14 @@ const FETCH_VERSION: i16 = 17;
 const LIST_OFFSETS_VERSION: i16 = 9;
 
 impl Leader {
+    fn of(node: &TestNode) -> Self {
+        Self {
+            fetchers: ReplicaFetchers::new(&node.node().config()),
+            unanswered: None,
+            session: (0, 0, 0),
+        }
+    }
+
     /// Partitions in the next Fetch request, if the node sends one now.
     fn next_fetch(&mut self, node: &TestNode) -> Option<Vec<i32>> {
         let mut fetched = None;
@@ -477,13 +485,37 @@ fn follower_of_two() -> (TestNode, Leader) {
     let led_elsewhere = |index| replicas(&node, index, &[1, FOLLOWER], FOLLOWER);
     let partitions = (0..2).map(led_elsewhere);
     publish(&node, [broker()].into_iter().chain(partitions).collect());
-    let mut leader = Leader {
-        fetchers: ReplicaFetchers::new(&node.node().config()),
-        unanswered: None,
-        session: (0, 0, 0),
-    };
+    let mut leader = Leader::of(&node);
     assert_eq!(leader.next_fetch(&node), Some(vec![0, 1]));
     (node, leader)
+}
+
+/// Unlike Ottla, Apache Kafka does not tell such a follower that its log diverges.
+#[test]
+fn an_empty_follower_outside_the_isr_adopts_the_lower_log_start_of_its_leader() {
+    for (deleted, in_sync, expected) in [
+        (3, &[FOLLOWER][..], (1, 1)),
+        (3, &[1, FOLLOWER], (3, 3)),
+        (2, &[FOLLOWER], (2, 3)),
+    ] {
+        let mut node = node(&[]);
+        assert_eq!(node.delete_records("orders", deleted), ErrorCode::NONE);
+        publish(&node, vec![broker(), replicas(&node, 0, in_sync, FOLLOWER)]);
+        let mut leader = Leader::of(&node);
+        assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+        let data = PartitionData {
+            log_start_offset: 1,
+            high_watermark: 5,
+            ..PartitionData::default()
+        };
+        leader.answer_with(&node, vec![data]);
+        leader.next_fetch(&node);
+
+        let partitions = node.node().all_partitions();
+        let mut first = partitions.iter().filter(|it| it.index().0 == 0);
+        let log = first.next().expect("a partition").log();
+        assert_eq!((log.log_start_offset().0, log.log_end_offset().0), expected);
+    }
 }
 
 /// A new leader may hear of its election after its followers, and has other partitions without new records.

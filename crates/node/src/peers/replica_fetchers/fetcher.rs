@@ -555,7 +555,15 @@ impl Fetcher {
             return Some(Reaction::Retry);
         }
         let diverging = &data.diverging_epoch;
-        if diverging.epoch >= 0 || partition.lacks_deletions(Offset(data.high_watermark)) {
+        if diverging.epoch >= 0
+            || partition.lacks_deletions(Offset(data.high_watermark))
+            || skips_records(
+                node,
+                (id, partition),
+                leader_epoch,
+                Offset(data.log_start_offset),
+            )
+        {
             self.to_include.insert(id);
             let theirs = EpochEnd {
                 epoch: LeaderEpoch(diverging.epoch),
@@ -641,6 +649,25 @@ impl Fetcher {
                 .failed(now, &member.partition, &Cause::Log(with_causes(error)));
         }
     }
+}
+
+/// Whether a follower outside the ISR has an empty log that starts after the log of its leader in `epoch`. Such a start
+/// may belong to a discarded history, and would delete the leader's records once this replica leads. An Ottla leader
+/// reports this as a divergence, but Apache Kafka does not.
+fn skips_records(
+    node: &Node,
+    (id, partition): (Id, &Partition),
+    epoch: LeaderEpoch,
+    leader_start: Offset,
+) -> bool {
+    let log = partition.log();
+    let start = log.log_start_offset();
+    if !(Offset(0)..start).contains(&leader_start) || start < log.log_end_offset() {
+        return false;
+    }
+    let image = node.image();
+    let record = image.topics().partition(id.0, id.1);
+    record.is_some_and(|it| it.leader_epoch == epoch && !it.isr.contains(&node.node_id()))
 }
 
 fn partition_of(
