@@ -123,7 +123,15 @@ fn top_shows_no_sizes_to_a_user_who_may_not_read_them() {
     let grant = "acls --add --cluster --operation ClusterAction --allow-principal User:ANONYMOUS";
     run(&cluster, grant).ok();
     let top = "top --interval-ms 100";
-    shows(&cluster, top, "/brokers/0/bytes", &json!(null));
+    for size in [
+        "/brokers/0/bytes",
+        "/brokers/0/load/bytes",
+        "/topics/0/replicaBytes",
+        "/topics/0/load/bytes",
+        "/load/bytes",
+    ] {
+        shows(&cluster, top, size, &json!(null));
+    }
     let text = run(&cluster, top).out;
     let row = text.lines().find(|it| it.starts_with("orders ")).unwrap();
     let cells = Vec::from_iter(row.split_whitespace());

@@ -28,7 +28,7 @@ use crate::{
         runtime,
     },
 };
-use snapshot::Snapshot;
+use snapshot::{Sizes, Snapshot};
 
 /// Show health, brokers, topics, throughput and group lag, live
 ///
@@ -102,12 +102,13 @@ async fn watch(arguments: &Arguments, io: &Io) -> Result<i32, Exception> {
 
 fn document(snapshot: &Snapshot) -> Value {
     let Snapshot { overview, health } = snapshot;
-    let load = |load: &Load| {
+    let sizes = Sizes::of(overview);
+    let load = |load: &Load, has_size: bool| {
         json!({
             "partitions": load.partitions,
             "underReplicated": load.under_replicated,
             "offline": load.offline,
-            "bytes": load.bytes,
+            "bytes": has_size.then_some(load.bytes),
             "recordsPerSecond": load.records_per_second,
             "bytesPerSecond": load.bytes_per_second,
         })
@@ -120,13 +121,18 @@ fn document(snapshot: &Snapshot) -> Value {
             "rack": it.node.rack,
             "replicas": it.replicas,
             "bytes": it.bytes,
-            "load": load(&it.load),
+            "load": load(&it.load, sizes.knows_leader(it.node.id)),
         })
     });
-    let topics = overview
-        .topics
-        .iter()
-        .map(|it| json!({"name": it.name, "internal": it.is_internal, "replicaBytes": it.replica_bytes, "load": load(&it.load)}));
+    let topics = overview.topics.iter().map(|it| {
+        let has_size = sizes.knows_topic(&it.name);
+        json!({
+            "name": it.name,
+            "internal": it.is_internal,
+            "replicaBytes": has_size.then_some(it.replica_bytes),
+            "load": load(&it.load, has_size),
+        })
+    });
     let groups = overview.groups.iter().map(|it| {
         json!({
             "groupId": it.lag.group.id,
@@ -142,7 +148,7 @@ fn document(snapshot: &Snapshot) -> Value {
     json!({
         "health": health_document(health),
         "clusterId": overview.cluster_id,
-        "load": load(&overview.load),
+        "load": load(&overview.load, sizes.knows_all()),
         "brokers": brokers.collect::<Value>(),
         "fencedBrokers": tables::fenced(snapshot).map(|it| it.id).collect::<Value>(),
         "topics": topics.collect::<Value>(),

@@ -12,7 +12,7 @@ use ottla_client::{
     },
 };
 
-use super::snapshot::Snapshot;
+use super::snapshot::{Sizes, Snapshot};
 use crate::print::report::printable;
 
 /// The space between two columns.
@@ -272,7 +272,7 @@ fn topics(overview: &Overview, order: Order) -> Table {
             ))
         });
     }
-    let has_sizes = overview.brokers.iter().any(|it| it.bytes.is_some());
+    let sizes = Sizes::of(overview);
     let rows = topics.into_iter().map(|it| Row {
         subject: Subject::Topic(it.name.clone()),
         cells: vec![
@@ -280,7 +280,7 @@ fn topics(overview: &Overview, order: Order) -> Table {
             it.load.partitions.to_string(),
             it.load.under_replicated.to_string(),
             it.load.offline.to_string(),
-            bytes(has_sizes.then_some(it.replica_bytes)),
+            bytes(sizes.knows_topic(&it.name).then_some(it.replica_bytes)),
             rate(it.load.records_per_second),
             byte_rate(it.load.bytes_per_second),
         ],
