@@ -36,7 +36,7 @@ pub(super) fn disks(review: &mut Review<'_>) {
     }
     if review.is("ottla.storage.auto.format", "true") {
         review.risk(
-            "A start formats empty directories, so a node whose disks are not mounted starts without its data.",
+            "A start may format empty directories, so a node whose disks are not mounted can start without its data.",
             "Set ottla.storage.auto.format=false once the node is formatted.",
         );
     }
