@@ -554,15 +554,10 @@ impl Fetcher {
         if node.partitions().is_held_by_move(partition) {
             return Some(Reaction::Retry);
         }
-        let diverging = &data.diverging_epoch;
+        let (diverging, leader_start) = (&data.diverging_epoch, Offset(data.log_start_offset));
         if diverging.epoch >= 0
             || partition.lacks_deletions(Offset(data.high_watermark))
-            || skips_records(
-                node,
-                (id, partition),
-                leader_epoch,
-                Offset(data.log_start_offset),
-            )
+            || skips_records(node, (id, partition), leader_epoch, leader_start)
         {
             self.to_include.insert(id);
             let theirs = EpochEnd {
@@ -571,7 +566,7 @@ impl Fetcher {
             };
             let cut = match diverging.epoch {
                 0.. => partition.diverged(leader_epoch, theirs)?,
-                _ => Truncation::FullyAndStartAt(Offset(data.log_start_offset)),
+                _ => Truncation::FullyAndStartAt(leader_start),
             };
             let error = node
                 .partitions()
@@ -587,7 +582,7 @@ impl Fetcher {
             offset: member.requested_offset,
             records,
             high_watermark: Offset(data.high_watermark),
-            log_start: Offset(data.log_start_offset),
+            log_start: leader_start,
         };
         if partition.has_falling_epoch(&fetched)
             && now
