@@ -302,6 +302,28 @@ impl Directories {
         }
     }
 
+    /// Lowers the checkpointed offsets of the logs that have opened below them. Otherwise a crash would make the next
+    /// appended records count as synced or committed. After a shortage, these logs refuse appends until a later checkpoint succeeds.
+    pub(crate) fn store_opening_cuts<'a>(&self, opened: impl Iterator<Item = &'a Partition>) {
+        let short: Vec<_> = opened.filter(|it| it.unstored_cut().is_some()).collect();
+        for directory in &self.all {
+            let inside = || short.iter().filter(|it| it.directory() == directory.id);
+            let ends: Vec<_> = inside()
+                .filter_map(|it| Some((it.name(), it.unstored_cut()?)))
+                .collect();
+            if ends.is_empty() {
+                continue;
+            }
+            match self.report_error(directory, directory.lower_all(&ends)) {
+                Ok(()) => inside().for_each(|it| it.set_unstored_cut(None)),
+                Err(error) => tracing::warn!(
+                    "Replicas that have lost their last records take no new ones until their checkpoints can be written: {}",
+                    with_causes(&error)
+                ),
+            }
+        }
+    }
+
     /// The checkpointed first dirty offset of a partition, if there is one.
     pub(crate) fn first_dirty(&self, partition: &Partition) -> Option<Offset> {
         let log_dir = self.log_dir_of(partition)?;

@@ -304,6 +304,8 @@ impl HostedPartitions {
             pending.finished_count.fetch_add(1, Ordering::AcqRel);
             outcome
         });
+        let opened = outcomes.iter().flatten().map(|it| &*it.partition);
+        self.directories.store_opening_cuts(opened);
         let finished = creations.into_iter().zip(outcomes);
         let finished = finished.map(|(creation, outcome)| Finished { creation, outcome });
         for partition in pending.finish(finished) {

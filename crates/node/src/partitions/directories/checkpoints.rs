@@ -121,12 +121,14 @@ impl Checkpoints {
         .any(|offsets| offsets.get(partition).is_some_and(|it| *it > end))
     }
 
-    /// A copy in which no offset of the partition is above `end`.
-    fn lowered(&self, partition: &TopicPartition, end: Offset) -> Self {
+    /// A copy in which no offset of these partitions is above the partition's end.
+    fn lowered(&self, ends: &[(TopicPartition, Offset)]) -> Self {
         let mut copy = self.clone();
-        lower(&mut copy.recovery_points, partition, end);
-        lower(&mut copy.log_starts, partition, end);
-        lower(&mut copy.high_watermarks, partition, end);
+        for (partition, end) in ends {
+            lower(&mut copy.recovery_points, partition, *end);
+            lower(&mut copy.log_starts, partition, *end);
+            lower(&mut copy.high_watermarks, partition, *end);
+        }
         copy
     }
 
@@ -275,7 +277,7 @@ impl Directory {
         let name = partition.name();
         let mut checkpoints = self.checkpoints.lock();
         if checkpoints.is_stale || checkpoints.exceed(&name, end) {
-            let lowered = checkpoints.lowered(&name, end);
+            let lowered = checkpoints.lowered(&[(name.clone(), end)]);
             self.replace_checkpoints(&mut checkpoints, lowered)?;
         }
         partition.note_stored_start(partition.stored_start().min(end));
@@ -300,23 +302,19 @@ impl Directory {
         written
     }
 
-    /// Lowers the checkpointed offsets of a log that was just opened to its end. Otherwise a crash would make the next
-    /// appended records count as synced or committed. Returns `end` if it remains to be stored, because the disk is full.
-    pub(super) fn lower_opened(
+    /// Whether a checkpointed offset of a partition is above `end`.
+    pub(super) fn has_offset_above(&self, name: &TopicPartition, end: Offset) -> bool {
+        self.checkpoints.lock().exceed(name, end)
+    }
+
+    /// Lowers the checkpointed offsets of partitions to the ends of their logs, with one write of each file.
+    pub(super) fn lower_all(
         &self,
-        name: &TopicPartition,
-        end: Offset,
-    ) -> Result<Option<Offset>, StorageDirectoryError> {
+        ends: &[(TopicPartition, Offset)],
+    ) -> Result<(), StorageDirectoryError> {
         let mut checkpoints = self.checkpoints.lock();
-        if !checkpoints.exceed(name, end) {
-            return Ok(None);
-        }
-        let lowered = checkpoints.lowered(name, end);
-        match self.replace_checkpoints(&mut checkpoints, lowered) {
-            // A log must open on a full disk too. The next checkpoint writes the files.
-            Err(error) if error.fault().is_some_and(|fault| fault.is_no_space()) => Ok(Some(end)),
-            written => written.map(|()| None),
-        }
+        let lowered = checkpoints.lowered(ends);
+        self.replace_checkpoints(&mut checkpoints, lowered)
     }
 
     /// Writes the cleaner's checkpoint if `change` returns true.

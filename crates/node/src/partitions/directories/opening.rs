@@ -162,7 +162,8 @@ impl Directories {
                     };
                     (log, recovered) = open_log(start)?;
                 }
-                unstored_cut = directory.lower_opened(name, log.log_end_offset())?;
+                unstored_cut =
+                    Some(log.log_end_offset()).filter(|end| directory.has_offset_above(name, *end));
                 let findings = &directory.scrub_state.findings;
                 findings
                     .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))

@@ -1,4 +1,5 @@
-//! [`UnstoredCut`]: a truncation that the checkpoint files do not reflect yet, for lack of space or file descriptors.
+//! [`UnstoredCut`]: a truncation that the checkpoint files do not reflect yet, because the log has just opened, or for lack
+//! of space or file descriptors.
 //!
 //! The log takes no records meanwhile. After a crash, the old offsets would make them count as synced, committed or deleted.
 
@@ -56,7 +57,7 @@ impl Partition {
         self.log.load().unstored_cut.get()
     }
 
-    /// The caller holds the append lock.
+    /// The caller holds the append lock, or the partition is not hosted yet.
     pub(crate) fn set_unstored_cut(&self, end: Option<Offset>) {
         self.log
             .load()
