@@ -401,6 +401,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
                 };
                 (call.now.mono, fetch)
             }),
+            is_eligible: false,
         };
         let mut part = read_one(call, asked, request, &reader);
         if part.read.as_ref().is_some_and(|read| read.is_remote) {
@@ -474,6 +475,12 @@ fn read_one(
     let throttled = throttled.map_or(Throttled::No, |it| it.applies_to(&partition));
     if throttled == Throttled::HeldBack {
         (request.max_bytes, request.min_one) = (0, false);
+    }
+    if let Some(fetch) = request.empty_follower().filter(|it| it.offset > Offset(0)) {
+        let (image, (topic, index)) = (call.node.image(), partition.id());
+        let record = image.topics().partition(topic, index);
+        request.is_eligible =
+            record.is_some_and(|it| it.eligible_leader_replicas.contains(&fetch.broker));
     }
     let preferred = partition.preferred_read_replica(Offset(request.offset), &reader.nearby);
     let mut read = match preferred {

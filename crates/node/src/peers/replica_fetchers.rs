@@ -16,6 +16,7 @@ mod paused;
 mod repairs;
 mod restarts;
 mod stalls;
+mod start_check;
 
 use std::{
     collections::BTreeMap,
@@ -312,7 +313,7 @@ impl FetcherGroup {
             fetcher.pause_throttled(until.min(now.mono + THROTTLE_CHECK));
         }
         let to = (now.mono, &address);
-        let Some(request) = fetcher.request(to, &self.settings, node.broker_epoch(), out) else {
+        let Some(request) = fetcher.request(node, to, &self.settings, out) else {
             return;
         };
         let to = (FETCH_CONNECTION, &address);

@@ -12,7 +12,7 @@ use ottla_protocol::{
         MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
         OffsetForLeaderEpochResponse, ProduceResponse,
         api_versions_response::ApiVersion,
-        fetch_response::{FetchableTopicResponse, PartitionData},
+        fetch_response::{EpochEndOffset, FetchableTopicResponse, PartitionData},
         list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
         offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
     },
@@ -367,6 +367,8 @@ struct Leader {
     unanswered: Option<(LinkId, i32)>,
     /// Its session id, session epoch and `max_wait_ms`.
     session: (i32, i32, i32),
+    /// The fetch offset and the last fetched epoch of its first partition.
+    position: Option<(i64, i32)>,
 }
 
 const FETCH_VERSION: i16 = 17;
@@ -378,6 +380,7 @@ impl Leader {
             fetchers: ReplicaFetchers::new(&node.node().config()),
             unanswered: None,
             session: (0, 0, 0),
+            position: None,
         }
     }
 
@@ -406,8 +409,11 @@ impl Leader {
                                 request.max_wait_ms,
                             );
                             let topics = request.topics.into_iter();
-                            let partitions = topics.flat_map(|topic| topic.partitions);
-                            fetched = Some(partitions.map(|it| it.partition).collect());
+                            let partitions: Vec<_> = topics.flat_map(|it| it.partitions).collect();
+                            let first = partitions.first();
+                            self.position =
+                                first.map(|it| (it.fetch_offset, it.last_fetched_epoch));
+                            fetched = Some(partitions.iter().map(|it| it.partition).collect());
                             self.unanswered = Some((link, header.correlation_id));
                         } else if header.request_api_key == ApiKey::API_VERSIONS.0 {
                             self.announce_versions(node, (link, header.correlation_id));
@@ -490,31 +496,117 @@ fn follower_of_two() -> (TestNode, Leader) {
     (node, leader)
 }
 
-/// Unlike Ottla, Apache Kafka does not tell such a follower that its log diverges.
+/// A position beyond every log, in leader epoch 1. The leader answers it with a divergence and its log start.
+const BEYOND: Option<(i64, i32)> = Some((i64::MAX, 1));
+
+fn eligible(node: &TestNode, broker: i32) -> MetadataRecord<'static> {
+    let image = node.node().image();
+    MetadataRecord::PartitionChangeRecord(PartitionChangeRecord {
+        topic_id: image.topics().id_of("orders").expect("a topic"),
+        partition_id: 0,
+        eligible_leader_replicas: Some(vec![broker]),
+        ..PartitionChangeRecord::default()
+    })
+}
+
+/// A node that follows the first partition, whose log ends at 3, after its first Fetch request.
+fn follower_from(start: i64, in_sync: &[i32], is_eligible: bool) -> (TestNode, Leader) {
+    let mut node = node(&[]);
+    assert_eq!(node.delete_records("orders", start), ErrorCode::NONE);
+    let mut records = vec![broker(), replicas(&node, 0, in_sync, FOLLOWER)];
+    records.extend(is_eligible.then(|| eligible(&node, 1)));
+    publish(&node, records);
+    let mut leader = Leader::of(&node);
+    assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+    (node, leader)
+}
+
+/// The response of a leader whose log starts at `start`, and in which `epoch` ends at `end_offset`.
+fn diverging(start: i64, epoch: i32, end_offset: i64) -> Vec<PartitionData<'static>> {
+    vec![PartitionData {
+        log_start_offset: start,
+        high_watermark: end_offset,
+        diverging_epoch: EpochEndOffset {
+            epoch,
+            end_offset,
+            ..EpochEndOffset::default()
+        },
+        ..PartitionData::default()
+    }]
+}
+
+/// A fetch at the end of its own log could put the follower into the ISR, although it lacks the leader's records.
 #[test]
-fn an_empty_follower_outside_the_isr_adopts_the_lower_log_start_of_its_leader() {
-    for (deleted, in_sync, expected) in [
-        (3, &[FOLLOWER][..], (1, 1)),
-        (3, &[1, FOLLOWER], (3, 3)),
-        (2, &[FOLLOWER], (2, 3)),
-    ] {
-        let mut node = node(&[]);
-        assert_eq!(node.delete_records("orders", deleted), ErrorCode::NONE);
-        publish(&node, vec![broker(), replicas(&node, 0, in_sync, FOLLOWER)]);
-        let mut leader = Leader::of(&node);
+fn an_empty_follower_outside_the_isr_asks_for_the_log_start_before_it_fetches() {
+    for (start, end, expected) in [(1, 3, 1), (0, 2, 0), (3, 3, 3), (4, 9, 3)] {
+        let (node, mut leader) = follower_from(3, &[FOLLOWER], false);
+        assert_eq!(leader.position, BEYOND);
+        leader.answer_with(&node, diverging(start, 1, end));
         assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+        assert_eq!(leader.position, Some((expected, -1)));
+    }
+}
+
+#[test]
+fn an_empty_follower_asks_for_the_log_start_again_after_an_error() {
+    let (mut node, mut leader) = follower_from(3, &[FOLLOWER], false);
+    leader.answer(&node, &[(0, ErrorCode::UNKNOWN_LEADER_EPOCH)]);
+    assert_eq!(leader.next_fetch(&node), None);
+    node.advance(Duration::from_millis(25));
+    assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+    assert_eq!(leader.position, BEYOND);
+}
+
+#[test]
+fn a_follower_that_a_truncation_has_emptied_asks_for_the_log_start() {
+    let mut node = node(&[("ottla.acks.all.sync", "false")]);
+    assert_eq!(node.delete_records("orders", 3), ErrorCode::NONE);
+    add_follower(&node, &[1, FOLLOWER]);
+    let uncommitted = [(0, batch(node.now().wall, &["d"], None))];
+    node.ask(12, &produce_request(1, "orders", &uncommitted));
+    publish(&node, vec![replicas(&node, 0, &[FOLLOWER], FOLLOWER)]);
+    let mut leader = Leader::of(&node);
+    assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+    assert_eq!(leader.position, Some((4, 1)));
+    leader.answer_with(&node, diverging(0, 0, 5));
+    assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+    assert_eq!(leader.position, Some((i64::MAX, 2)));
+}
+
+/// If it were elected before it has copied the leader's records again, it would assign their offsets a second time.
+#[test]
+fn an_empty_follower_that_may_be_elected_keeps_its_log_start() {
+    for (in_sync, is_eligible) in [(&[1, FOLLOWER][..], false), (&[FOLLOWER], true)] {
+        let (node, mut leader) = follower_from(3, in_sync, is_eligible);
+        assert_eq!(leader.position, Some((3, -1)));
         let data = PartitionData {
             log_start_offset: 1,
-            high_watermark: 5,
+            high_watermark: 3,
             ..PartitionData::default()
         };
         leader.answer_with(&node, vec![data]);
-        leader.next_fetch(&node);
+        assert_eq!(leader.next_fetch(&node), Some(vec![]), "no new position");
+    }
+}
 
-        let partitions = node.node().all_partitions();
-        let mut first = partitions.iter().filter(|it| it.index().0 == 0);
-        let log = first.next().expect("a partition").log();
-        assert_eq!((log.log_start_offset().0, log.log_end_offset().0), expected);
+#[test]
+fn a_leader_sends_an_empty_follower_back_to_its_log_start_unless_it_may_be_elected() {
+    for (in_sync, is_eligible, expected) in [
+        (&[1][..], false, 0),
+        (&[1], true, -1),
+        (&[1, FOLLOWER], false, -1),
+    ] {
+        let mut node = node(&[]);
+        add_follower(&node, in_sync);
+        if is_eligible {
+            publish(&node, vec![eligible(&node, FOLLOWER)]);
+        }
+        let mut request = fetch_request("orders", 0, 2);
+        request.replica_id = FOLLOWER;
+        request.topics[0].partitions[0].log_start_offset = 2;
+        let data = fetch(&mut node, &request);
+        assert_eq!(data.error_code, ErrorCode::NONE);
+        assert_eq!(data.diverging_epoch.end_offset, expected);
     }
 }
 

@@ -94,6 +94,13 @@ impl Partition {
         follower.is_some_and(|follower| follower.is_behind())
     }
 
+    /// Whether this is a follower whose leader has accepted one of its fetches in the current leader epoch.
+    pub(crate) fn has_fetched_in_epoch(&self) -> bool {
+        let mut progress = self.progress.lock();
+        let follower = progress.role.follower();
+        follower.is_some_and(|follower| follower.lag().is_some())
+    }
+
     /// Whether older records from the leader's disk have a damaged leader epoch, which no checksum covers.
     pub(crate) fn has_falling_epoch(&self, fetched: &Fetched<'_>) -> bool {
         let epochs = batches(fetched.records)

@@ -41,6 +41,16 @@ pub(crate) struct ReadRequest {
     pub(crate) waited_in: Option<LeaderEpoch>,
     /// The time of the request, and the position of the follower that has sent it. `None` for consumers.
     pub(crate) follower: Option<(Mono, FollowerFetch)>,
+    /// Whether the sender is an eligible leader replica. Only set for an [empty follower](Self::empty_follower).
+    pub(crate) is_eligible: bool,
+}
+
+impl ReadRequest {
+    /// The position of the follower that has sent the request, if its log has neither records nor a leader epoch.
+    pub(crate) fn empty_follower(&self) -> Option<FollowerFetch> {
+        let (_, fetch) = self.follower?;
+        (self.last_fetched_epoch < 0 && fetch.log_start >= fetch.offset).then_some(fetch)
+    }
 }
 
 /// The result of a read.
@@ -229,12 +239,11 @@ impl Partition {
         Ok(outcome)
     }
 
-    /// The start of this log, if a follower outside the ISR has an empty log that starts later. That start may belong to
-    /// a discarded history, and an empty log has no epoch to show it.
+    /// The start of this log, if a follower that cannot be elected has an empty log that starts later. That start may belong
+    /// to a discarded history, and an empty log has no epoch to show it.
     fn skipped_start(&self, log: &Log, request: &ReadRequest) -> Option<(i32, i64)> {
-        let ((_, fetch), start) = (request.follower?, log.log_start_offset());
-        let is_empty = request.last_fetched_epoch < 0 && fetch.log_start >= fetch.offset;
-        if !is_empty || fetch.offset <= start || self.is_in_isr(fetch.broker) {
+        let (fetch, start) = (request.empty_follower()?, log.log_start_offset());
+        if fetch.offset <= start || request.is_eligible || self.is_in_isr(fetch.broker) {
             return None;
         }
         Some((log.epoch_at(start)?.0, start.0))

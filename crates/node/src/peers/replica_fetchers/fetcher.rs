@@ -17,13 +17,14 @@ use ottla_protocol::messages::{
 use ottla_replication::{EpochEnd, FetchPosition, Reaction};
 use ottla_storage::AppendError;
 use ottla_types::{
-    BrokerEpoch, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _, TopicId,
+    ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, Saturate as _, TopicId,
 };
 
 use super::{
     FetchSettings, Id,
     restarts::Outcome,
     stalls::{Cause, Stalls},
+    start_check::{self, BEYOND_ANY_LOG},
 };
 use crate::{
     node::Node,
@@ -67,6 +68,8 @@ struct SessionPartition {
     /// Leader epoch in the last request for this partition; `None` while it is not in the fetch session.
     requested_epoch: Option<LeaderEpoch>,
     requested_offset: Offset,
+    /// The leader epoch in which the log start offset needs no further [check](start_check).
+    start_checked_in: LeaderEpoch,
     /// Earliest time of the next request, and the pause after the last error.
     not_before: Mono,
     pause: Duration,
@@ -99,6 +102,19 @@ impl SessionPartition {
             .as_millis()
             .saturate();
         (None, FIRST_WAIT_DURING_SYNC_MS.max((age_ms / 8).saturate()))
+    }
+
+    /// Notes that a request is sent for `next`, and returns the position to send.
+    fn request(&mut self, node: &Node, mut next: FetchPosition) -> FetchPosition {
+        if self.start_checked_in != next.leader_epoch {
+            match start_check::question(node, &self.partition, next) {
+                Some(question) => next = question,
+                // This fetch may put the follower into the ISR, so a later check would come too late.
+                None => self.start_checked_in = next.leader_epoch,
+            }
+        }
+        (self.requested_epoch, self.requested_offset) = (Some(next.leader_epoch), next.offset);
+        next
     }
 }
 
@@ -145,6 +161,7 @@ impl Fetcher {
             partition,
             requested_epoch: None,
             requested_offset: Offset::NONE,
+            start_checked_in: LeaderEpoch::NONE,
             not_before: Mono(0),
             pause: Duration::ZERO,
             skipped_since: None,
@@ -340,6 +357,7 @@ impl Fetcher {
     /// The changed positions for a request that is sent now, and its `max_wait_ms`.
     fn take_positions(
         &mut self,
+        node: &Node,
         now: Mono,
         settings: &FetchSettings,
         out: &mut Vec<Output>,
@@ -373,10 +391,8 @@ impl Fetcher {
             let is_ready = next.is_some();
             match next.filter(|_| member.not_before <= now) {
                 Some(position) => {
-                    member.requested_epoch = Some(position.leader_epoch);
-                    member.requested_offset = position.offset;
                     self.forgotten.remove(&id);
-                    positions.insert(id, position);
+                    positions.insert(id, member.request(node, position));
                 }
                 None => {
                     if member.requested_epoch.take().is_some() {
@@ -398,12 +414,12 @@ impl Fetcher {
     /// The next Fetch request, for `leader`. `None` while no partition can be fetched.
     pub(super) fn request(
         &mut self,
+        node: &Node,
         (now, leader): (Mono, &Address),
         settings: &FetchSettings,
-        broker_epoch: BrokerEpoch,
         out: &mut Vec<Output>,
     ) -> Option<OutgoingRequest> {
-        let (positions, max_wait_ms) = self.take_positions(now, settings, out);
+        let (positions, max_wait_ms) = self.take_positions(node, now, settings, out);
         let has_any = self
             .members
             .values()
@@ -427,7 +443,7 @@ impl Fetcher {
         });
         let (session_id, session_epoch) = (self.session_id, self.session_epoch);
         let max_wait_ms = if self.opens_session() { 0 } else { max_wait_ms };
-        let settings = settings.clone();
+        let (settings, broker_epoch) = (settings.clone(), node.broker_epoch());
         self.sent_to = Some(leader.clone());
         self.sent_at = now;
         self.overdue_at = now + Duration::from_millis(max_wait_ms.saturate()) + READ_PATIENCE;
@@ -546,6 +562,10 @@ impl Fetcher {
             return None;
         }
         if !data.error_code.is_none() {
+            if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE {
+                // A leader that does not know the end of its own epoch would refuse the check forever.
+                member.start_checked_in = leader_epoch;
+            }
             self.to_include.insert(id);
             self.stalls
                 .failed(now.mono, partition, &Cause::Refused(data.error_code));
@@ -555,10 +575,12 @@ impl Fetcher {
             return Some(Reaction::Retry);
         }
         let (diverging, leader_start) = (&data.diverging_epoch, Offset(data.log_start_offset));
-        if diverging.epoch >= 0
-            || partition.lacks_deletions(Offset(data.high_watermark))
-            || skips_records(node, (id, partition), leader_epoch, leader_start)
-        {
+        if member.requested_offset == BEYOND_ANY_LOG {
+            return self.check_start(node, now, id, leader_start, out);
+        }
+        if diverging.epoch >= 0 || partition.lacks_deletions(Offset(data.high_watermark)) {
+            // The truncation may empty the log.
+            member.start_checked_in = LeaderEpoch::NONE;
             self.to_include.insert(id);
             let theirs = EpochEnd {
                 epoch: LeaderEpoch(diverging.epoch),
@@ -637,6 +659,31 @@ impl Fetcher {
         }
     }
 
+    /// Processes the leader's answer to the [check](start_check) of a follower's log start offset.
+    fn check_start(
+        &mut self,
+        node: &Node,
+        now: Now,
+        id: Id,
+        leader_start: Offset,
+        out: &mut Vec<Output>,
+    ) -> Option<Reaction> {
+        let member = self.members.get_mut(&id)?;
+        let (partition, epoch) = (&member.partition, member.requested_epoch?);
+        self.to_include.insert(id);
+        let Some(restarts) = start_check::must_restart(node, partition, epoch, leader_start) else {
+            return Some(Reaction::RetryLater);
+        };
+        let cut = Truncation::FullyAndStartAt(leader_start);
+        if restarts && let Err(error) = node.partitions().truncate_replica(now, partition, cut, out)
+        {
+            self.log_refused(now.mono, id, &error);
+            return Some(Reaction::RetryLater);
+        }
+        member.start_checked_in = epoch;
+        None
+    }
+
     /// Notes that the log of a partition could not be appended to or truncated.
     pub(super) fn log_refused(&mut self, now: Mono, id: Id, error: &CopyError) {
         if let Some(member) = self.members.get(&id) {
@@ -644,25 +691,6 @@ impl Fetcher {
                 .failed(now, &member.partition, &Cause::Log(with_causes(error)));
         }
     }
-}
-
-/// Whether a follower outside the ISR has an empty log that starts after the log of its leader in `epoch`. Such a start
-/// may belong to a discarded history, and would delete the leader's records once this replica leads. An Ottla leader
-/// reports this as a divergence, but Apache Kafka does not.
-fn skips_records(
-    node: &Node,
-    (id, partition): (Id, &Partition),
-    epoch: LeaderEpoch,
-    leader_start: Offset,
-) -> bool {
-    let log = partition.log();
-    let start = log.log_start_offset();
-    if !(Offset(0)..start).contains(&leader_start) || start < log.log_end_offset() {
-        return false;
-    }
-    let image = node.image();
-    let record = image.topics().partition(id.0, id.1);
-    record.is_some_and(|it| it.leader_epoch == epoch && !it.isr.contains(&node.node_id()))
 }
 
 fn partition_of(
