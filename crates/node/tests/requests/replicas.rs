@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_metadata::Image;
-use ottla_node::{LinkEvent, LinkId, LinkOrder, PeerClient, ReplicaFetchers};
+use ottla_node::{LinkEvent, LinkId, LinkOrder, Node, PeerClient, ReplicaFetchers};
 use ottla_protocol::{
     ApiKey, Records, Response, encode_response,
     messages::{
@@ -607,6 +607,35 @@ fn a_leader_sends_an_empty_follower_back_to_its_log_start_unless_it_may_be_elect
         let data = fetch(&mut node, &request);
         assert_eq!(data.error_code, ErrorCode::NONE);
         assert_eq!(data.diverging_epoch.end_offset, expected);
+    }
+}
+
+/// DeleteRecords waits until every follower has reported the new log start.
+#[test]
+fn a_follower_reports_a_log_start_that_its_own_retention_has_already_passed() {
+    let mut node = node(&[("log.retention.ms", "1000")]);
+    publish(
+        &node,
+        vec![broker(), replicas(&node, 0, &[1, FOLLOWER], FOLLOWER)],
+    );
+    let mut leader = Leader::of(&node);
+    assert_eq!(leader.next_fetch(&node), Some(vec![0]));
+    node.advance_wall(Duration::from_secs(10));
+    node.in_each_directory(Node::apply_retention)
+        .expect("retention");
+    node.checkpoint().expect("a checkpoint");
+    let partitions = node.node().all_partitions();
+    let first = partitions.iter().find(|it| it.index().0 == 0);
+    assert_eq!(first.expect("a partition").log().log_start_offset().0, 3);
+
+    for (log_start_offset, expected) in [(0, vec![]), (2, vec![0]), (2, vec![])] {
+        let data = PartitionData {
+            log_start_offset,
+            high_watermark: 3,
+            ..PartitionData::default()
+        };
+        leader.answer_with(&node, vec![data]);
+        assert_eq!(leader.next_fetch(&node), Some(expected));
     }
 }
 

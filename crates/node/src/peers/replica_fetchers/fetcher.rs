@@ -59,6 +59,8 @@ struct SessionPartition {
     /// Leader epoch in the last request for this partition; `None` while it is not in the fetch session.
     requested_epoch: Option<LeaderEpoch>,
     requested_offset: Offset,
+    /// The log start offset that the last request has reported.
+    reported_start: Offset,
     /// The leader epoch in which the log start offset needs no further [check](start_check).
     start_checked_in: LeaderEpoch,
     /// Earliest time of the next request, and the pause after the last error.
@@ -105,6 +107,7 @@ impl SessionPartition {
             }
         }
         (self.requested_epoch, self.requested_offset) = (Some(next.leader_epoch), next.offset);
+        self.reported_start = next.log_start;
         next
     }
 }
@@ -152,6 +155,7 @@ impl Fetcher {
             partition,
             requested_epoch: None,
             requested_offset: Offset::NONE,
+            reported_start: Offset::NONE,
             start_checked_in: LeaderEpoch::NONE,
             not_before: Mono(0),
             pause: Duration::ZERO,

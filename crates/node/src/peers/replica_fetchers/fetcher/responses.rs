@@ -176,7 +176,6 @@ impl Fetcher {
             let bytes: u64 = records.len().saturate();
             self.throttled_bytes += bytes;
         }
-        let start = partition.log().log_start_offset();
         let mut appended = partition.append_fetched(now, &fetched, out);
         if let Err(CopyError::EndsInsideBatch(cut)) = appended {
             appended = node.partitions().truncate_replica(now, partition, cut, out);
@@ -195,7 +194,8 @@ impl Fetcher {
         ) {
             self.damaged.push((id, fetched.offset));
         }
-        let has_moved = !records.is_empty() || partition.log().log_start_offset() != start;
+        // The leader waits for the report of its new log start, even if local retention has already passed it.
+        let has_moved = !records.is_empty() || fetched.log_start > member.reported_start;
         if has_moved || appended.is_err() {
             self.to_include.insert(id);
         }
