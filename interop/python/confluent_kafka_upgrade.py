@@ -10,6 +10,7 @@ import itertools
 import json
 import select
 import sys
+import time
 import uuid
 from collections.abc import Callable
 from typing import Any
@@ -38,13 +39,22 @@ def note(message: Any) -> None:
     print(json.dumps([*place, message.timestamp()[1], message.key().decode(), hashlib.sha256(message.value() or b"").hexdigest()[:16]]), flush=True)
 
 
+def turn_timestamp() -> int:
+    """The timestamp for all records between two flushes.
+
+    A broker answers a repeated batch with that batch's largest timestamp, which librdkafka then reports for each of its records.
+    """
+    return time.time_ns() // 1_000_000
+
+
 def send(producer: Any, schema_id: str, topics: tuple[str, ...]) -> list[Any]:
     """Sends JSON values with unique keys, and returns the delivery reports."""
     reports: list[Any] = []
+    timestamp = turn_timestamp()
     for topic in topics * RECORDS_PER_TURN:
         key = uuid.uuid4().hex
         value = b"\0" + int(schema_id).to_bytes(4, "big") + json.dumps({"id": key * 8}).encode()
-        producer.produce(topic, value, key, on_delivery=lambda _, message: reports.append(message))
+        producer.produce(topic, value, key, timestamp=timestamp, on_delivery=lambda _, message: reports.append(message))
     producer.flush()
     return reports
 
@@ -70,9 +80,10 @@ def update(settings: dict[str, Any], topic: str) -> None:
     """Like `write`, but each key is written in up to twelve turns and then left alone. The last record of every fifth key is a tombstone."""
     producer, prefix = Producer(settings | {"enable.idempotence": True}), uuid.uuid4().hex
     for turn in itertools.takewhile(lambda _: not is_over(0.5), itertools.count()):
+        timestamp = turn_timestamp()
         for key in range(turn, turn + RECORDS_PER_TURN):
             value = None if key == turn and key % 5 == 0 else str(turn)
-            producer.produce(topic, value, f"{prefix}-{key}", on_delivery=lambda _, message: note(message))
+            producer.produce(topic, value, f"{prefix}-{key}", timestamp=timestamp, on_delivery=lambda _, message: note(message))
         producer.flush()
 
 
