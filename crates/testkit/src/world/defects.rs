@@ -198,6 +198,10 @@ impl Defect {
                     if (0..log_start?).contains(&diverging.end_offset) {
                         diverging.end_offset = log_start?;
                     }
+                    // An empty follower would otherwise restart at the leader's log start.
+                    if diverging.epoch >= 0 {
+                        partition.log_start_offset = partition.log_start_offset.max(log_start?);
+                    }
                 }
                 encode_response(version, header.correlation_id, &response)
             }
