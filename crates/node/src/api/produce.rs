@@ -430,7 +430,11 @@ impl<'a> ProduceRequests<'a> {
             };
             let next = partition.directory();
             let is_other_disk = directory.replace(next).is_some_and(|before| before != next);
-            if is_other_disk && !out.is_empty() {
+            let records = || {
+                let headers = of_partition.iter().map(|it| it.append.batch.header());
+                headers.map(|it| i64::from(it.records_count())).sum()
+            };
+            if !out.is_empty() && (is_other_disk || partition.append_would_flush(records)) {
                 // The outputs wake consumers and order syncs for the partitions before this one.
                 dispatch_early(std::mem::take(out), Early::BeforeNextDisk);
             }

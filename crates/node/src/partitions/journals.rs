@@ -138,7 +138,8 @@ impl HostedPartitions {
         if journal.is_half_full() || wipe.is_some_and(|it| !journal.has_released(it)) {
             self.empty_journal(now, log_dir, &pause, out)?;
         }
-        if let Some(position) = wipe {
+        // The outputs that report a failed directory must not wait for further writes to its disk.
+        if let Some(position) = wipe.filter(|_| log_dir.is_online()) {
             let pause = |percent| {
                 pause(percent);
                 write_behind(log_dir);
@@ -177,13 +178,13 @@ impl HostedPartitions {
         let mut failed = Summary::default();
         for (partition, flushed) in behind.iter().zip(flushed) {
             match flushed {
-                Ok(end) => self.synced(now, partition, end, out),
+                Ok(end) => self.synced_in_background(now, partition, end, out),
                 Err(StorageError::Closed) => {}
                 // The failure of the directory is logged.
-                Err(StorageError::Latched(_)) => self.log_failed(partition, out),
+                Err(StorageError::Latched(_)) => self.review_failed_log(partition, out),
                 Err(error) => {
                     failed.add(with_causes(&error));
-                    self.log_failed(partition, out);
+                    self.review_failed_log(partition, out);
                 }
             }
         }

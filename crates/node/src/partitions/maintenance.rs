@@ -7,6 +7,9 @@
 //!
 //! U1  every request to a log in a failed directory returns that failure
 //! U2  periodic tasks run for each log directory separately, so that none waits for the disk of another
+//! U3  a background task leaves the report of a requested sync to the thread that runs that sync. The report wakes
+//!     producers and orders the next sync, so they would wait until the task has ended. Only the end of a
+//!     move reports in any case, since the requested sync may hang on the old disk
 //!
 //! Spec: KIP-112, KIP-858 (failures of log directories).
 
@@ -60,9 +63,33 @@ impl HostedPartitions {
         }
     }
 
+    /// Processes a sync that no request has ordered, such as that of a checkpoint (U3).
+    pub(super) fn synced_in_background(
+        &self,
+        now: Now,
+        partition: &Arc<Partition>,
+        end: Offset,
+        out: &mut Vec<Output>,
+    ) {
+        self.directories.list_synced(partition, end);
+        if !partition.is_syncing() {
+            partition.synced(end, out);
+            self.watermark_moved(now, partition, out);
+        }
+        self.count_sync(partition.directory(), out);
+        if !partition.is_led() {
+            self.wake_fetcher_of(partition, out);
+        }
+    }
+
     /// Implements [`Node::log_failed`](crate::Node::log_failed).
     pub(crate) fn log_failed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         partition.sync_ended(out);
+        self.review_failed_log(partition, out);
+    }
+
+    /// Processes an error of a log. Unlike [`Self::log_failed`], this does not end a requested sync (U3).
+    pub(super) fn review_failed_log(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         if let Some(fault) = partition.log().fault() {
             self.directories.report(partition.directory(), fault);
         } else if partition.take_sync_shortage() {
@@ -185,7 +212,7 @@ impl HostedPartitions {
         match partition.write_index_entries() {
             Ok(()) | Err(StorageError::Latched(_)) => Ok(()),
             Err(fault) => {
-                self.log_failed(partition, out);
+                self.review_failed_log(partition, out);
                 Err(fault)
             }
         }
@@ -210,9 +237,14 @@ impl HostedPartitions {
         for partition in &self.partitions_in(directory) {
             match partition.log().flush_if_old(now) {
                 Ok(false) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
-                Ok(true) => self.synced(now, partition, partition.log().durable_end_offset(), out),
+                Ok(true) => self.synced_in_background(
+                    now,
+                    partition,
+                    partition.log().durable_end_offset(),
+                    out,
+                ),
                 Err(fault) => {
-                    self.log_failed(partition, out);
+                    self.review_failed_log(partition, out);
                     outcome = outcome.and(Err(fault));
                 }
             }
@@ -262,11 +294,11 @@ impl HostedPartitions {
     ) -> Result<(), DirectoryError> {
         let log = partition.log();
         match log.checkpoint() {
-            Ok(_) => self.synced(now, partition, log.durable_end_offset(), out),
+            Ok(_) => self.synced_in_background(now, partition, log.durable_end_offset(), out),
             // The topic was deleted meanwhile.
             Err(StorageError::Closed) => {}
             Err(fault) => {
-                self.log_failed(partition, out);
+                self.review_failed_log(partition, out);
                 return Err(fault.into());
             }
         }
@@ -393,7 +425,7 @@ impl HostedPartitions {
                 // The topic was deleted meanwhile, or the directory is offline.
                 Ok(()) | Err(StorageError::Closed | StorageError::Latched(_)) => {}
                 Err(fault) => {
-                    self.log_failed(partition, out);
+                    self.review_failed_log(partition, out);
                     outcome = outcome.and(Err(fault));
                 }
             }

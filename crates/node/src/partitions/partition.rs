@@ -379,6 +379,16 @@ impl Partition {
         self.has_sync_shortage.swap(false, Ordering::AcqRel)
     }
 
+    /// Whether `flush.messages` makes an append of this many records sync the log before it returns.
+    pub(crate) fn append_would_flush(&self, records: impl FnOnce() -> i64) -> bool {
+        let limit = self.config.load().flush_messages;
+        limit < i64::MAX && {
+            let log = self.log();
+            let unsynced = log.log_end_offset().0 - log.durable_end_offset().0;
+            unsynced.saturating_add(records()) >= limit
+        }
+    }
+
     /// Orders that index entries are written to their files, if some are in memory only.
     fn request_index_write(self: &Arc<Self>, out: &mut Vec<Output>) {
         if self.log().has_unwritten_index_entries()

@@ -11,7 +11,8 @@ use crate::admission::ConnectionFacts;
 /// Why the node hands over outputs before it has replied to the requests that cause them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Early {
-    /// The next append goes to another log directory, whose disk may hang. Process the outputs without waiting.
+    /// The next append goes to another log directory, whose disk may hang, or it syncs its log because of
+    /// `flush.messages`. Process the outputs without waiting.
     BeforeNextDisk,
     /// The requests wait for the syncs among the outputs. If the caller syncs before it returns, they are answered at
     /// once, which saves two thread switches. Otherwise they are parked.

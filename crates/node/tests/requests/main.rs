@@ -4,6 +4,7 @@
 mod admission;
 mod amplified;
 mod apis;
+mod background_syncs;
 mod broker_loggers;
 mod checkpoints;
 mod closed_topics;

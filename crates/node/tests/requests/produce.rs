@@ -457,6 +457,28 @@ fn a_request_whose_records_are_synced_early_is_answered_at_once() {
 }
 
 #[test]
+fn the_sync_of_a_partition_is_ordered_before_flush_messages_syncs_the_next_one() {
+    use ottla_node::{Early, Output};
+
+    let orders_early = |limit: &str| {
+        let node = node_with(&[("flush.messages", limit)]);
+        let of = |values| batch(node.now().wall, values, None);
+        let batches = [(0, of(&["a"])), (1, of(&["b", "c"]))];
+        let frame = frame(&produce_request(-1, "orders", &batches));
+        let (now, facts, request) = (node.now(), node.connection(), [(RequestToken(9), &*frame)]);
+        let (mut out, mut replies, mut is_ordered) = (Vec::new(), Vec::new(), false);
+        let dispatch_early = &mut |outputs: Vec<Output>, why| {
+            let has_sync = outputs.iter().any(|it| matches!(it, Output::Sync(_)));
+            is_ordered |= has_sync && why == Early::BeforeNextDisk;
+        };
+        node.node()
+            .handle_each(now, facts, request, &mut out, &mut replies, dispatch_early);
+        is_ordered
+    };
+    assert_eq!(["2", "3"].map(orders_early), [true, false]);
+}
+
+#[test]
 fn only_a_compressed_record_is_limited_by_its_decompressed_size() {
     let mut node = node_with(&[("max.decompressed.message.bytes", "1000")]);
     // A record without a key has 7 bytes beside a value of this size.

@@ -82,7 +82,7 @@ impl HostedPartitions {
                 {
                     self.directories.report(log_dir.id(), broken);
                 }
-                self.log_failed(&moving.partition, out);
+                self.review_failed_log(&moving.partition, out);
                 Err(fault)
             }
             stepped => stepped,
