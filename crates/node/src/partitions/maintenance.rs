@@ -7,9 +7,9 @@
 //!
 //! U1  every request to a log in a failed directory returns that failure
 //! U2  periodic tasks run for each log directory separately, so that none waits for the disk of another
-//! U3  a background task leaves the report of a requested sync to the thread that runs that sync. The report wakes
-//!     producers and orders the next sync, so they would wait until the task has ended. Only the end of a
-//!     move reports in any case, since the requested sync may hang on the old disk
+//! U3  while a partition has a pending [`Output::Sync`], only the thread that runs that sync wakes the producers and
+//!     orders the next sync. A background task's outputs take effect when the task ends, which can take seconds.
+//!     The exception is a finished move, which wakes the producers because the pending sync may hang on the old disk
 //!
 //! Spec: KIP-112, KIP-858 (failures of log directories).
 
@@ -63,7 +63,8 @@ impl HostedPartitions {
         }
     }
 
-    /// Processes a sync that no request has ordered, such as that of a checkpoint (U3).
+    /// Processes the sync of a background task, such as a checkpoint. If the partition has a pending
+    /// [`Output::Sync`], advancing the high watermark is left to that sync (U3).
     pub(super) fn synced_in_background(
         &self,
         now: Now,
@@ -88,7 +89,7 @@ impl HostedPartitions {
         self.review_failed_log(partition, out);
     }
 
-    /// Processes an error of a log. Unlike [`Self::log_failed`], this does not end a requested sync (U3).
+    /// Processes an error of a log. Unlike [`Self::log_failed`], this does not end a pending [`Output::Sync`] (U3).
     pub(super) fn review_failed_log(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         if let Some(fault) = partition.log().fault() {
             self.directories.report(partition.directory(), fault);

@@ -379,7 +379,8 @@ impl Partition {
         self.has_sync_shortage.swap(false, Ordering::AcqRel)
     }
 
-    /// Whether `flush.messages` makes an append of this many records sync the log before it returns.
+    /// Whether `flush.messages` makes the next append sync the log before it returns. `records` counts the records of
+    /// that append, and is called only if `flush.messages` is set.
     pub(crate) fn append_would_flush(&self, records: impl FnOnce() -> i64) -> bool {
         let limit = self.config.load().flush_messages;
         limit < i64::MAX && {
