@@ -17,7 +17,7 @@
 
 use std::{
     fmt::Write as _,
-    sync::atomic::{AtomicI64, Ordering},
+    sync::atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
 use ottla_types::{LeaderEpoch, Offset};
@@ -241,6 +241,8 @@ pub(super) struct SavedEpochs {
     epochs: Mutex<Epochs>,
     /// The file has the epochs of all records before this offset.
     saved_before: AtomicI64,
+    /// Whether the file may still have the epochs of deleted records. `saved_before` cannot show that if no record is left.
+    has_old_start: AtomicBool,
 }
 
 impl SavedEpochs {
@@ -250,6 +252,7 @@ impl SavedEpochs {
         Self {
             epochs: Mutex::new(epochs),
             saved_before: AtomicI64::new(difference.map_or(i64::MAX, |offset| offset.0)),
+            has_old_start: AtomicBool::new(false),
         }
     }
 
@@ -267,6 +270,7 @@ impl SavedEpochs {
         let mut current = self.epochs.lock();
         *current = epochs;
         self.saved_before.store(i64::MAX, Ordering::Release);
+        self.has_old_start.store(false, Ordering::Release);
     }
 }
 
@@ -320,15 +324,28 @@ impl Log {
         }
     }
 
-    /// Writes the file, if it lacks the epoch of a record.
+    /// Removes the epochs of the records before the new log start offset.
+    pub(super) fn drop_epochs_before(&self, start: Offset) {
+        self.change_epochs(start, |epochs| {
+            let is_changed = epochs.truncate_start(start);
+            (self.epochs.has_old_start).fetch_or(is_changed, Ordering::AcqRel);
+            is_changed
+        });
+    }
+
+    /// Writes the file, if it lacks the epoch of a record, or has that of a deleted one.
     pub(super) fn write_epochs(&self, flushing: &mut Flushing) -> Result<(), Fault> {
-        if self.epochs.is_saved_before(self.log_end_offset().0) {
+        let has_old_start = &self.epochs.has_old_start;
+        if self.epochs.is_saved_before(self.log_end_offset().0)
+            && !has_old_start.load(Ordering::Acquire)
+        {
             return Ok(());
         }
-        let (bytes, written) = {
+        let (bytes, written, had_old_start) = {
             let epochs = self.epochs.lock();
             let written = self.epochs.saved_before.swap(i64::MAX, Ordering::AcqRel);
-            (epochs.encode(), written)
+            let had_old_start = has_old_start.swap(false, Ordering::AcqRel);
+            (epochs.encode(), written, had_old_start)
         };
         let outcome = if self.syncs.are_left_to_volume() {
             flushing.has_new_epochs = true;
@@ -340,6 +357,7 @@ impl Log {
             self.epochs
                 .saved_before
                 .fetch_min(written, Ordering::AcqRel);
+            has_old_start.fetch_or(had_old_start, Ordering::AcqRel);
         })
     }
 

@@ -170,7 +170,7 @@ impl Log {
             return;
         }
         self.published.debug_assert_order();
-        self.change_epochs(offset, |epochs| epochs.truncate_start(offset));
+        self.drop_epochs_before(offset);
     }
 
     /// Shows readers the shorter log before any file is changed, so that they do not wait for that

@@ -278,8 +278,11 @@ impl Opening {
             return Ok(());
         };
         let [path, next] = [base, first].map(|it| file_names::path(&self.dir, it, Kind::Log));
+        // Earlier releases kept the epochs of a log whose records had all expired. That looks the same as a loss, and
+        // taking a loss for an expiry would make this replica delete the other replicas' records once it leads.
         tracing::error!(
-            "The segments before {} are missing. They are fetched again if another replica has them",
+            "The segments before {} are missing, or were deleted without their indexes or leader epochs. They are fetched \
+             again if another replica has them",
             next.display()
         );
         // In a compacted log, a gap alone is no sign of damage.

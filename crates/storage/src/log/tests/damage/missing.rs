@@ -1,7 +1,7 @@
 //! Missing segments, and the list that reveals them.
 
 use super::*;
-use crate::file_names::SEGMENT_LIST;
+use crate::{file_names::SEGMENT_LIST, log::epochs::FILE_NAME as EPOCHS};
 
 /// A copy of the disk without the files whose names begin with one of the prefixes.
 fn without(fs: &MemoryFileSystem, prefixes: &[&str]) -> MemoryFileSystem {
@@ -113,6 +113,63 @@ fn first_segments_are_missed_even_if_they_were_never_synced() {
     let log = replica(&without(&fs, &[&stem(0), &stem(1)]), false);
     assert_eq!(scan(&log), std::slice::from_ref(&(0..2)));
     assert_eq!(log.log_end_offset(), Offset(3));
+}
+
+/// The stored log after retention has deleted all its records, and a clean stop.
+fn expired() -> MemoryFileSystem {
+    let fs = stored();
+    let log = replica(&fs, true);
+    log.apply_retention(at(i64::from(i32::MAX)), END).unwrap();
+    log.close_clean().unwrap();
+    fs
+}
+
+#[test]
+fn a_clean_stop_removes_the_epochs_of_a_log_whose_records_have_all_expired() {
+    let fs = expired();
+    assert_eq!(file(&fs, EPOCHS), b"0\n1\n4 16\n");
+    // Older epochs would pass for remote records once tiering is turned on.
+    let start = OpenState {
+        clean: true,
+        recovery_point: END,
+        ..OpenState::default()
+    };
+    let (log, _) = Log::open_tiered(Arc::new(fs), DIR.into(), small(), start).unwrap();
+    assert_eq!(log.log_start_offset(), END);
+}
+
+#[test]
+fn expired_segments_are_not_missed() {
+    assert_eq!(replica(&expired(), true).log_start_offset(), END);
+}
+
+#[test]
+fn the_epochs_of_expired_records_that_an_earlier_release_has_left_mislead_only_one_start() {
+    let fs = changed(&expired(), EPOCHS, |it| *it = file(&stored(), EPOCHS));
+    let log = replica(&fs, true);
+    log.delete_records_before(END).unwrap();
+    log.apply_retention(at(0), END).unwrap();
+    log.close_clean().unwrap();
+    assert_eq!(replica(&fs, true).log_start_offset(), END);
+}
+
+#[test]
+fn without_a_list_the_epochs_reveal_missing_first_segments_even_if_no_record_is_left() {
+    let fs = stored();
+    let idle = replica(&fs, true);
+    idle.roll(at(0)).unwrap();
+    idle.close_clean().unwrap();
+    let intact = replica(&fs.fork(), true);
+    let stems: Vec<_> = bases(&fs).into_iter().map(stem).collect();
+    for count in 1..stems.len() {
+        let mut gone = vec![SEGMENT_LIST];
+        gone.extend(stems[..count].iter().map(String::as_str));
+        let log = replica(&without(&fs, &gone), true);
+        assert_eq!(log.log_start_offset(), Offset(0));
+        // Each repair fetches one segment.
+        (0..count).for_each(|_| repair(&log, &intact));
+        assert_eq!(contents(&log), contents(&intact));
+    }
 }
 
 #[test]
