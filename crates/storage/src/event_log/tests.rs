@@ -214,6 +214,8 @@ fn a_reader_follows_threads_that_append_and_compact() {
             keys.extend(events.by_ref().map(|it| it.unwrap().key));
         }
     });
+    // While the reader was behind, compaction left the newer records for a later call.
+    log.compact().unwrap();
     assert_eq!((keys.len(), offsets(log).len()), (60, 60));
 }
 
