@@ -1,6 +1,7 @@
 //! Log directories that earlier releases wrote. `tests/fixtures/releases/README.md` describes their contents.
 
 mod features;
+mod losses;
 mod mirror;
 mod recovery;
 mod security;
@@ -157,7 +158,18 @@ fn committed(server: &Server, group: &str, topic: &str) -> BTreeMap<i64, i64> {
 /// Checks the offsets, keys and values of the first records that a consumer reads from a partition.
 fn check_records(
     server: &Server,
+    partition: (&str, i32),
+    isolation: &str,
+    offsets: impl IntoIterator<Item = i64>,
+) {
+    check_records_from(server, partition, "earliest", isolation, offsets);
+}
+
+/// Like [`check_records`], for a consumer whose `--offset` is `start`.
+fn check_records_from(
+    server: &Server,
     (topic, partition): (&str, i32),
+    start: &str,
     isolation: &str,
     offsets: impl IntoIterator<Item = i64>,
 ) {
@@ -165,7 +177,7 @@ fn check_records(
     let expected: Vec<String> = offsets.into_iter().map(line).collect();
     let command = format!(
         "console-consumer --bootstrap-server {} --topic {topic} --partition {partition} \
-         --offset earliest --isolation-level {isolation} --max-messages {} --timeout-ms 60000 \
+         --offset {start} --isolation-level {isolation} --max-messages {} --timeout-ms 60000 \
          --formatter-property print.offset=true --formatter-property print.key=true",
         server.address(),
         expected.len(),
@@ -301,6 +313,24 @@ fn logins_acls_quotas_and_a_mirror_of_f140516_work_after_a_crash() {
 #[test]
 fn records_that_are_only_in_a_journal_of_f140516_are_recovered() {
     let server = start(unpack("f140516-power-cut"));
+    check_contents(&server);
+    check_transactions(&server);
+    check_after_restart(server);
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_982f3abd_work_after_a_clean_stop() {
+    check_secured("982f3abd-stopped");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_982f3abd_work_after_a_crash() {
+    check_secured("982f3abd-killed");
+}
+
+#[test]
+fn records_that_are_only_in_a_journal_of_982f3abd_are_recovered() {
+    let server = start(unpack("982f3abd-power-cut"));
     check_contents(&server);
     check_transactions(&server);
     check_after_restart(server);

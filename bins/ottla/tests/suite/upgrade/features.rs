@@ -20,6 +20,11 @@ const LOG_DIRECTORIES: [&str; 2] = ["first", "second"];
 /// The ListOffsets timestamp for the first offset on the broker's disk.
 const EARLIEST_LOCAL: i64 = -4;
 
+/// The subscription, and the text in it, by which a release has noted that broker 2 must stay empty when it returns.
+type Drain = (&'static str, &'static str);
+const DRAIN_OF_5B66F9C: Drain = ("ottla-balance-auto", "broker:1:member,broker:2:member");
+const DRAIN_OF_982F3ABD: Drain = ("ottla-drained-2", "metrics=version:1");
+
 pub(super) fn bucket_url(home: &Path) -> String {
     format!("file://{}/bucket", home.display())
 }
@@ -119,7 +124,7 @@ fn check_settings(server: &Server) {
 }
 
 /// Checks that the broker takes over the automatic balancer's state, and keeps its history.
-fn check_balancer(server: &Server) {
+fn check_balancer(server: &Server, drain: Drain) {
     let status = || -> Value {
         serde_json::from_str(&tool(server, "balance --auto status --output json")).unwrap()
     };
@@ -134,13 +139,12 @@ fn check_balancer(server: &Server) {
     server.wait_for("This broker is now in charge of automatic balancing.");
     server.wait_for("Automatic balancing: Paused.");
     assert_eq!(status()["lastRun"], stored["lastRun"]);
-    // Only the stored state says that broker 2 was drained, and must stay empty when it returns.
-    let describe = "client-metrics --describe --name ottla-balance-auto";
-    check_prints(server, describe, &["broker:1:member,broker:2:member"]);
+    let describe = format!("client-metrics --describe --name {}", drain.0);
+    check_prints(server, &describe, &[drain.1]);
 }
 
 /// Checks the data that the tests leave unchanged.
-fn check_contents(server: &Server, registry: &str) {
+fn check_contents(server: &Server, registry: &str, drain: Drain) {
     let level = ["FinalizedVersionLevel: 4.4-IV2"];
     check_prints(server, "features describe", &level);
     // The records before these offsets are only in the bucket.
@@ -149,17 +153,17 @@ fn check_contents(server: &Server, registry: &str) {
     check_topics(server, 12);
     check_settings(server);
     schemas::check(server, registry);
-    check_balancer(server);
+    check_balancer(server, drain);
 }
 
 /// Checks an archive, and again after the current release has written to it and stopped.
-fn check_archive(name: &str) {
+fn check_archive(name: &str, drain: Drain) {
     let (server, registry) = start(unpack(name));
-    check_contents(&server, &registry);
+    check_contents(&server, &registry, drain);
     dead_letters::check_resumes(&server);
 
     let (server, registry) = start(server.stop());
-    check_contents(&server, &registry);
+    check_contents(&server, &registry, drain);
     dead_letters::check_finished(&server);
     schemas::check_next_id(&registry, 7);
     server.stop();
@@ -167,10 +171,20 @@ fn check_archive(name: &str) {
 
 #[test]
 fn schemas_tiers_dead_letters_and_the_balancer_of_5b66f9c_work_after_a_clean_stop() {
-    check_archive("5b66f9c-features-stopped");
+    check_archive("5b66f9c-features-stopped", DRAIN_OF_5B66F9C);
 }
 
 #[test]
 fn schemas_tiers_dead_letters_and_the_balancer_of_5b66f9c_work_after_a_crash() {
-    check_archive("5b66f9c-features-killed");
+    check_archive("5b66f9c-features-killed", DRAIN_OF_5B66F9C);
+}
+
+#[test]
+fn schemas_tiers_dead_letters_and_the_balancer_of_982f3abd_work_after_a_clean_stop() {
+    check_archive("982f3abd-features-stopped", DRAIN_OF_982F3ABD);
+}
+
+#[test]
+fn schemas_tiers_dead_letters_and_the_balancer_of_982f3abd_work_after_a_crash() {
+    check_archive("982f3abd-features-killed", DRAIN_OF_982F3ABD);
 }

@@ -26,7 +26,7 @@ const COMPACTED: [(&str, &[i64], i64); 3] = [
 const NO_CLEANER: &str = "log.cleaner.enable=false";
 
 /// Starts the node `source` or `target` of an unpacked archive.
-fn start(home: TempDir, node: &str, more: &[&str]) -> Server {
+pub(super) fn start(home: TempDir, node: &str, more: &[&str]) -> Server {
     let log_dirs = format!("log.dirs={}/{node}/data", home.path().display());
     let bucket = format!("ottla.tiering.url={}", bucket_url(home.path()));
     let mut settings = vec![&*log_dirs, "ottla.deleted.topic.retention.ms=3153600000000"];
@@ -56,7 +56,7 @@ fn empty_batches(server: &Server, topic: &str) -> Vec<i64> {
 }
 
 /// The JSON of a tool whose exit code also reports findings.
-fn report(server: &Server, line: &str) -> Value {
+pub(super) fn report(server: &Server, line: &str) -> Value {
     let mut command = binary();
     command.args(line.split(' '));
     command.args(["--output=json", "--bootstrap-server", server.address()]);
@@ -79,7 +79,7 @@ fn link(target: &Server, action: &str, source: &Server) {
     );
 }
 
-fn mirrors(server: &Server, options: &str) -> String {
+pub(super) fn mirrors(server: &Server, options: &str) -> String {
     tool(server, &format!("cluster-mirrors --mirror dr {options}"))
 }
 

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::server::binary;
 
-#[test]
-fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
-    let (source, target) = (unpack("5b66f9c-features-killed"), TempDir::new().unwrap());
+/// Restores the newest point of an archive.
+fn check_restore(name: &str) {
+    let (source, target) = (unpack(name), TempDir::new().unwrap());
     fs::create_dir(target.path().join("bucket")).unwrap();
     let (server, registry) = start(target);
 
@@ -44,4 +44,14 @@ fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
     // The lost cluster may have given out ids after its last backup.
     schemas::check_next_id(&registry, 10_007);
     server.stop();
+}
+
+#[test]
+fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
+    check_restore("5b66f9c-features-killed");
+}
+
+#[test]
+fn a_backup_of_982f3abd_is_restored_into_an_empty_cluster() {
+    check_restore("982f3abd-features-killed");
 }
