@@ -32,7 +32,7 @@ use crate::steps::{self, StepError, io_error};
 const USAGE: &str = "cargo xtask compat [--full | --baseline COMMIT | --record]";
 
 /// The latest release.
-const RELEASE: &str = "f140516";
+const RELEASE: &str = "982f3abd";
 
 /// The listing of [`RELEASE`].
 const RECORDED: &str = "bins/xtask/released-api.tsv";
