@@ -1,4 +1,4 @@
-"""A cluster of the last release is upgraded node by node, under a producer, a group and a transactional copier."""
+"""A cluster of the last release is upgraded node by node, under a producer, a group and transactional copiers."""
 
 from __future__ import annotations
 
@@ -12,15 +12,12 @@ from . import process, releases, servers
 from .apache import Apache
 from .cluster import Cluster
 from .process import Failure
-from .streams import Notes, Streams
+from .streams import CLIENTS, Notes, Streams
 from .table import Table
 
-RELEASE = "f140516"
+RELEASE = "982f3abd"
 MEMBERS = [("ottla", "broker,controller")] * 3
 PARTITIONS = 6
-# With a transaction coordinator of Apache Kafka or an earlier release, librdkafka can hang in `send_offsets_to_transaction`:
-# https://github.com/confluentinc/librdkafka/issues/5511
-COPIERS = ("java",)
 # The group that commits once before the upgrade, and reads on after it.
 PAUSED = "paused"
 
@@ -33,17 +30,17 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
 
 
 class Upgrade:
-    def __init__(self, clients: Apache, cluster: Cluster, ottla: Path, work: Path) -> None:
-        self._cluster, self._ottla = cluster, ottla
+    def __init__(self, clients: Apache, cluster: Cluster, ottla: Path, work: Path, copiers: Sequence[str] = CLIENTS) -> None:
+        self._cluster, self._ottla, self._copiers = cluster, ottla, copiers
         self._streams = Streams(clients, cluster.brokers, "source", PARTITIONS, work)
 
     def run(self, rounds: Sequence[Callable[[Path], servers.Node]]) -> str:
         """Replaces all nodes once for each round, which gives the new server for a node's folder."""
-        for topic in ("source", *COPIERS):
+        for topic in ("source", *self._copiers):
             self._tool("topics", "--create", "--topic", topic, "--partitions", str(PARTITIONS), "--replication-factor", "3")
         # The Java producer's defaults are acks=all and idempotence.
         producer, member = self._streams.send("java"), self._streams.follow("librdkafka", 1)
-        copiers = [self._streams.copy(client) for client in COPIERS]
+        copiers = [self._streams.copy(client) for client in self._copiers]
         signs = {producer: "acknowledged", **{notes: "committed" for notes in (member, *copiers)}}
         _wait_for_progress(signs)
         before = self._consume("source", 100, "--group", PAUSED)
@@ -67,11 +64,11 @@ class Upgrade:
         after = self._consume("source", len(values) - len(before), "--group", PAUSED)
         _check_equal("the group that paused during the upgrade", before + after, values)
         process.wait_until(lambda: {read[-1] for read in member.all("read")} >= set(values), 60, "the group has read all", 1)
-        for client in COPIERS:
+        for client in self._copiers:
             self._consume(client, len(values))
         for notes in (member, *copiers):
             self._streams.end(notes)
-        for client in COPIERS:
+        for client in self._copiers:
             # Asks for one record too many, so that a duplicate at the end shows.
             _check_equal(f"the copy by {client}", self._consume(client, len(values) + 1, timeout_ms=10_000), values)
         return f"{len(values)} acknowledged records are at their offsets, were read by two groups, and were copied once in transactions"

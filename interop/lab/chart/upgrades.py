@@ -12,6 +12,7 @@ from ..packages.chart_values import CHART
 from ..packages.checks import expect
 from ..packages.machines import PATIENCE_S
 from ..releases import REPOSITORY
+from ..upgrade import RELEASE
 from .release import NAME, Release
 
 # The last release whose StatefulSets have rolling updates.
@@ -93,7 +94,7 @@ def earlier_chart(release: Release, commit: str = EARLIER) -> Path:
 
 def earlier_charts(release: Release) -> str:
     """Helm 3 patches objects on the client's side, and Helm 4 keeps doing so for its releases."""
-    for commit, server_side in itertools.product(("af7c19b", EARLIER, "f140516"), ("true", "false")):
+    for commit, server_side in itertools.product(("af7c19b", EARLIER, "f140516", RELEASE), ("true", "false")):
         release.install({"controller": {"replicaCount": 1}}, f"--server-side={server_side}", chart=earlier_chart(release, commit))
         options = []
         if commit == "af7c19b" and server_side == "true":

@@ -16,6 +16,9 @@ from . import secured
 
 MEMBERS = [("apache", "broker,controller")] * 3
 SETTINGS = ["min.insync.replicas=2"]
+# With a transaction coordinator of Apache Kafka, librdkafka can hang in `send_offsets_to_transaction`:
+# https://github.com/confluentinc/librdkafka/issues/5511
+COPIERS = ("java",)
 # The scenario of each release; `None` is the suite's own.
 RELEASES = {"takeover-3.9": "3.9.2", "takeover-4.3": None, "takeover-4.4": NEWEST}
 
@@ -29,7 +32,7 @@ def run(name: str, clients: Apache, ottla: Path, work: Path, table: Table) -> No
         before = _levels(cluster, ottla)
         for node in cluster.nodes.values():
             process.run([ottla, "check", node.properties, "--bootstrap-server", node.bootstrap], 120)
-        shown.append(Upgrade(clients, cluster, ottla, work).run(rounds))
+        shown.append(Upgrade(clients, cluster, ottla, work, COPIERS).run(rounds))
         if (after := _levels(cluster, ottla)) != before:
             raise Failure(f"the feature levels have changed from {before} to {after}")
         shown.append(f"metadata.version is still {after['metadata.version']}")
