@@ -167,22 +167,30 @@ scenarios=$(interop/run.py --list)
 for scenario in $scenarios; do
   when=rotating needs=build-server
   case $scenario in
-    kill | failover | exactly-once | upgrade | backup-drills) when=always ;;
-    saturation) when=release ;;
+    kill | failover | exactly-once | backup-drills) when=always ;;
+    upgrade) when=always,release ;;
+    upgrade-* | *-upgrade) when=rotating,release ;;
     rust-client | client-parity | certificates | settings | avro-compatibility) needs+=" build-examples" ;;
   esac
   step "interop-$scenario" 30 interop "$scenario"
 done
 
-when=rotating needs=build-server
+needs=build-server
 groups=$(interop/matrix.py --list | cut -d: -f1 | grep -vx clients)
 for group in $groups; do
+  when=rotating
+  [ "$group" != handover ] || when=rotating,release
   step "matrix-$group" 30 matrix "$group"
 done
+when=rotating
 for part in {1..8}; do
   step "apache-tests-$part" 30 apache_tests "$part" 8
 done
 step soak-faults 30 soak --minutes 22
+for violation in loss duplicate aborted-read; do
+  step "soak-$violation" 10 soak_finds "$violation"
+done
+step soak-false-health 10 soak_finds false-health outage
 step cost 30 check_cost
 for half in 0 1; do
   first=$((SEED + 500 * half))
@@ -197,7 +205,17 @@ for file in fuzz/layers/*/*.rs; do
   target=$(basename "$file" .rs)
   step "fuzz-$target" 5 cargo xtask fuzz "$target" -max_total_time=60 -seed="$SEED"
 done
+needs=
+step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
+step lint-peers 15 cargo clippy --locked --manifest-path benches/peers/Cargo.toml --all-targets -- -D warnings
+step features 30 check_features
+step lean-server 30 test_lean_server
+needs=build-portable step portable 30 test_portable
+step schemas 15 compare_schemas
+step compat 30 check_api
+step rustdoc 30 env RUSTDOCFLAGS=-Dwarnings cargo doc --workspace --no-deps --document-private-items
 
+# What only a release checks: the packages, their installation, and the binaries of each platform.
 when=release needs=build-server
 for package in python node jvm; do
   step "test-broker-$package" 30 dist "$package" --test
@@ -208,19 +226,7 @@ done
 for scenario in pod-down repair secured earlier scale-down template options all-options-ipv6 unchecked; do
   step "chart-$scenario" 30 test_chart "$scenario"
 done
-for violation in loss duplicate aborted-read; do
-  step "soak-$violation" 10 soak_finds "$violation"
-done
-step soak-false-health 10 soak_finds false-health outage
 needs=
-step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_checks
-step lint-peers 15 cargo clippy --locked --manifest-path benches/peers/Cargo.toml --all-targets -- -D warnings
-step features 30 check_features
-step lean-server 30 test_lean_server
-needs=build-portable step portable 30 test_portable
-step schemas 15 compare_schemas
-step compat 30 check_api
-step rustdoc 30 env RUSTDOCFLAGS=-Dwarnings cargo doc --workspace --no-deps --document-private-items
 step packages-contents 10 cargo xtask packages --contents-only
 step packages-core 15 cargo xtask packages --core-only
 for platform in x86_64-linux aarch64-linux aarch64-macos; do

@@ -10,9 +10,10 @@ needs='' when=always budget=0 passes=''
 # The variable `needs` names earlier steps to run first. The variable `when` says what a run without arguments does with the step:
 #   always      It runs.
 #   background  It runs at the lowest priority, beside the later steps of other kinds, which must not need it.
-#   rotating    It runs with some seeds if the script has a budget, and otherwise always.
-#   release     It runs only in .ci/release.
+#   rotating    It runs in .ci/long with some seeds.
+#   release     It runs in .ci/release.
 #   needed      It runs only if another step needs it.
+# A step of two scripts has a value for each, as in `rotating,release`.
 step() {
   names+=("$1")
   limits[$1]=$2
@@ -150,6 +151,16 @@ join_background() {
   cat "$run_record.log"
 }
 
+# Leaves each step of two scripts with the value of `when` that applies to this script.
+select_kinds() {
+  local name kind
+  for name in "${names[@]}"; do
+    for kind in ${selection:?}; do
+      [[ ,${kinds[$name]}, != *,$kind,* ]] || kinds[$name]=$kind
+    done
+  done
+}
+
 # Passes the declared steps to a command of times.py.
 plan() {
   local name
@@ -233,6 +244,7 @@ summarize() {
 run_steps() {
   local chosen=() name seconds planned script=.ci/${0##*/}
   local -A expected
+  select_kinds
   parse_arguments "$@"
   if (($# == 0)); then
     planned=$(plan select)

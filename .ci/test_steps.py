@@ -20,7 +20,7 @@ FAKE_STEPS = """
 fake() { echo "$1" >>target/ran; if [ -e "target/$1.sh" ]; then source "target/$1.sh"; fi; true; }
 when=needed step build 60 fake build
 step crash 10 fake crash
-for name in a b c; do when=rotating needs=build step "$name" 30 fake "$name"; done
+for name in a b c; do when=rotating,release needs=build step "$name" 30 fake "$name"; done
 when=release step package 1 fake package
 """
 FAKE_RUN = """#!/usr/bin/env bash
@@ -55,7 +55,7 @@ class Driver(unittest.TestCase):
         return done.stdout
 
     def commit(self) -> None:
-        self.shell("git -c user.name=test -c user.email=test@example.com commit --no-gpg-sign --allow-empty -m test")
+        self.shell("git -c user.name=test -c user.email=test@example.com commit --no-gpg-sign --allow-empty --all -m test")
 
     def ran(self, line: str, status: int = 0) -> list[str]:
         self.write("target/ran", "")
@@ -101,6 +101,19 @@ class Driver(unittest.TestCase):
         self.assertEqual(self.ran(late), ["crash"])
         self.assertIn("1 passed, 0 failed, 1 deferred", self.shell(late))
 
+    def test_a_late_release_defers_nothing(self) -> None:
+        output = self.shell("bash -c 'SECONDS=20000; source .ci/release' release")
+        self.assertIn("exceeded the budget of 240 min", output)
+        self.assertEqual((self.root / "target/ran").read_text().split(), RELEASE)
+
+    def test_a_release_runs_only_the_steps_that_are_marked_for_it(self) -> None:
+        self.write(".ci/slow.sh", FAKE_STEPS + "when=rotating step search 1 fake search\nwhen=always,release step upgrade 1 fake upgrade\n")
+        self.commit()
+        self.assertEqual(self.ran(".ci/release"), [*RELEASE, "upgrade"])
+        self.assertEqual(self.shell(".ci/long --list").split(), ["crash", "build", "a", "b", "c", "search", "upgrade"])
+        for seed in (2, 3):
+            self.assertIn("upgrade", self.ran(f"SEED={seed} .ci/long"))
+
     def test_background_steps_overlap_the_later_ones(self) -> None:
         self.write("target/lint.sh", "echo met >target/pipe")
         self.write("target/tests.sh", "grep met target/pipe")
@@ -138,7 +151,7 @@ class Driver(unittest.TestCase):
         suites = {"run": "quick", "long": "slow", "release": "slow"}
         listed = {(suite, name) for script, suite in suites.items() for name in self.shell(f".ci/{script} --list").split()}
         self.assertEqual(listed, {(suite, name) for suite, name, _ in budgets}, "each step needs a budget in .ci/times.tsv")
-        for script, budget in (("run", 35), ("long", 150)):
+        for script, budget in (("run", 35), ("long", 150), ("release", 240)):
             minutes = re.findall(r"([\d.]+) min", self.shell(f".ci/{script} --plan"))
             self.assertLessEqual(max(map(float, minutes)), budget)
 
