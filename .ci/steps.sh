@@ -63,8 +63,27 @@ run_limited() {
 # Prints the commit, the uncommitted changes, and a checksum of the files' times, which reveals an edit that was undone.
 tree_state() {
   git rev-parse HEAD
-  git status --porcelain --untracked-files=normal
+  git --no-optional-locks status --porcelain --untracked-files=normal
   git ls-files -z | xargs -0 stat --format=%y -- | cksum
+}
+
+# Sets `initial_commit`, and also `initial_tree` if there are no uncommitted changes.
+note_tree() {
+  local changes
+  initial_commit=unknown initial_tree=''
+  [ -e .git ] || return 0
+  initial_commit=$(git rev-parse --short=8 HEAD)
+  changes=$(git status --porcelain --untracked-files=normal)
+  [ -n "$changes" ] || initial_tree=$(tree_state)
+}
+
+# Prints the commit at the start of the run, with `+changes` unless the working tree has matched it since then.
+tested_commit() {
+  if [ -n "$initial_tree" ] && [ "$(tree_state)" = "$initial_tree" ]; then
+    echo "$initial_commit"
+  else
+    echo "$initial_commit+changes"
+  fi
 }
 
 # Whether the script keeps its results, and the working tree differs from that at its start.
@@ -72,10 +91,10 @@ tree_has_changed() {
   [ -n "$passes" ] && [ "$(tree_state)" != "$initial_tree" ]
 }
 
-# record NAME SECONDS CPU_SECONDS RESULT: adds the result of a step to the file of this run.
+# record NAME SECONDS CPU_SECONDS RESULT: adds the result of a step to the file of this run, with the time and the commit.
 record() {
   results[$1]=$4
-  printf '%s\t%s\t%s\t%s\t%s\n' "${suite:?}" "$@" >>"$run_record"
+  printf '%s\t%s\t%s\t%s\t%s\t%s\n' "${suite:?}" "$@" "$(date -u +%FT%TZ) $(tested_commit)" >>"$run_record"
 }
 
 # Runs a step after its prerequisites, unless this run has its result already.
@@ -161,12 +180,16 @@ select_kinds() {
   done
 }
 
-# Passes the declared steps to a command of times.py.
-plan() {
+print_declarations() {
   local name
   for name in "${names[@]}"; do
     echo "$name ${kinds[$name]} ${limits[$name]} ${prerequisites[$name]}"
-  done | python3 .ci/times.py "$1" "$suite" "${selection:?}" "$budget" "${SEED:-0}"
+  done
+}
+
+# Passes the declared steps to a command of times.py.
+plan() {
+  print_declarations | python3 .ci/times.py "$1" "$suite" "$selection" "$budget" "${SEED:-0}"
 }
 
 # Prints the expected time of a step and its prerequisites, without those that have run.
@@ -181,10 +204,11 @@ pending_seconds() {
 
 # Adds the steps that the arguments name to `chosen`. `fuzz` selects the step of that name, or else all steps named `fuzz-*`.
 parse_arguments() {
-  local name word count usage="usage: ${SEED:+[SEED=N] }$script [--list | --plan | STEP...]"
+  local name word count usage="usage: ${SEED:+[SEED=N] }$script [--list | --plan | --status | STEP...]"
   for word; do
     case $word in
       --list | --plan) plan "${word#--}"; exit ;;
+      --status) print_declarations | python3 -B .ci/status.py "$script" "$suite" "$selection" "$budget"; exit ;;
       -h | --help) echo "$usage" && exit ;;
       -*) echo "$usage" >&2 && exit 2 ;;
     esac
@@ -207,7 +231,6 @@ prepare_passes() {
     printf '%s\n' "$changes" "$script keeps its results by commit. Commit these changes, or run single steps with .ci/long STEP." >&2
     exit 2
   fi
-  initial_tree=$(tree_state)
   mkdir -p "$passes"
 }
 
@@ -217,7 +240,7 @@ summarize() {
   for name in "${chosen[@]}"; do
     grep -qF $'\t'"$name"$'\t' "$run_record" || record "$name" 0 0 "FAILED: no result"
   done
-  while IFS=$'\t' read -r _ name _ _ result; do
+  while IFS=$'\t' read -r _ name _ _ result _; do
     case $result in
       passed*) passed=$((passed + 1)) ;;
       deferred*) deferred+=("$name") ;;
@@ -253,6 +276,7 @@ run_steps() {
       expected[$name]=$seconds
     done <<<"$planned"
   fi
+  note_tree
   [ -z "$passes" ] || prepare_passes
   mkdir -p target/ci
   run_record=target/ci/${0##*/}-$(date -u +%Y%m%dT%H%M%S)-$$.tsv

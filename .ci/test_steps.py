@@ -138,9 +138,65 @@ class Driver(unittest.TestCase):
         self.shell(".ci/long a b", 1)
         self.write("target/first.tsv", "slow\tbuild\t4000\t5000\tpassed\nslow\tc\t0\t0\tpassed earlier\n")
         self.shell(".ci/times.py record target/first.tsv target/ci/long-*.tsv")
-        a, build = read_rows(self.root / ".ci/times.tsv")
-        self.assertEqual((a[:3], build), (["slow", "a", "-"], ["slow", "build", "7", "4000", "5000"]))
+        a, b, build = read_rows(self.root / ".ci/times.tsv")
+        self.assertEqual((a[:3], build[:5]), (["slow", "a", "-"], ["slow", "build", "7", "4000", "5000"]))
+        self.assertEqual(b[:6], ["slow", "b", "-", "-", "-", "-"])
         self.assertRegex(self.shell(".ci/long --plan"), "build +4000 s +measured")
+
+    def status(self) -> dict[str, str]:
+        """The table of `.ci/long --status`, by step."""
+        table = self.shell(".ci/long --status").partition("last pass\n")[2]
+        return {name: " ".join(words) for name, *words in map(str.split, table.splitlines())}
+
+    def test_the_status_names_the_plain_commit_only_for_an_unchanged_tree(self) -> None:
+        commit = self.shell("git rev-parse --short=8 HEAD").strip()
+        self.write("target/b.sh", "echo >>.gitignore; git checkout .gitignore; touch -d 2001-01-01 .gitignore")
+        self.shell(".ci/long a b")
+        self.write("target/crash.sh", "rm new")
+        self.shell("touch new && .ci/long crash")
+        status = self.status()
+        self.assertRegex(status["a"], rf"^\d{{4}}-\d\d-\d\d {commit}$")
+        self.assertEqual([status[name].split()[1] for name in ("b", "crash")], [f"{commit}+changes"] * 2)
+        self.assertEqual(status["c"], "no record")
+
+    def test_a_pass_and_a_later_failure_survive_in_the_table(self) -> None:
+        self.write(".ci/times.tsv", "slow\tbuild\t7\t600\t900\n")
+        self.shell(".ci/long a")
+        self.write("target/a.sh", "false")
+        self.shell(".ci/long a", 1)
+        before = self.status()
+        self.assertRegex(before["a"], r"^\d\S+ \S+ FAILED \d")
+        self.shell(".ci/times.py record --keep-times target/ci/*.tsv && rm -r target")
+        self.assertEqual(self.status(), before)
+        self.assertRegex(self.shell(".ci/long --plan"), "build +600 s +measured")
+
+    def test_the_status_takes_the_latest_verdict_and_puts_the_stalest_first(self) -> None:
+        def stamp(day: int) -> str:
+            return f"2001-01-0{day}T00:00:00Z commit{day}"
+
+        recorded = {"a": (stamp(2), stamp(3)), "b": (stamp(5), "-"), "build": (stamp(6), "-")}
+        self.write(".ci/times.tsv", "".join("\t".join(["slow", name, "-", "-", "-", *it]) + "\n" for name, it in recorded.items()))
+        results = [("a", "passed", 4), ("b", "passed", 1), ("b", "FAILED: exit code 1", 2), ("c", "FAILED: exit code 1", 1)]
+        for result in ("passed earlier", "deferred: no time is left", "FAILED: interrupted", "FAILED: not run, since build has failed"):
+            results.append(("crash", result, 7))
+        self.shell("mkdir target/ci")
+        self.write("target/ci/long-20010107T000000-1.tsv", "".join(f"slow\t{name}\t0\t0\t{result}\t{stamp(day)}\n" for name, result, day in results))
+        self.write("target/ci/run-20010107T000000-2.tsv", f"slow\tcrash\t1\t1\tpassed\nquick\tcrash\t1\t1\tpassed\t{stamp(7)}\n")
+        self.assertEqual(self.shell(".ci/long --status").splitlines()[:2], [
+            "No recorded pass: 2 of 5 steps. Failed in the latest run: 1. Oldest pass: a, 2001-01-04 commit4.",
+            "Run the failed and the stalest steps with: .ci/long c crash a",
+        ])
+        self.assertEqual(list(self.status().items()), [
+            ("c", "no record FAILED 2001-01-01 commit1"),
+            ("crash", "no record"),
+            ("a", "2001-01-04 commit4"),
+            ("b", "2001-01-05 commit5"),
+            ("build", "2001-01-06 commit6"),
+        ])
+
+    def test_steps_run_outside_a_repository(self) -> None:
+        self.shell("rm -rf .git && .ci/long crash")
+        self.assertEqual(self.status()["crash"].split()[1], "unknown+changes")
 
     def test_the_real_steps_have_budgets_that_add_up(self) -> None:
         shutil.copytree(CI, self.root / ".ci", dirs_exist_ok=True)

@@ -2,7 +2,8 @@
 """Keeps the table of step times, times.tsv, and plans runs with it.
 
 `.ci/times.py record FILE...` copies the times of passed steps from the files that runs leave in target/ci. It takes the longest time of
-each step, since a repeated build has nothing to do. The other commands are for steps.sh.
+each step, since a repeated build has nothing to do. It also copies each step's last pass, and a failure after it. The other commands
+are for steps.sh.
 """
 
 from __future__ import annotations
@@ -12,16 +13,20 @@ import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 TABLE = Path(__file__).with_name("times.tsv")
 HEADER = """\
 # Seconds on two shared cores. A budget is an allowance, not a measurement; `-` means not measured.
-# `.ci/times.py record FILE...` writes the last two columns. `quick` is .ci/run, and `slow` is .ci/long and .ci/release.
-# suite\tstep\tbudget\tmeasured\tmeasured CPU
+# `.ci/times.py record FILE...` writes the columns after the budget. `quick` is .ci/run, and `slow` is .ci/long and .ci/release.
+# A step without a recorded result lacks the last two columns. Each has a time and a commit, or `-`.
+# suite\tstep\tbudget\tmeasured\tmeasured CPU\tlast pass\tlater failure
 """
 CORES = 2
 # The share of a script's budget that the rotation fills. The rest is for steps that take longer than expected.
 PLANNED_SHARE = 0.95
+# The results that fail a run, but say nothing about the step.
+NO_VERDICT = ("FAILED: not run", "FAILED: interrupted", "FAILED: no result")
 
 
 @dataclass(frozen=True)
@@ -36,6 +41,22 @@ class Step:
     source: str
 
 
+class History(NamedTuple):
+    """The latest results of a step. Each is empty, or a time in UTC followed by a commit, so that a later one sorts after an earlier one."""
+
+    last_pass: str = ""
+    later_failure: str = ""
+
+    def after(self, result: str, stamp: str) -> History:
+        last_pass, failure = self
+        if result == "passed":
+            last_pass = max(last_pass, stamp)
+        elif result.startswith("FAILED") and not result.startswith(NO_VERDICT):
+            failure = max(failure, stamp)
+        # A failure in the same second as a pass counts as the later one.
+        return History(last_pass, failure if failure.split()[:1] >= last_pass.split()[:1] else "")
+
+
 def read_rows(path: Path) -> list[list[str]]:
     return [line.split("\t") for line in path.read_text().splitlines() if line and not line.startswith("#")]
 
@@ -44,11 +65,24 @@ def read_table() -> dict[tuple[str, str], list[str]]:
     return {(suite, name): times for suite, name, *times in read_rows(TABLE)}
 
 
-def record(paths: list[Path]) -> None:
+def read_histories(table: dict[tuple[str, str], list[str]], results: list[list[str]]) -> dict[tuple[str, str], History]:
+    """Combines the table with the rows of runs. A row without a time and a commit is left out."""
+    histories = {key: History(*("" if it == "-" else it for it in columns[3:])) for key, columns in table.items()}
+    for suite, name, _, _, result, *stamp in results:
+        if stamp:
+            histories[suite, name] = histories.get((suite, name), History()).after(result, stamp[0])
+    return histories
+
+
+def record(paths: list[Path], keep_times: bool) -> None:
     table = read_table()
-    passed = [row for path in paths for row in read_rows(path) if row[-1] == "passed"]
-    for suite, name, seconds, cpu_seconds, _ in sorted(passed, key=lambda row: int(row[2])):
-        table.setdefault((suite, name), ["-"])[1:] = [seconds, cpu_seconds]
+    results = [row for path in paths for row in read_rows(path)]
+    for key, history in read_histories(table, results).items():
+        if any(history):
+            table.setdefault(key, ["-"] * 3)[3:] = [it or "-" for it in history]
+    passed = [] if keep_times else [row for row in results if row[4] == "passed"]
+    for suite, name, seconds, cpu_seconds, *_ in sorted(passed, key=lambda row: int(row[2])):
+        table.setdefault((suite, name), ["-"])[1:3] = [seconds, cpu_seconds]
     TABLE.write_text(HEADER + "".join("\t".join([*key, *times]) + "\n" for key, times in sorted(table.items())))
 
 
@@ -56,7 +90,7 @@ def parse_steps(suite: str, lines: Iterable[str]) -> list[Step]:
     table = read_table()
     steps: dict[str, Step] = {}
     for name, kind, limit, *needs in map(str.split, lines):
-        budget, measured, cpu = table.get((suite, name), ["-"] * 3)
+        budget, measured, cpu, *_ = table.get((suite, name), ["-"] * 3)
         times = {"measured": measured, "budget": budget, "limit": str(int(limit) * 60)}
         source = next(source for source, seconds in times.items() if seconds != "-")
         steps[name] = Step(name, kind, tuple(steps[it] for it in needs), int(times[source]), 0 if cpu == "-" else int(cpu), source)
@@ -108,7 +142,9 @@ def show(runs: list[list[Step]], index: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    commands.add_parser("record").add_argument("files", nargs="+", type=Path)
+    recorder = commands.add_parser("record")
+    recorder.add_argument("--keep-times", action="store_true", help="copy only passes and failures; for runs that reused earlier builds")
+    recorder.add_argument("files", nargs="+", type=Path)
     plan = commands.add_parser("plan", aliases=["list", "select"])
     plan.add_argument("suite")
     plan.add_argument("kinds", type=str.split)
@@ -116,7 +152,7 @@ def main() -> None:
     plan.add_argument("seed", type=int)
     options = parser.parse_args()
     if options.command == "record":
-        record(options.files)
+        record(options.files, options.keep_times)
         return
     steps = [step for step in parse_steps(options.suite, sys.stdin) if step.kind in options.kinds]
     if options.command == "list":
