@@ -2,15 +2,19 @@
 //!
 //! The checks find dependencies between crates or modules that `docs/develop/edges.txt` does not allow, heavy libraries in crates that
 //! must do without them, libraries that `cargo run` and `cargo test` would each build, outdated generated files, marks of
-//! unfinished work, lazy plurals, disabled debug assertions, broken links and paths in the docs, and files that are too long. Reports all findings.
+//! unfinished work, lazy plurals, disabled debug assertions, new tuples of parameters and `String` errors, broken links and paths in the
+//! docs, and files that are too long. Reports all findings.
 
 mod assertions;
 mod crate_groups;
 mod docs;
 mod footprint;
+mod functions;
 mod layers;
 mod plurals;
 mod shared_build;
+mod signatures;
+mod tokens;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -123,6 +127,7 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     findings.extend(docs::check(root, &files)?);
     let manifest = read(&root.join("Cargo.toml"))?;
     findings.extend(crate_groups::check(root, &manifest)?);
+    findings.extend(signatures::check(root, &manifest)?);
     for path in files {
         let place = path
             .strip_prefix(root)

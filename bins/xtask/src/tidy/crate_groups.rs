@@ -16,8 +16,13 @@ pub(super) fn check(root: &Path, manifest: &str) -> Result<Vec<Finding>, TidyErr
     Ok(crates.filter_map(|it| check(it)).collect())
 }
 
+/// The groups in which the workspace's `Cargo.toml` lists a crate.
+pub(super) fn of_member<'a>(manifest: &'a str, name: &str) -> Vec<&'a str> {
+    groups(manifest, "# ", &format!("\"crates/{name}\""))
+}
+
 fn check_crate(name: &str, readme: &str, manifest: &str) -> Option<Finding> {
-    let of_members = groups(manifest, "# ", &format!("\"crates/{name}\""));
+    let of_members = of_member(manifest, name);
     let (place, what) = match groups(readme, "## ", &format!("| [{name}]("))[..] {
         [group] if of_members == [group] => return None,
         [group] => (
