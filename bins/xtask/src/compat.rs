@@ -14,6 +14,7 @@ use serde_json::Value;
 mod collect;
 mod features;
 mod inline;
+mod internal;
 mod listing;
 mod names;
 mod paths;
@@ -65,6 +66,10 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let docs = builder.document_working_tree()?;
     let current = collect::listing(&docs, Some(&released))?;
     let mut problems = released.problems(&current);
+    // An older baseline lacks items that have been released since, and those must stay.
+    if commit == RELEASE {
+        problems.extend(internal::problems(&released, &current));
+    }
     if let Some(baseline) = &baseline {
         problems.extend(run_tool(
             &Tool::install(root, &builder.work())?,

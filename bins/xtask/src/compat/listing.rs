@@ -164,7 +164,7 @@ impl Listing {
             ..self.0.partition_point(|it| order(it).is_le())]
     }
 
-    fn visible(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn visible(&self) -> impl Iterator<Item = &Fact> {
         self.0.iter().filter(|it| !it.is_hidden)
     }
 }
