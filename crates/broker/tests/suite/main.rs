@@ -1,7 +1,7 @@
 //! Brokers in this process.
 //!
-//! `tests/leaks.rs` counts the threads of its process. `tests/limits.rs` starts a child, which briefly shares the file
-//! locks of all threads. So each has an executable of its own.
+//! The tests in `tests/limits` start children, which briefly share the file locks of all threads. So they have an
+//! executable of their own.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[cfg(feature = "console")]

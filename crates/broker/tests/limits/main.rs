@@ -1,6 +1,8 @@
 //! A broker at its limits of connections, file descriptors, response memory and background writes.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod leaks;
+
 use std::{
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
@@ -190,7 +192,7 @@ fn twenty_nodes_from_a_limit_of_256() {
     assert!(getrlimit(Resource::Nofile).current > current);
 }
 
-/// Runs an ignored test in a process of its own, since a limit applies to a whole process.
+/// Runs an ignored test in a process of its own, since limits, threads and descriptors belong to a whole process.
 fn run_alone(test: &str) {
     let mut child = Command::new(std::env::current_exe().unwrap());
     let output = child.args(["--ignored", "--exact", test]).output().unwrap();

@@ -1,7 +1,6 @@
-//! Fifty embedded brokers at once leave nothing behind. This is the only test of its process, so the counts are exact.
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+//! Fifty embedded brokers at once leave nothing behind. The test runs in a process of its own, so the counts are exact.
 
-#[path = "suite/embedded/client.rs"]
+#[path = "../suite/embedded/client.rs"]
 mod client;
 
 use std::{
@@ -91,9 +90,14 @@ fn use_broker(number: usize, all_started: &Barrier) -> (PathBuf, u16) {
 
 #[test]
 fn fifty_brokers_leave_no_thread_port_descriptor_or_file() {
-    if ottla_test_wait::skip_without_proc() {
-        return;
+    if !ottla_test_wait::skip_without_proc() {
+        crate::run_alone("leaks::fifty_brokers");
     }
+}
+
+#[test]
+#[ignore = "fifty_brokers_leave_no_thread_port_descriptor_or_file runs it in a process of its own"]
+fn fifty_brokers() {
     // Enough for the brokers and their clients, but below the hard limit, so that a change would show.
     let maximum = getrlimit(Resource::Nofile).maximum;
     let current = Some(maximum.map_or(4096, |it| it.min(4097) - 1));
