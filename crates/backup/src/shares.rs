@@ -10,8 +10,11 @@ use ottla_client::{
     Admin, ClientError, Connection, ErrorCode,
     protocol::messages::{
         FindCoordinatorRequest, FindCoordinatorResponse, ReadShareGroupStateRequest,
-        ReadShareGroupStateResponse, WriteShareGroupStateRequest, WriteShareGroupStateResponse,
-        read_share_group_state_request as read, write_share_group_state_request as write,
+        ReadShareGroupStateResponse, ReadShareGroupStateSummaryRequest,
+        ReadShareGroupStateSummaryResponse, WriteShareGroupStateRequest,
+        WriteShareGroupStateResponse, read_share_group_state_request as read,
+        read_share_group_state_summary_request as summary,
+        write_share_group_state_request as write,
     },
 };
 use ottla_types::{Saturate, TopicId};
@@ -23,9 +26,9 @@ const PREFIX: &str = "finished=";
 const SHARE_KEY_TYPE: i8 = 2;
 const ACKNOWLEDGED: i8 = 2;
 const ARCHIVED: i8 = 4;
-/// The epoch with which a request neither fences a leader nor is fenced.
-const NO_EPOCH: i32 = -1;
 const CONCURRENT_READS: usize = 32;
+/// How often a request is sent if a new leader keeps fencing it.
+const ATTEMPTS: usize = 3;
 
 /// The finished offsets within `offsets`; `None` if they are unknown.
 pub(crate) fn parse(metadata: &str, offsets: &Range<i64>) -> Option<Vec<Range<i64>>> {
@@ -45,6 +48,20 @@ pub(crate) struct SharePartition {
     pub(crate) group: String,
     pub(crate) topic: TopicId,
     pub(crate) index: i32,
+}
+
+/// The epochs that the share coordinator has stored for a share partition. A request with these epochs fences no leader.
+///
+/// The epoch -1 would do the same, but the coordinator refuses it from `share.version` 2 on.
+#[derive(Clone, Copy, Debug, Default)]
+struct Epochs {
+    state: i32,
+    leader: i32,
+}
+
+/// Whether a request has failed only because a new leader has read the state since the request's epochs were looked up.
+fn is_fenced<T>(result: &Result<T, ClientError>) -> bool {
+    matches!(result, Err(error) if error.code() == Some(ErrorCode::FENCED_LEADER_EPOCH))
 }
 
 fn unanswered() -> ClientError {
@@ -70,15 +87,62 @@ impl SharePartition {
         cluster.node(found.node_id).await
     }
 
+    async fn epochs(&self, broker: &Connection) -> Result<Epochs, ClientError> {
+        let request = ReadShareGroupStateSummaryRequest {
+            group_id: self.group.as_str().into(),
+            topics: vec![summary::ReadStateSummaryData {
+                topic_id: self.topic,
+                partitions: vec![summary::PartitionData {
+                    partition: self.index,
+                    ..summary::PartitionData::default()
+                }],
+                ..summary::ReadStateSummaryData::default()
+            }],
+            ..ReadShareGroupStateSummaryRequest::default()
+        };
+        let reply = broker.call(&request).await?;
+        let response = reply.decode(ReadShareGroupStateSummaryResponse::decode)?;
+        let found = response
+            .results
+            .first()
+            .and_then(|it| it.partitions.first());
+        let found = found.ok_or_else(unanswered)?;
+        ClientError::check(found.error_code, found.error_message.as_deref())?;
+        Ok(Epochs {
+            state: found.state_epoch.max(0),
+            leader: found.leader_epoch.max(0),
+        })
+    }
+
+    /// Sends a request to the share coordinator with the stored epochs, and again if a new leader has fenced it.
+    async fn with_epochs<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        admin: &Admin,
+        request: impl Fn(Arc<Connection>, Epochs) -> F,
+    ) -> Result<T, ClientError> {
+        let (broker, mut attempts) = (self.coordinator(admin).await?, 0);
+        loop {
+            let result = request(Arc::clone(&broker), self.epochs(&broker).await?).await;
+            attempts += 1;
+            if attempts == ATTEMPTS || !is_fenced(&result) {
+                return result;
+            }
+        }
+    }
+
     /// Returns the start offset, and the metadata for it.
-    async fn read(&self, broker: &Connection) -> Result<(i64, String), ClientError> {
+    async fn read(
+        &self,
+        broker: Arc<Connection>,
+        epochs: Epochs,
+    ) -> Result<(i64, String), ClientError> {
         let request = ReadShareGroupStateRequest {
             group_id: self.group.as_str().into(),
             topics: vec![read::ReadStateData {
                 topic_id: self.topic,
                 partitions: vec![read::PartitionData {
                     partition: self.index,
-                    leader_epoch: NO_EPOCH,
+                    leader_epoch: epochs.leader,
                     ..read::PartitionData::default()
                 }],
                 ..read::ReadStateData::default()
@@ -107,6 +171,17 @@ impl SharePartition {
         start: i64,
         finished: &[Range<i64>],
     ) -> Result<(), ClientError> {
+        let write = |broker, epochs| self.write_with(broker, epochs, start, finished);
+        self.with_epochs(admin, write).await
+    }
+
+    async fn write_with(
+        &self,
+        broker: Arc<Connection>,
+        epochs: Epochs,
+        start: i64,
+        finished: &[Range<i64>],
+    ) -> Result<(), ClientError> {
         let batches = finished.iter().map(|it| write::StateBatch {
             first_offset: it.start,
             last_offset: it.end - 1,
@@ -121,8 +196,8 @@ impl SharePartition {
                 topic_id: self.topic,
                 partitions: vec![write::PartitionData {
                     partition: self.index,
-                    state_epoch: NO_EPOCH,
-                    leader_epoch: NO_EPOCH,
+                    state_epoch: epochs.state,
+                    leader_epoch: epochs.leader,
                     start_offset: start,
                     delivery_complete_count: counts.fold(0, i64::saturating_add).saturate(),
                     state_batches: batches.collect(),
@@ -132,7 +207,7 @@ impl SharePartition {
             }],
             ..WriteShareGroupStateRequest::default()
         };
-        let reply = self.coordinator(admin).await?.call(&request).await?;
+        let reply = broker.call(&request).await?;
         let response = reply.decode(WriteShareGroupStateResponse::decode)?;
         let found = response
             .results
@@ -153,7 +228,7 @@ pub(crate) async fn may_write(admin: &Admin, group: &str) -> Result<bool, Client
         topic: TopicId::ZERO,
         index: 0,
     };
-    match absent.read(&broker).await {
+    match absent.read(broker, Epochs::default()).await {
         Err(error) if error.code().is_none() => Err(error),
         Err(error) => Ok(error.code() != Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
         Ok(_) => Ok(true),
@@ -169,7 +244,8 @@ impl Finished {
     pub(crate) async fn read(admin: &Admin, state: &State) -> Self {
         let deadline = Instant::now() + admin.cluster().config().api_timeout;
         let reads = stream::iter(partitions(state)).map(|partition| async move {
-            let read = async { partition.read(&*partition.coordinator(admin).await?).await };
+            let read =
+                partition.with_epochs(admin, |broker, epochs| partition.read(broker, epochs));
             let result = timeout_at(deadline, read).await;
             let late = ClientError::api(ErrorCode::REQUEST_TIMED_OUT);
             (partition, result.unwrap_or(Err(late)))

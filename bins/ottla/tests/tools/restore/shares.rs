@@ -41,12 +41,26 @@ fn work(site: &Site, topic: &str) -> Vec<i64> {
 
 #[test]
 fn a_restored_share_group_gets_only_the_records_that_it_had_not_finished() {
+    check_finished_records(None);
+}
+
+/// From that level on, the share coordinator refuses requests without an epoch.
+#[test]
+fn finished_records_are_backed_up_and_restored_at_share_version_2() {
+    check_finished_records(Some("share.version=2"));
+}
+
+fn check_finished_records(feature: Option<&str>) {
     let bucket = TempDir::new().unwrap();
     let site = Site::start(
         1,
         bucket.path(),
         "group.share.min.heartbeat.interval.ms=200\ngroup.share.heartbeat.interval.ms=200\noffsets.topic.num.partitions=1\n",
     );
+    if let Some(feature) = feature {
+        let line = format!("features --bootstrap-server {{B}} upgrade --feature {feature}");
+        site.cluster.run(&line).ok();
+    }
     site.ok(&format!("topics --create --topic jobs {TIERED}"));
     site.produce((0..=LAST).map(|_| record("jobs", 0, "job")));
     site.ok("share-groups --reset-offsets --execute --group workers --topic jobs --to-earliest");
@@ -86,7 +100,7 @@ rlmm.config.remote.log.metadata.topic.replication.factor=1
     let new = with_group(Site::start(3, bucket.path(), settings), "own");
     new.cluster.control("kill 3");
     until(|| {
-        let ran = new.restore("--topic jobs");
+        let ran = new.restore_hastily("--topic jobs");
         let is_named = |topic| {
             ran.out
                 .contains(&format!("Obstacle: The cluster's {topic}"))

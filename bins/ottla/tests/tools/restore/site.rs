@@ -101,6 +101,13 @@ impl Site {
         )
     }
 
+    /// Like [`Self::restore`], but waits only briefly for a broker or a partition that is offline. The caller must retry.
+    pub(super) fn restore_hastily(&self, options: &str) -> Ran {
+        let timeouts = "default.api.timeout.ms=3000\nrequest.timeout.ms=3000";
+        fs::write(self.cluster.directory().join("hasty"), timeouts).unwrap();
+        self.restore(&format!("{options} --command-config hasty"))
+    }
+
     /// The exit code and the answer.
     #[track_caller]
     pub(super) fn restore_json(&self, options: &str) -> (i32, Value) {
@@ -201,7 +208,7 @@ impl Site {
     pub(super) fn await_backup(&self, topic: &str) {
         let now = jiff::Timestamp::now().as_millisecond();
         until(|| {
-            let ran = self.restore(&format!("--topic {topic} --as unused --output json"));
+            let ran = self.restore_hastily(&format!("--topic {topic} --as unused --output json"));
             let answer: Value = serde_json::from_str(&ran.out).unwrap_or_default();
             let time = answer["plan"]["backup"]["timestamp"].as_i64();
             let has_old_parts = ["older", "could", "is marked"]
