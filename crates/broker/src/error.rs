@@ -67,6 +67,8 @@ pub enum StartError {
     Admin {
         /// The setting and the cause.
         reason: String,
+        /// The kind of the I/O error, if an address could not be resolved or bound, or a file could not be opened.
+        io_error: Option<io::ErrorKind>,
     },
     /// The start was cancelled while no controller was active.
     #[error("stopped before a controller was active")]
@@ -123,6 +125,14 @@ impl StartError {
     #[must_use]
     pub const fn is_unformatted(&self) -> bool {
         matches!(self, Self::Format(FormatError::Unformatted))
+    }
+
+    /// An invalid setting of the admin listener, the console or the schema registry.
+    pub(crate) const fn admin(reason: String) -> Self {
+        Self::Admin {
+            reason,
+            io_error: None,
+        }
     }
 
     pub(crate) const fn system(what: &'static str) -> impl FnOnce(io::Error) -> Self {

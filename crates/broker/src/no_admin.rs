@@ -61,7 +61,7 @@ impl AdminListener {
         let reason = format!(
             "{wanted} cannot be used: this program was built without the Cargo feature `console`"
         );
-        Err(StartError::Admin { reason })
+        Err(StartError::admin(reason))
     }
 
     pub(crate) fn check(

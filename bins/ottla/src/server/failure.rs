@@ -33,11 +33,8 @@ pub(super) fn is_permanent(error: &StartError) -> bool {
         | StartError::Unsupported(_)
         | StartError::Tls { .. }
         | StartError::Tiering { .. } => true,
-        // SASL and admin listener errors have their cause only as text.
-        StartError::Sasl(error) => !error.key.contains("jwks") && !error.reason.contains("://"),
-        StartError::Admin { reason, .. } => {
-            !reason.contains("os error") && !reason.contains("lookup")
-        }
+        StartError::Sasl(error) => !error.is_provider_failure(),
+        StartError::Admin { io_error, .. } => io_error.is_none(),
         _ => false,
     }
 }

@@ -130,6 +130,7 @@ fn a_service_logs_priorities_and_is_not_restarted_after_an_invalid_setting() {
         ("num.partitions=x", false, 1),
         ("num.partitions=x", true, 78),
         ("ottla.admin.listener=x", true, 78),
+        ("ottla.admin.listener=lookup", true, 78),
         (&taken, true, 1),
     ] {
         let (directory, log) = (TempDir::new().unwrap(), NamedTempFile::new().unwrap());

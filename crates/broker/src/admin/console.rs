@@ -65,9 +65,9 @@ fn choice(
         Err(NoListener::Off(reason)) => Ok(Err(format!(
             "nobody can log in with a browser: {reason}. Run `ottla console` with your own credentials instead"
         ))),
-        Err(NoListener::Invalid(reason)) => Err(StartError::Admin {
-            reason: format!("ottla.console.listener.name: {reason}."),
-        }),
+        Err(NoListener::Invalid(reason)) => Err(StartError::admin(format!(
+            "ottla.console.listener.name: {reason}."
+        ))),
     }
 }
 

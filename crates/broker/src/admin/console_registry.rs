@@ -1,5 +1,7 @@
 //! The schema registry that the console of a node uses: another server, or the node's own.
 
+use std::{fs::File, io};
+
 use ottla_config::{BrokerConfig, Value};
 use ottla_console::Console;
 use ottla_operations::schemas::HttpTransport;
@@ -28,7 +30,7 @@ pub(super) fn external(config: &BrokerConfig) -> Result<Option<HttpTransport>, S
         Some((key.strip_prefix(PREFIX)?.to_owned(), value))
     };
     let properties: Properties = PROPERTIES.into_iter().filter_map(property).collect();
-    let invalid = |reason| StartError::Admin { reason };
+    let invalid = StartError::admin;
     let Some(urls) = config.text(URL).filter(|it| !it.is_empty()) else {
         return match properties.keys().next() {
             Some(name) => Err(invalid(format!("{PREFIX}{name} needs {URL}."))),
@@ -42,8 +44,19 @@ pub(super) fn external(config: &BrokerConfig) -> Result<Option<HttpTransport>, S
         )));
     }
     let transport = HttpTransport::from_properties(&urls, &properties);
-    let unusable = |error| invalid(format!("{URL} cannot be used: {error}"));
+    let unusable = |error| StartError::Admin {
+        reason: format!("{URL} cannot be used: {error}"),
+        io_error: unreadable_store(&properties),
+    };
     transport.map(Some).map_err(unusable)
+}
+
+/// The error of the first key store or trust store in `properties` that cannot be opened.
+fn unreadable_store(properties: &Properties) -> Option<io::ErrorKind> {
+    let mut stores = properties
+        .iter()
+        .filter(|(key, _)| key.ends_with("store.location"));
+    stores.find_map(|(_, path)| Some(File::open(path).err()?.kind()))
 }
 
 /// Gives `console` the `external` registry, or else the node's own if it has one.

@@ -30,9 +30,7 @@ pub(super) fn bind<T>(
     let is_default = defaults.registry_address.is_some();
     if setting.map_or(is_default, |it| !it.is_empty()) {
         let reason = "ottla.schema.registry.listener cannot be used: this program was built without the Cargo feature `schemas`";
-        return Err(StartError::Admin {
-            reason: reason.to_owned(),
-        });
+        return Err(StartError::admin(reason.to_owned()));
     }
     Ok(None)
 }

@@ -111,10 +111,12 @@ pub(super) fn bind<T>(
     let Some(text) = text.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
-    let invalid = |reason: &str| StartError::Admin {
+    let error = |reason: &str, io_error| StartError::Admin {
         reason: format!("{SETTING}={}: {reason}", Escaped(&text)),
+        io_error,
     };
-    let skip_if = |is_optional: bool, reason: String| match is_optional {
+    let invalid = |reason: &str| error(reason, None);
+    let skip_if = |is_optional: bool, io_error, reason: String| match is_optional {
         true => {
             warn!(
                 "Starting without the schema registry at {}: {reason}",
@@ -122,7 +124,7 @@ pub(super) fn bind<T>(
             );
             Ok(None)
         }
-        false => Err(invalid(&reason)),
+        false => Err(error(&reason, io_error)),
     };
     let (host, port) = sockets::host_and_port(&text)
         .ok_or_else(|| invalid("expected HOST:PORT, such as 127.0.0.1:8081, or nothing"))?;
@@ -138,13 +140,12 @@ pub(super) fn bind<T>(
         None => None,
         Some(Ok(choice)) => Some(choice),
         Some(Err(NoListener::Invalid(reason))) => {
-            return Err(StartError::Admin {
-                reason: format!("{SETTING}.name: {reason}."),
-            });
+            return Err(StartError::admin(format!("{SETTING}.name: {reason}.")));
         }
         Some(Err(NoListener::Off(reason))) => {
             return skip_if(
                 is_default,
+                None,
                 format!(
                     "its clients cannot log in, since {reason}. It needs a listener with PLAIN, SCRAM or OAUTHBEARER."
                 ),
@@ -163,6 +164,7 @@ pub(super) fn bind<T>(
         Ok(bound) => Ok(choice.map(|choice| (bound, choice))),
         Err(error) => skip_if(
             is_optional,
+            Some(error.kind()),
             format!("{error}. Set {SETTING} to another address, or to an empty value."),
         ),
     }

@@ -73,9 +73,7 @@ pub(super) fn styles(config: &ottla_config::BrokerConfig) -> Result<Vec<Style>, 
     let styles = config.admin.metrics_styles.iter().map(|name| name.parse());
     styles
         .collect::<Result<_, _>>()
-        .map_err(|error| StartError::Admin {
-            reason: format!("ottla.metrics.styles: {error}"),
-        })
+        .map_err(|error| StartError::admin(format!("ottla.metrics.styles: {error}")))
 }
 
 impl Metrics {

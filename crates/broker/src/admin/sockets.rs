@@ -38,15 +38,17 @@ pub(super) fn bind_admin<T>(
     if text.is_empty() {
         return Ok(None);
     }
-    let invalid = |reason: String| StartError::Admin {
-        reason: format!("ottla.admin.listener={}: {reason}", Escaped(text)),
-    };
-    let (host, port) = host_and_port(text)
-        .ok_or_else(|| invalid("expected HOST:PORT, such as 127.0.0.1:9644, or nothing".into()))?;
-    let bound = bind(host, port, listen).map_err(|error| {
-        invalid(format!(
-            "{error}. Choose another address, or an empty value to turn the listener off."
+    let setting = format!("ottla.admin.listener={}", Escaped(text));
+    let (host, port) = host_and_port(text).ok_or_else(|| {
+        StartError::admin(format!(
+            "{setting}: expected HOST:PORT, such as 127.0.0.1:9644, or nothing"
         ))
+    })?;
+    let bound = bind(host, port, listen).map_err(|error| StartError::Admin {
+        reason: format!(
+            "{setting}: {error}. Choose another address, or an empty value to turn the listener off."
+        ),
+        io_error: Some(error.kind()),
     });
     bound.map(Some)
 }
@@ -125,6 +127,7 @@ pub(super) fn bind_agent<T>(
     }
     let bound = bind(agent.host, agent.port, listen).map_err(|error| StartError::Admin {
         reason: format!("Port {} of the JMX exporter agent: {error}.", agent.port),
+        io_error: Some(error.kind()),
     });
     bound.map(Some)
 }

@@ -151,7 +151,8 @@ impl Scope {
     }
 
     /// An error with its [`Self::full_key`].
-    pub(crate) fn locate(&self, error: ConfigError) -> ConfigError {
-        ConfigError::new(self.full_key(&error.key), error.reason)
+    pub(crate) fn locate(&self, mut error: ConfigError) -> ConfigError {
+        error.key = self.full_key(&error.key);
+        error
     }
 }

@@ -200,6 +200,19 @@ fn tokens_are_judged_as_recorded() {
 }
 
 #[test]
+fn a_failure_of_the_provider_is_told_from_an_invalid_setting() {
+    let url = "https://provider/keys";
+    for (known, is_provider_failure) in [
+        (&[(ALLOWED, url)][..], true),
+        (&[(ALLOWED, url), (url, r#"{"keys": []}"#)], true),
+        (&[(ALLOWED, "https://other/keys")], false),
+    ] {
+        let error = server(&World::with(known), &[&[(URL, url)], &WAIVERS]).unwrap_err();
+        assert_eq!(error.is_provider_failure(), is_provider_failure, "{error}");
+    }
+}
+
+#[test]
 fn keys_are_refreshed_but_clients_cannot_flood_the_provider() {
     let (url, old, new) = (
         "https://provider/keys",

@@ -236,7 +236,9 @@ fn variables_and_system_properties_take_precedence() {
 #[test]
 fn keys_are_refreshed_and_expire_while_the_provider_is_down() {
     let (world, old, new) = (World::with(&[]), Curve::new("old"), Curve::new("new"));
-    assert!(server(&world, KEYS).is_err());
+    assert!(server(&world, KEYS).unwrap_err().is_provider_failure());
+    let invalid = server(&world, &format!("{KEYS} oauth.jwks.expiry.seconds=1"));
+    assert!(!invalid.unwrap_err().is_provider_failure());
     let server = server(&world, &format!("{KEYS} oauth.fail.fast=false")).unwrap();
     let accepts = |seconds, key: &Curve| {
         world.0.lock().unwrap().elapsed_seconds = seconds;

@@ -153,10 +153,11 @@ impl Keys {
         if let Endpoint::Http(request) = &mut endpoint {
             request.max_success_status = 200;
         }
-        let keys = fetch(&endpoint, &**host).map_err(|it| ConfigError::new(URL_KEY, it))?;
+        let failed = |reason: &str| ConfigError::new(URL_KEY, reason).of_provider();
+        let keys = fetch(&endpoint, &**host).map_err(|it| failed(&it))?;
         if keys.is_empty() {
             let reason = "The key set has no RSA, P-256, P-384 or Ed25519 key for signatures";
-            return Err(ConfigError::new(URL_KEY, reason));
+            return Err(failed(reason));
         }
         let refresh = millis(
             properties,

@@ -95,7 +95,7 @@ impl KeySet {
                  lack \"use\": \"sig\", set oauth.jwks.ignore.key.use=true."
             )),
             Ok(keys) => lock(&set.known).0 = keys,
-            Err(cause) if fails_fast => return Err(invalid(URL_OPTION, format_args!("cannot be used: {cause}"))),
+            Err(cause) if fails_fast => return Err(invalid(URL_OPTION, format_args!("cannot be used: {cause}")).of_provider()),
             Err(cause) => warnings.push(format!("Tokens are refused until {URL_OPTION} answers: {cause}.")),
         }
         Ok(set)
