@@ -1,10 +1,14 @@
 //! The differences between two schema texts, line by line.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use askama::Template;
 use ottla_operations::schemas::Definition;
-use similar::{Algorithm, ChangeTag, TextDiff};
+use similar::{
+    ChangeTag, DiffOp,
+    algorithms::{Capture, Compact, Replace, patience},
+    group_diff_ops,
+};
 use tokio::task::spawn_blocking;
 
 use super::text;
@@ -56,14 +60,10 @@ impl Diff {
 
     fn new(old: &str, new: &str) -> Self {
         let [old, new] = [old, new].map(|text| Vec::from_iter(text.lines()));
-        let compared = TextDiff::configure()
-            .algorithm(Algorithm::Patience)
-            .timeout(MAX_TIME)
-            .diff_slices(&old, &new);
         let (mut diff, mut lines) = (Self::default(), 0);
-        for group in compared.grouped_ops(CONTEXT_LINES) {
+        for group in group_diff_ops(compare(&old, &new), CONTEXT_LINES) {
             let mut hunk = Vec::new();
-            for change in group.iter().flat_map(|op| compared.iter_changes(op)) {
+            for change in group.iter().flat_map(|op| op.iter_changes(&old, &new)) {
                 let class = diff.count(change.tag());
                 lines += 1;
                 if lines <= MAX_LINES {
@@ -95,6 +95,19 @@ impl Diff {
             }
         }
     }
+}
+
+/// Calls the patience algorithm directly, because `similar::TextDiff` would link all algorithms.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the library takes its deadline on the real clock"
+)]
+fn compare(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+    let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
+    let deadline = Some(Instant::now() + MAX_TIME);
+    let Ok(()) =
+        patience::diff_deadline_raw(&mut hook, old, 0..old.len(), new, 0..new.len(), deadline);
+    hook.into_inner().into_inner().into_ops()
 }
 
 #[cfg(test)]
