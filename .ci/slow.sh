@@ -37,6 +37,11 @@ test_lean_server() {
   interop/lean_server.py "${CARGO_TARGET_DIR:-target}/debug/examples/server"
 }
 
+test_tuning() {
+  debian_install linux-perf
+  cargo xtask tune fetch-64k --rounds 1 --seconds 1
+}
+
 build_portable() {
   cargo clippy -p ottla-storage -p ottla-net --features portable --tests -- -D warnings
   cargo test --workspace --features ottla-storage/portable,ottla-net/portable --no-run
@@ -210,6 +215,7 @@ step soak-checker 2 env PYTHONPATH=interop python3 -m unittest lab.soak.test_che
 step lint-peers 15 cargo clippy --locked --manifest-path benches/peers/Cargo.toml --all-targets -- -D warnings
 step features 30 check_features
 step lean-server 30 test_lean_server
+step tune 30 test_tuning
 needs=build-portable step portable 30 test_portable
 step schemas 15 compare_schemas
 step compat 30 check_api

@@ -15,6 +15,8 @@ from functools import partial
 from pathlib import Path
 
 from lab import process
+from lab.bench import servers
+from lab.bench.clusters import SYNCED, led_by
 
 MODEL = Path(__file__).resolve().parent.parent / "benches" / "write-behind.c"
 PARTITIONS = 6
@@ -48,20 +50,14 @@ def run_model(model: Path, mode: str, load: Load, home: Path) -> list[float]:
     return [max(values) for values in zip(*(percentiles(copy.communicate()[0]) for copy in copies))]
 
 
-def run_ottla(ottla: Path, generator: Path, load: Load, home: Path) -> list[float]:
+def run_ottla(ottla: Path, generator: Path, load: Load, _: Path) -> list[float]:
     """Runs the load on a new cluster. Node 1 leads all partitions, because the generator connects to one node."""
-    cluster = ["--dir", home / "cluster"]
-    try:
-        started = process.run([ottla, "cluster", "up", *cluster, "--nodes", load.nodes, "--port", 0], 60)
-        leader = re.findall(r"--bootstrap-server ([^,\s]+)", started)[0]
-        replicas = ":".join(str(node + 1) for node in range(load.nodes))
-        topic = ["--topic", "load", "--replica-assignment", ",".join([replicas] * PARTITIONS)]
-        process.run([ottla, "topics", "--bootstrap-server", leader, "--create", *topic], 60)
+    with servers.started(SYNCED, load.nodes, ottla) as running:
+        if running.cluster:
+            running.cluster.add_topic("load", [led_by(1)] * PARTITIONS)
         options = f"--topic load --partitions {PARTITIONS} --connections {PARTITIONS} --batch 16384 --acks all --limit-mib 100000"
         timing = ["--rate", load.rate, "--warm-up", WARM_UP_S, "--seconds", load.seconds]
-        return percentiles(process.run([generator, "--server", leader, *options.split(), *timing], load.seconds + 120))
-    finally:
-        process.run([ottla, "cluster", "down", *cluster], 120)
+        return percentiles(process.run([generator, "--server", running.addresses[0], *options.split(), *timing], load.seconds + 120))
 
 
 def compare(contestants: dict[str, Callable[[Load, Path], list[float]]], load: Load, rounds: int, work: Path) -> None:
@@ -91,6 +87,8 @@ def main() -> None:
         parser.error("--rounds and --seconds must be at least 1")
     generator = options.load or options.ottla.with_name("load")
     with tempfile.TemporaryDirectory(prefix="ottla-durable-latency-", dir=options.dir) as work:
+        # The nodes keep their data in temporary directories, which must be on the measured disk.
+        tempfile.tempdir = work
         model = Path(work) / "model"
         contestants: dict[str, Callable[[Load, Path], list[float]]] = {
             f"model, {mode}": partial(run_model, model, mode) for mode in ("burst", "steady")

@@ -38,12 +38,12 @@ node.id=1
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@{controller}
 listeners=PLAINTEXT://{self.bootstrap},CONTROLLER://{controller}
-log.dirs={self.data}
+log.dirs={home / "overridden"}
 offsets.topic.replication.factor=1
 group.initial.rebalance.delay.ms=0
 {more_settings}
 """)
-        self.argv = [executable, properties]
+        self.argv = [executable, properties, "--override", f"log.dirs={self.data}"]
         self.signals = cycle((signal.SIGTERM, signal.SIGINT))
 
     def launch(self) -> int | None:

@@ -162,6 +162,8 @@ def main() -> None:
     options.output.mkdir(parents=True, exist_ok=True)
     # A fast machine writes 2 GB per second.
     setup = command.set_up(options, 2 * (options.seconds + headline.WARM_UP_S))
+    if options.publish and "lean server" in setup:
+        raise Failure("--publish needs a release build, not the lean server of the tune profile")
     release = Apache(cache_folder()).fetch().parent.name.removeprefix("apache-kafka-")
     session = Session(options, f"{setup} Apache Kafka {release}. Runs of {options.seconds} s, {options.rounds} for each row.")
     print(session.results["setup"], f"The results of each finished load go to {options.output}.", file=sys.stderr)

@@ -14,3 +14,4 @@ pub mod platforms;
 pub mod schema;
 pub mod steps;
 pub mod tidy;
+pub mod tune;

@@ -30,6 +30,8 @@ usage: cargo xtask codegen           write crates/protocol/src/generated and doc
                                      type-checks or builds all fuzz targets, or runs one
        cargo xtask cost [--record] [--ottla BINARY]
                                      compares the instructions, allocations and system calls of requests with a baseline
+       cargo xtask tune LOAD | --build | --help
+                                     builds the lean server for tuning, and prints its CPU time and hottest functions under a load
        cargo xtask bad-input --server HOST:PORT
                                      sends malformed and unusual input to a broker";
 
@@ -57,6 +59,7 @@ fn main() -> ExitCode {
         Some(("simulate", rest)) => exit(xtask::crash::simulate(&root, rest)),
         Some(("fuzz", rest)) => exit(xtask::fuzz::run(&root, rest)),
         Some(("cost", rest)) => exit(xtask::interop::cost(&root, rest)),
+        Some(("tune", rest)) => exit(xtask::tune::run(&root, rest)),
         Some(("bad-input", rest)) => exit(xtask::bad_input::run(&root, rest)),
         _ => {
             eprintln!("{USAGE}");

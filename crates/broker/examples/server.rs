@@ -4,6 +4,7 @@
 //! cargo run --release -p ottla-broker --no-default-features --example server -- config/server.properties
 //! ```
 //!
+//! As with Kafka's start script, `--override KEY=VALUE` takes precedence over the file.
 //! It logs to standard error, and stops cleanly at SIGTERM or SIGINT. A setting that needs a missing Cargo feature stops the start.
 
 use std::{
@@ -17,10 +18,12 @@ use std::{
 };
 
 use ottla_broker::{Broker, LogLevel, Loggers, Options};
-use ottla_config::{Loaded, Properties, Sources};
+use ottla_config::{Properties, Sources};
 use ottla_types::text::Escaped;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::{Event, Metadata, Subscriber, error, field::Field, info, span, warn};
+
+const USAGE: &str = "USAGE: server [server.properties] [--override KEY=VALUE]...";
 
 // The worker receives signals while the main thread is blocked in the start. The broker has its own threads.
 #[tokio::main(worker_threads = 1)]
@@ -38,11 +41,7 @@ async fn main() -> ExitCode {
 async fn serve() -> Result<(), Box<dyn Error>> {
     let loggers = Arc::new(Loggers::default());
     tracing::subscriber::set_global_default(Log(Arc::clone(&loggers)))?;
-    let arguments = Vec::from_iter(env::args_os());
-    let [_, file] = &arguments[..] else {
-        return Err("USAGE: server server.properties".into());
-    };
-    let loaded = load(file.as_ref()).map_err(|error| format!("{}: {error}", file.display()))?;
+    let loaded = sources()?.load()?;
     for warning in &loaded.warnings {
         warn!("{warning}");
     }
@@ -74,16 +73,36 @@ async fn serve() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Reads the file, and the variables `CLUSTER_ID` and `KAFKA_*`.
-fn load(file: &Path) -> Result<Loaded, Box<dyn Error>> {
+/// Reads the arguments, the file, and the variables `CLUSTER_ID` and `KAFKA_*`.
+fn sources() -> Result<Sources, Box<dyn Error>> {
     let environment = env::vars_os()
         .map(|(name, value)| (name.display().to_string(), value.display().to_string()));
-    let sources = Sources {
-        file: Some(Properties::decode(&fs::read(file)?)?),
+    let mut sources = Sources {
         environment: environment.collect(),
         ..Sources::default()
     };
-    Ok(sources.load()?)
+    let mut arguments = env::args_os().skip(1);
+    while let Some(argument) = arguments.next() {
+        if argument == "--override" {
+            let setting = arguments.next().ok_or(USAGE)?;
+            let pair = setting.to_str().and_then(|it| it.split_once('='));
+            let (key, value) = pair.ok_or(USAGE)?;
+            sources.overrides.push((key.to_owned(), value.to_owned()));
+        } else if sources.file.is_none() {
+            let file = read(argument.as_ref());
+            sources.file = Some(file.map_err(|error| format!("{}: {error}", argument.display()))?);
+        } else {
+            return Err(USAGE.into());
+        }
+    }
+    if sources.file.is_none() && sources.overrides.is_empty() {
+        return Err(USAGE.into());
+    }
+    Ok(sources)
+}
+
+fn read(file: &Path) -> Result<Properties, Box<dyn Error>> {
+    Ok(Properties::decode(&fs::read(file)?)?)
 }
 
 /// Writes log lines at the levels of the node's loggers, which `kafka-configs.sh` can change.

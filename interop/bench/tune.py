@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Runs one load on Ottla and on the null broker, and prints the ratio of their CPU times and Ottla's hottest functions."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import shutil
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager
+from pathlib import Path
+from statistics import median
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+from lab.bench import command, headline, load, perf, servers
+from lab.bench.clusters import SYNCED
+from lab.bench.headline import LOADS, Load
+from lab.bench.servers import NULL, Running
+from lab.process import Failure
+
+# The other loads need Apache Kafka's rate, or run two generators whose CPU times cannot be told apart.
+NAMED = {name: shape for name, shape in LOADS.items() if not shape.paced_by and not shape.beside}
+HOTTEST = 20
+# The options of `load` that this script sets.
+OWN_OPTIONS = ("--server", "--server-pid", "--topic", "--partitions", "--warm-up", "--seconds", "--limit-mib")
+
+
+def started(server: str, shape: Load, options: argparse.Namespace) -> AbstractContextManager[Running]:
+    if server == NULL:
+        return servers.null_broker(options.tools / "null-broker", shape.is_acks_all and is_synced(options))
+    return servers.started(server, shape.nodes, options.ottla, options.set)
+
+
+def is_synced(options: argparse.Namespace) -> bool:
+    return dict(it.lower().split("=", 1) for it in options.set).get("ottla.acks.all.sync") != "false"
+
+
+def measure(server: str, shape: Load, options: argparse.Namespace) -> load.Figures:
+    # The null broker has no replication, so a cluster is compared with a single null broker.
+    shape = shape._replace(nodes=1) if server == NULL else shape
+    with started(server, shape, options) as running:
+        return headline.measure(options.tools / "load", shape, headline.prepare(running, shape), options.seconds)
+
+
+def print_ratio(shape: Load, options: argparse.Namespace) -> None:
+    runs: dict[str, list[load.Figures]] = {SYNCED: [], NULL: []}
+    for number in range(options.rounds):
+        for server in list(runs)[:: (-1) ** number]:
+            runs[server].append(measure(server, shape, options))
+    if not all(it.cpu > 0 for figures in runs.values() for it in figures):
+        raise Failure("a run has used too little CPU time to measure. Raise --seconds or the rate")
+    ratios = [ottla.cpu / null.cpu for ottla, null in zip(runs[SYNCED], runs[NULL])]
+    print(f"Ottla needs {median(ratios):.2f} times the CPU of the null broker (rounds: {', '.join(f'{it:.2f}' for it in ratios)}).\n")
+    print(f"{'':12} {'CPU µs/request':>14} {'requests/s':>11} {'MB/s':>8} {'p99 ms':>8}")
+    for name, figures in zip(("Ottla", "Null broker"), runs.values()):
+        it = load.Figures._make(map(median, zip(*figures)))
+        print(f"{name:12} {it.cpu:14.1f} {it.requests:11,.0f} {it.megabytes:8,.0f} {it.p99:8.2f}", flush=True)
+
+
+def print_profile(shape: Load, options: argparse.Namespace) -> None:
+    """Profiles a run of its own, because sampling costs CPU time."""
+    if not shutil.which("perf"):
+        print("\nThe hottest functions are skipped, because `perf` is not installed. On Debian, it is in the package linux-perf.")
+        return
+    file = options.tools / "perf.data"
+    with started(SYNCED, shape, options) as running, ThreadPoolExecutor() as pool:
+        lines = headline.prepare(running, shape)
+        # The load outlasts the recording, which begins when the topic is filled and the warm-up is over.
+        loading = pool.submit(headline.measure, options.tools / "load", shape, lines, options.seconds + 1)
+        time.sleep(headline.WARM_UP_S + 1)
+        perf.record(running.pids, options.seconds, file)
+        loading.result()
+    functions = perf.functions(file)
+    kernel = sum(it.percent for it in functions if it.is_kernel)
+    print(f"\nThe kernel has {kernel:.0f}% of the samples." if kernel else "\nThe kernel was not sampled; see kernel.perf_event_paranoid.")
+    for it in functions[:HOTTEST]:
+        print(f"{it.percent:6.1f}%  {'kernel' if it.is_kernel else '':6}  {it.name}")
+    print(f"\nFor more: perf report --input {os.path.relpath(file)}")
+
+
+def setting(text: str) -> str:
+    if "=" not in text:
+        raise argparse.ArgumentTypeError(f"{text!r} is not KEY=VALUE")
+    return text
+
+
+def parse() -> tuple[Load, argparse.Namespace]:
+    parser = command.parser(__doc__)
+    parser.prog, parser.formatter_class = "cargo xtask tune", argparse.RawDescriptionHelpFormatter
+    parser.usage = "%(prog)s LOAD [OPTION...] | [OPTION...] -- OPTIONS_OF_LOAD | --build"
+    parser.epilog = "loads:\n" + "".join(f"  {name:14} {it.label}, {it.detail}\n" for name, it in NAMED.items())
+    parser.epilog += "\nAny other load, with the options of benches' `load`:\n  %(prog)s -- --fetch 1048576 --connections 2"
+    parser.add_argument("load", nargs="?", choices=NAMED, metavar="LOAD", help="one of the loads below")
+    parser.add_argument("--rounds", type=int, default=3, help="the runs of each server (default %(default)s)")
+    parser.add_argument("--seconds", type=int, default=3, help="the duration of a run (default %(default)s)")
+    parser.add_argument("--partitions", type=int, help="the partitions that each node leads (default: those of the load, or 4)")
+    parser.add_argument("--set", action="append", default=[], type=setting, metavar="KEY=VALUE", help="a setting of Ottla; repeatable")
+    parser.add_argument("--check", action="store_true", help=argparse.SUPPRESS)
+    words = sys.argv[1:]
+    at = words.index("--") if "--" in words else len(words)
+    options, custom = parser.parse_args(words[:at]), words[at + 1:]
+    if bool(options.load) == bool(custom):
+        parser.error(f"give either a load ({', '.join(NAMED)}), or the options of `load` after --")
+    if own := [it for it in custom if it in OWN_OPTIONS]:
+        parser.error(f"{own[0]} cannot follow --, because this command sets it")
+    # The null broker syncs only for a load that spells it "all".
+    shape = NAMED[options.load] if options.load else Load("", "", " ".join(custom).replace("--acks -1", "--acks all"))
+    if options.partitions is not None:
+        shape = shape._replace(partitions=options.partitions)
+    if min(options.rounds, options.seconds, shape.partitions) < 1:
+        parser.error("--rounds, --seconds and --partitions must be at least 1")
+    return shape, options
+
+
+def main() -> None:
+    shape, options = parse()
+    if options.check:
+        return
+    # A fast machine writes 2 GB per second.
+    setup = command.set_up(options, 2 * (options.seconds + 1 + headline.WARM_UP_S))
+    mode = f", sync {'on' if is_synced(options) else 'off'}" if shape.is_acks_all else ""
+    print(f"Measuring `load {shape.options}`{mode}, {shape.nodes} node(s): {setup}", file=sys.stderr)
+    print_ratio(shape, options)
+    print_profile(shape, options)
+
+
+if __name__ == "__main__":
+    command.run(main)
