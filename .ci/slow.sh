@@ -203,6 +203,8 @@ for half in 0 1; do
 done
 needs=build-tests
 step properties 30 test_properties
+step searches 30 with_shells env OTTLA_TEST_ALL_CASES=1 cargo test --workspace --test linking --test tools --test backup_model --no-fail-fast
+step benchmarks 15 cargo test --workspace --features ottla-benches/embedded --lib on_an_embedded_broker
 step link-model 30 env OTTLA_HISTORIES="$SEED..$((SEED + 60))" cargo test --workspace --test linking generated -- --nocapture
 step browser 30 cargo xtask console
 needs=build-fuzzers

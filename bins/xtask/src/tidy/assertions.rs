@@ -6,11 +6,13 @@ use super::Finding;
 pub(super) fn check(manifest: &str, place: &str, text: &str) -> Option<Finding> {
     const MARKS: [&str; 3] = ["debug_assert!", "debug_assert_", "debug_assertions"];
     let (name, _) = place.strip_prefix("crates/")?.split_once('/')?;
-    let setting = format!("ottla-{name}.debug-assertions = false");
+    let setting = format!("ottla-{name} = {{ debug-assertions = false");
     let mark = MARKS.iter().find(|it| text.contains(*it))?;
     manifest.contains(&setting).then(|| Finding {
         place: place.to_owned(),
-        what: format!("has `{mark}`, so remove `{setting}` from Cargo.toml"),
+        what: format!(
+            "has `{mark}`, so remove `debug-assertions = false` of ottla-{name} from Cargo.toml"
+        ),
     })
 }
 
@@ -20,7 +22,7 @@ mod tests {
 
     #[test]
     fn an_assertion_that_would_never_run_is_found() {
-        let manifest = "ottla-cli.debug-assertions = false";
+        let manifest = "ottla-cli = { debug-assertions = false, strip = \"symbols\" }";
         assert!(check(manifest, "crates/cli/src/lib.rs", "debug_assert_eq!(a, b);").is_some());
         assert!(check(manifest, "crates/cli/src/lib.rs", "assert!(a);").is_none());
         assert!(check(manifest, "crates/node/src/lib.rs", "debug_assert!(a);").is_none());
