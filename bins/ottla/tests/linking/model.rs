@@ -11,13 +11,18 @@ mod random;
 
 use std::{ops::Range, panic, thread};
 
+use ottla_test_wait::sample_or_all;
+
 use self::history::History;
 
 /// A history mostly waits for its clusters.
 const THREADS: usize = 4;
 
+/// This seed has one node in each cluster, and ends with a promote, a reverse and another promote.
+const SAMPLE: Range<u64> = 19..20;
+
 fn seeds() -> Range<u64> {
-    std::env::var_os("OTTLA_HISTORIES").map_or(0..4, |text| {
+    std::env::var_os("OTTLA_HISTORIES").map_or(sample_or_all(SAMPLE, 0..4), |text| {
         let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
         first.parse().unwrap()..end.parse().unwrap()
     })

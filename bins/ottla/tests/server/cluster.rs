@@ -11,6 +11,13 @@ use super::{
     tool::{Ran, finish, isolated_binary, with_words},
 };
 
+/// Creating the 50 partitions that each internal topic has by default would take longer than most tests.
+const FEW_PARTITIONS: &str = "\
+offsets.topic.num.partitions=3
+transaction.state.log.num.partitions=3
+share.coordinator.state.topic.num.partitions=3
+";
+
 /// A cluster of `ottla cluster up`. It is stopped when the test ends.
 pub(crate) struct Cluster {
     directory: TempDir,
@@ -32,7 +39,8 @@ impl Cluster {
 
     /// `settings` are lines of a properties file. The nodes get them as `KAFKA_` variables, so a restart drops them.
     pub(crate) fn up_with(options: &str, settings: &str) -> Self {
-        Self::create(TempDir::new().unwrap(), isolated_binary, options, settings)
+        let settings = format!("{FEW_PARTITIONS}{settings}");
+        Self::create(TempDir::new().unwrap(), isolated_binary, options, &settings)
     }
 
     /// A cluster in `directory`, whose commands inherit the test's environment unchanged.

@@ -4,10 +4,7 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::mpsc::{Receiver, SyncSender, sync_channel},
     thread,
 };
 
@@ -51,6 +48,7 @@ fn every_bad_input_gets_apaches_answer_and_harms_nobody() {
     let mut wrong = Vec::new();
     let mut seen = 0;
     for line in inputs::lines(&address) {
+        healthy.start_round();
         let outcomes = line.run(&address);
         let found = inputs::describe(&outcomes);
         let wanted = match expected.get(line.name.as_str()) {
@@ -116,6 +114,7 @@ fn idle_and_half_open_connections_cost_little_and_block_nobody() {
             connection.send(bytes);
             idle.push(connection);
         }
+        healthy.start_round();
     }
     let mut last = Connection::open(&address);
     last.call(0, &ApiVersionsRequest::default());
@@ -182,7 +181,7 @@ fn served(address: &str) -> BTreeMap<String, i64> {
 
 /// A client that produces and fetches without a pause, each answer as it has to be.
 struct Healthy {
-    stop: Arc<AtomicBool>,
+    rounds: SyncSender<()>,
     work: thread::JoinHandle<Vec<u8>>,
 }
 
@@ -200,26 +199,29 @@ impl Healthy {
         let mut connection = Connection::open(address);
         let answer = connection.call(7, &create);
         assert_eq!(answer["topics"][0]["errorCode"], 0, "{answer}");
-        let stop = Arc::new(AtomicBool::new(false));
-        let work = thread::spawn({
-            let stop = Arc::clone(&stop);
-            move || work(&mut connection, &stop)
-        });
-        Self { stop, work }
+        let (rounds, requested) = sync_channel(0);
+        let work = thread::spawn(move || work(&mut connection, &requested));
+        Self { rounds, work }
+    }
+
+    /// Waits for the client's previous round. Its next write and read then run beside the caller's next step.
+    fn start_round(&self) {
+        self.rounds.send(()).expect("the healthy client works");
     }
 
     /// Ends it; the bytes that it fetched while it ran.
     fn stop(self) -> Vec<u8> {
-        self.stop.store(true, Ordering::Relaxed);
+        self.start_round();
+        drop(self.rounds);
         self.work.join().expect("the healthy client")
     }
 }
 
-fn work(connection: &mut Connection, stop: &AtomicBool) -> Vec<u8> {
+fn work(connection: &mut Connection, rounds: &Receiver<()>) -> Vec<u8> {
     let batch = inputs::batch(2);
     let mut fetched = Vec::new();
     let mut offset = 0;
-    while !stop.load(Ordering::Relaxed) || offset < 20 {
+    for () in rounds {
         let answer = connection.call(12, &inputs::produce(HEALTHY, 0, Some(&batch)));
         let partition = &answer["responses"][0]["partitionResponses"][0];
         assert_eq!(partition["errorCode"], 0, "{answer}");

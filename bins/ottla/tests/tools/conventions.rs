@@ -7,6 +7,7 @@ use std::{
 };
 
 use ottla_cli::tool_for;
+use ottla_test_wait::sample_or_all;
 use ottla_types::text::shell_word;
 use tempfile::TempDir;
 
@@ -82,9 +83,13 @@ fn assert_plain_failure(line: &str, ran: &Ran, cause: &str) {
 
 #[test]
 fn every_command_prints_its_help_and_names_a_misspelt_option() {
-    let check = |(name, options): &(String, Vec<String>)| {
-        for flag in ["-h", "--help"] {
-            for mut command in in_both_places(&format!("{name} {flag}")) {
+    let check = |(index, (name, options)): &(usize, (String, Vec<String>))| {
+        // In a sample, only every eighth command gets all flags, and a terminal.
+        let is_thorough = index % sample_or_all(8, 1) == 0;
+        let count = if is_thorough { 2 } else { 1 };
+        let commands = |line: &str| in_both_places(line).into_iter().take(count);
+        for flag in ["--help", "-h"].into_iter().take(count) {
+            for mut command in commands(&format!("{name} {flag}")) {
                 let ran = finish(&mut command, "");
                 let is_whole = ran.out.to_lowercase().contains("usage:")
                     && options.iter().all(|it| ran.out.contains(it));
@@ -95,11 +100,11 @@ fn every_command_prints_its_help_and_names_a_misspelt_option() {
                 );
             }
         }
-        for mut command in in_both_places(&format!("{name} --botstrap-server")) {
+        for mut command in commands(&format!("{name} --botstrap-server")) {
             assert_plain_failure(name, &finish(&mut command, ""), "--botstrap-server");
         }
     };
-    let all = all_commands();
+    let all = Vec::from_iter(all_commands().into_iter().enumerate());
     std::thread::scope(|scope| {
         for part in all.chunks(16) {
             scope.spawn(move || part.iter().for_each(check));

@@ -14,6 +14,7 @@ use ottla_client::{
     admin::cut::{ClusterCut, CutRequest, UploadQuestion},
     protocol::messages::{MetadataRequest, MetadataResponse},
 };
+use ottla_test_wait::sample_or_all;
 use ottla_types::{Offset, system_topics::SystemTopic};
 use tokio::time::Instant;
 
@@ -22,8 +23,6 @@ use crate::{
     server::cluster::Cluster,
     tiering::until,
 };
-
-const SETTINGS: &str = "offsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3";
 
 fn client(cluster: &Cluster) -> ClientConfig {
     ClientConfig {
@@ -175,7 +174,7 @@ async fn check_cuts(
 
 #[test]
 fn proved_cuts_have_whole_transactions_also_with_two_writers_and_a_lost_broker() {
-    let cluster = Cluster::up_with("--nodes 3", SETTINGS);
+    let cluster = Cluster::start(3);
     for topic in [
         "lone --replica-assignment 3",
         "first --partitions 3 --replication-factor 3",
@@ -189,10 +188,11 @@ fn proved_cuts_have_whole_transactions_also_with_two_writers_and_a_lost_broker()
     });
     let [admin, other] = [(); 2].map(|()| Admin::new(client(&cluster)));
     let cuts = async {
-        check_cuts(&admin, &stages, 20, None).await;
+        let count = sample_or_all(2, 10);
+        check_cuts(&admin, &stages, 2 * count, None).await;
         tokio::join!(
-            check_cuts(&admin, &stages, 10, None),
-            check_cuts(&other, &stages, 10, None)
+            check_cuts(&admin, &stages, count, None),
+            check_cuts(&other, &stages, count, None)
         );
 
         let mut outdated = request(&admin, "second").await;

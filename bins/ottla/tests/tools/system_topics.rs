@@ -5,9 +5,11 @@ mod features;
 mod pairs;
 mod site;
 
-use ottla_client::{AlterConfig, ConfigResource, ErrorCode, NewPartitions, TopicPartition};
+use ottla_client::{
+    AlterConfig, ClientError, ConfigResource, ErrorCode, NewPartitions, TopicPartition,
+};
 use ottla_config::{Scope, find, keys};
-use ottla_test_wait::retry;
+use ottla_test_wait::{retry, sample_or_all};
 use ottla_types::{
     cluster_mirror::STATE,
     system_topics::{OWNER, OwnSetting, Protection, SYSTEM_TOPICS, SystemTopic},
@@ -46,31 +48,44 @@ fn changes(values: &'static [&'static str]) -> impl Iterator<Item = (&'static st
     keys.filter_map(|key| Some((key.name, *values.iter().find(|it| key.parse(it).is_ok())?)))
 }
 
-/// Returns whether the change was made. A refusal must be that of an invalid value, or show the way round.
-fn try_alter(site: &Site, topic: &str, change: AlterConfig) -> bool {
-    let Err(error) = site.alter(&ConfigResource::topic(topic), change) else {
-        return true;
-    };
+/// Tries each change by itself, and returns whether any was made.
+fn try_alter(site: &Site, topic: &str, changes: impl IntoIterator<Item = AlterConfig>) -> bool {
+    site.admin(async |admin| {
+        let (resource, mut has_changed) = (ConfigResource::topic(topic), false);
+        for change in changes {
+            match admin.alter_configs(&resource, &[change]).await {
+                Ok(()) => has_changed = true,
+                Err(error) => check_refusal(topic, &error),
+            }
+        }
+        has_changed
+    })
+}
+
+/// A refusal must be that of an invalid value, or show the way round.
+fn check_refusal(topic: &str, error: &ClientError) {
     let is_explained = error.to_string().contains("ottla.topic.owner=none");
     assert!(
         is_explained || error.code() == Some(ErrorCode::INVALID_CONFIG),
         "{topic}: {error}"
     );
-    false
 }
 
 #[test]
 fn no_setting_of_a_system_topic_breaks_its_feature() {
     let mut features = Features::start();
     let topics = features.system_topics();
-    for values in EXTREMES {
+    for values in EXTREMES.into_iter().take(sample_or_all(1, 2)) {
         for (topic, row) in &topics {
             // A promote seals a marked topic on purpose.
             let is_promote = |key| key == STATE && SystemTopic::named(topic).is_none();
             let is_tried = |it: &(_, _)| !is_left_to_health(row, it.0, it.1) && !is_promote(it.0);
-            for (key, value) in changes(values).filter(is_tried) {
-                try_alter(&features.site, topic, AlterConfig::set(key, value));
-            }
+            let tried = changes(values).filter(is_tried);
+            try_alter(
+                &features.site,
+                topic,
+                tried.map(|(key, value)| AlterConfig::set(key, value)),
+            );
         }
         features.restart_and_check();
         for (topic, row) in &topics {
@@ -79,9 +94,12 @@ fn no_setting_of_a_system_topic_breaks_its_feature() {
                 row.protection == Protection::KafkaInternal
                     && row.retention.iter().any(|it| it.key == key)
             };
-            for (key, _) in changes(values).filter(|it| !is_reported(it.0)) {
-                try_alter(&features.site, topic, AlterConfig::delete(key));
-            }
+            let tried = changes(values).filter(|it| !is_reported(it.0));
+            try_alter(
+                &features.site,
+                topic,
+                tried.map(|(key, _)| AlterConfig::delete(key)),
+            );
         }
         let is_retention = |key| {
             SYSTEM_TOPICS
@@ -159,7 +177,7 @@ fn health_names_the_harmful_settings_that_kafka_allows() {
             .iter()
             .filter(|it| is_left_to_health(it.1, key, value));
         let harmed = Vec::from_iter(
-            harmed.filter(|it| try_alter(&features.site, &it.0, AlterConfig::set(key, value))),
+            harmed.filter(|it| try_alter(&features.site, &it.0, [AlterConfig::set(key, value)])),
         );
         if !harmed.is_empty() {
             features.site.cluster.restart().unwrap();

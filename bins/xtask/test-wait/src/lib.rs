@@ -14,10 +14,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use skips::{skip_without, skip_without_proc};
+pub use skips::{sample_or_all, skip_without, skip_without_proc};
 
 /// The longest wait. It is far above the time that a passing test needs on a busy machine.
 const LIMIT: Duration = Duration::from_mins(2);
+/// The longest pause between two attempts at the beginning of a wait.
+const SHORT_PAUSE: Duration = Duration::from_millis(50);
+/// The longest pause between two attempts in a long wait.
+const LONG_PAUSE: Duration = Duration::from_millis(500);
 
 /// Repeats `attempt` until it succeeds. Its error describes the current state.
 #[track_caller]
@@ -34,7 +38,8 @@ fn retry_for<T>(limit: Duration, mut attempt: impl FnMut() -> Result<T, String>)
             Err(state) => assert!(start.elapsed() < limit, "gave up after {limit:?}: {state}"),
         }
         thread::sleep(pause);
-        pause = (pause * 2).min(Duration::from_millis(50));
+        // An attempt may start a process, so a long wait polls less often.
+        pause = (pause * 2).min((start.elapsed() / 10).clamp(SHORT_PAUSE, LONG_PAUSE));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Skips the checks that need something which this system lacks.
+//! Skips the checks that need something which this system lacks, and the cases that are left to `.ci/long`.
 
 use std::{
     env,
@@ -34,4 +34,12 @@ pub fn skip_without(what: &str, is_present: bool) -> bool {
 #[must_use]
 pub fn skip_without_proc() -> bool {
     skip_without("/proc", File::open("/proc/self/status").is_ok())
+}
+
+/// Chooses the cases of a search: `sample` in an ordinary run, and `all` if `OTTLA_TEST_ALL_CASES` is set, as by `.ci/long searches`.
+pub fn sample_or_all<T>(sample: T, all: T) -> T {
+    match env::var_os("OTTLA_TEST_ALL_CASES") {
+        Some(_) => all,
+        None => sample,
+    }
 }

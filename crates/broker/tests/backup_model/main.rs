@@ -14,6 +14,7 @@ mod workload;
 
 use std::{collections::BTreeMap, ops::Range, panic, path::Path, thread};
 
+use ottla_test_wait::sample_or_all;
 use parking_lot::Mutex;
 
 use self::history::Step;
@@ -22,7 +23,7 @@ use self::history::Step;
 const THREADS: usize = 4;
 
 fn seeds() -> Range<u64> {
-    std::env::var_os("OTTLA_HISTORIES").map_or(0..8, |text| {
+    std::env::var_os("OTTLA_HISTORIES").map_or(sample_or_all(0..2, 0..8), |text| {
         let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
         first.parse().unwrap()..end.parse().unwrap()
     })
@@ -37,7 +38,7 @@ fn every_kept_backup_restores_the_state_at_its_cut() {
 fn a_point_in_time_restores_the_state_at_the_time_that_its_plan_names() {
     // These histories take longer, so they use a tenth of the seeds.
     let Range { start, end } = seeds();
-    let seeds = start..start + ((end - start) / 10).max(2);
+    let seeds = start..start + ((end - start) / 10).max(sample_or_all(1, 2));
     assert!(run_all(seeds, times::run).contains_key(&Step::Pruned));
 }
 

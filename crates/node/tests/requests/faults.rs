@@ -440,16 +440,21 @@ fn a_log_that_is_truncated_at_the_start_is_reported_and_its_records_are_kept() {
     assert_eq!(kept.len, told.cut.bytes);
 }
 
+/// This tries a sample of the calls to the disk. `cargo xtask crash` runs the same scenario with many more.
 #[test]
-fn a_directory_that_fails_or_is_full_at_any_call_leaves_the_other_one_serving() {
+fn a_directory_that_fails_or_is_full_leaves_the_other_one_serving() {
     let all = scenarios(1);
     let life = all
         .iter()
         .find(|life| life.scenario() == "node-failing-directory");
     let progress = Progress::default();
     let life = life.expect("a life");
-    life.fail_each(&Options::brief(1), &progress);
+    let options = Options {
+        fail_every: 29,
+        ..Options::brief(1)
+    };
+    life.fail_each(&options, &progress);
     let failures = progress.failures();
     assert!(failures.is_empty(), "{failures:#?}");
-    assert!(progress.faults() > 100, "{}", progress.faults());
+    assert!(progress.faults() > 10, "{}", progress.faults());
 }

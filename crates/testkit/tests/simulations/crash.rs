@@ -25,8 +25,18 @@ fn a_commit_during_a_flush_or_roll_loses_no_record() {
 }
 
 #[test]
+fn no_power_cut_breaks_a_promise_in_a_sample_of_the_scenarios() {
+    check_power_cuts(scenarios_of_storage().into_iter().step_by(5));
+}
+
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn no_power_cut_breaks_a_promise() {
-    for scenario in scenarios_of_storage() {
+    check_power_cuts(scenarios_of_storage());
+}
+
+fn check_power_cuts(scenarios: impl IntoIterator<Item = Box<dyn Explore>>) {
+    for scenario in scenarios {
         let progress = Progress::default();
         explore(scenario.as_ref(), &Options::brief(1), &progress);
         let failures = progress.failures();

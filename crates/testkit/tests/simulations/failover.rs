@@ -23,12 +23,14 @@ fn writes_resume_within_three_seconds_of_a_single_fault() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_flapping_broker_is_kept_out_for_longer_each_time() {
     let seen = run(1, Kind::Flapping, Some(Fault::Paused)).seen;
     assert!(seen.faults > 2 && seen.records > 0, "{seen:?}");
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_surviving_replica_stays_online_after_a_lost_quorum() {
     // With an even seed, the brokers send frequent heartbeats.
     for seed in [2, 3] {

@@ -33,6 +33,7 @@ fn records_of_several_partitions_and_producers() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn committed_offsets() {
     cut("node-offsets", NONE);
 }

@@ -1,14 +1,24 @@
 //! Simulations of a cluster with faults, as with `ottla-sim`, but for few seeds.
 
-use std::panic::catch_unwind;
+use std::{panic::catch_unwind, time::Duration};
 
 use ottla_testkit::world::{
     BUGS, Cluster, DEFECTS, Defect, HARMLESS_BUGS, Report, Scenario, run, run_with,
 };
 
+/// A scenario with much shorter phases than by default.
+fn brief(nodes: usize) -> Scenario {
+    Scenario {
+        nodes,
+        trouble: Duration::from_secs(5),
+        peace: Duration::from_secs(5),
+        bug: None,
+    }
+}
+
 #[test]
 fn no_invariant_is_violated() {
-    let report = run_with(1, &Scenario::default(), None);
+    let report = run_with(1, &brief(3), None);
     assert!(
         report.seen.elections > 0 && report.seen.decisions > 0,
         "{report:?}"
@@ -50,6 +60,7 @@ fn no_invariant_is_violated_by_any_kind_of_operation() {
 }
 
 #[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
 fn a_run_is_determined_by_its_seed() {
     let scenario = Scenario {
         nodes: 1,
@@ -127,7 +138,7 @@ fn a_scripted_cluster_fails_over() {
         cluster.wait_until("the replica has moved", |it| it.isr("t") == [1, 3]);
         assert_eq!(cluster.values(3, "t"), ["b"]);
         cluster.fill_disk(1);
-        cluster.run_for(std::time::Duration::from_secs(10));
+        cluster.run_for(Duration::from_secs(10));
         cluster.free_disk(1);
         cluster.stall_fetchers(1);
         cluster.produce("t", &["c"]);

@@ -42,7 +42,7 @@ fn five_thousand_stalled_handshakes_take_bounded_memory_and_keep_nobody_out() {
         "socket.listen.backlog.size=4096",
     ];
     let (server, address) = pki.serve("SSL", &settings);
-    let before = server.memory();
+    let before = server.peak_data();
 
     // Three records with the beginning of a hello of 60,000 bytes. Together these would take 234 MiB.
     let record = |body: &[u8]| [&[22, 3, 1, 0x40, 0], body, &vec![3; 0x4000 - body.len()]].concat();
@@ -58,7 +58,7 @@ fn five_thousand_stalled_handshakes_take_bounded_memory_and_keep_nobody_out() {
     for stream in &mut stalled[..4000] {
         assert_eq!(rest(stream), b"");
     }
-    let growth = server.peak_memory() - before;
+    let growth = server.peak_data().saturating_sub(before);
     assert!(growth < 96 << 20, "{growth} bytes");
 }
 

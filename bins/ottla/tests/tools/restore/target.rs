@@ -302,7 +302,7 @@ fn with_an_offline_coordinator_only_topics_without_groups_are_restored() {
     new.cluster.control("kill 3");
     for options in ["", "--topic orders"] {
         until(|| {
-            let ran = new.restore(options);
+            let ran = new.restore_hastily(options);
             let is_refused = ran.code == Some(1) && ran.err.contains("--no-groups");
             is_refused.then_some(()).ok_or_else(|| format!("{ran:?}"))
         });
