@@ -68,7 +68,7 @@ interop() {
     logins) debian_install krb5-kdc krb5-admin-server ;;
     opa) command -v opa >/dev/null || conda_install opa opa ;;
     single-faults) debian_install iproute2 nftables e2fsprogs ;;
-    upgrade*) fetch_history ;;
+    *upgrade*) fetch_history ;;
   esac
   cargo xtask interop --only "$1" --seed "$SEED"
 }

@@ -207,7 +207,7 @@ class Driver(unittest.TestCase):
         suites = {"run": "quick", "long": "slow", "release": "slow"}
         listed = {(suite, name) for script, suite in suites.items() for name in self.shell(f".ci/{script} --list").split()}
         self.assertEqual(listed, {(suite, name) for suite, name, _ in budgets}, "each step needs a budget in .ci/times.tsv")
-        for script, budget in (("run", 35), ("long", 150), ("release", 240)):
+        for script, budget in (("run", 30), ("long", 150), ("release", 240)):
             minutes = re.findall(r"([\d.]+) min", self.shell(f".ci/{script} --plan"))
             self.assertLessEqual(max(map(float, minutes)), budget)
 
