@@ -7,9 +7,8 @@ import argparse
 import os
 import shutil
 import sys
-import time
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager
+from functools import partial
 from pathlib import Path
 from statistics import median
 
@@ -66,19 +65,14 @@ def print_profile(shape: Load, options: argparse.Namespace) -> None:
         print("\nThe hottest functions are skipped, because `perf` is not installed. On Debian, it is in the package linux-perf.")
         return
     file = options.tools / "perf.data"
-    with started(SYNCED, shape, options) as running, ThreadPoolExecutor() as pool:
-        lines = headline.prepare(running, shape)
-        # The load outlasts the recording, which begins when the topic is filled and the warm-up is over.
-        loading = pool.submit(headline.measure, options.tools / "load", shape, lines, options.seconds + 1)
-        time.sleep(headline.WARM_UP_S + 1)
-        perf.record(running.pids, options.seconds, file)
-        loading.result()
-    functions = perf.functions(file)
+    with started(SYNCED, shape, options) as running:
+        work = partial(headline.measure, options.tools / "load", shape, headline.prepare(running, shape), options.seconds)
+        functions = perf.profile(running.pids, work, options.seconds, file)
     kernel = sum(it.percent for it in functions if it.is_kernel)
     print(f"\nThe kernel has {kernel:.0f}% of the samples." if kernel else "\nThe kernel was not sampled; see kernel.perf_event_paranoid.")
     for it in functions[:HOTTEST]:
         print(f"{it.percent:6.1f}%  {'kernel' if it.is_kernel else '':6}  {it.name}")
-    print(f"\nFor more: perf report --input {os.path.relpath(file)}")
+    print(f"\nThe whole recording, which includes the warm-up: perf report --input {os.path.relpath(file)}")
 
 
 def setting(text: str) -> str:
@@ -120,7 +114,7 @@ def main() -> None:
     if options.check:
         return
     # A fast machine writes 2 GB per second.
-    setup = command.set_up(options, 2 * (options.seconds + 1 + headline.WARM_UP_S))
+    setup = command.set_up(options, 2 * (options.seconds + headline.WARM_UP_S))
     mode = f", sync {'on' if is_synced(options) else 'off'}" if shape.is_acks_all else ""
     print(f"Measuring `load {shape.options}`{mode}, {shape.nodes} node(s): {setup}", file=sys.stderr)
     print_ratio(shape, options)

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -11,7 +14,8 @@ from .. import process
 from ..process import Failure
 
 SAMPLES_PER_SECOND = 2000
-ROW = re.compile(r"^ *([\d.]+)% +\[(.)\] (.*\S)", re.MULTILINE)
+# Further columns may follow the name, after at least two spaces.
+ROW = re.compile(r"^ *([\d.]+)% +\[(.)\] (\S+(?: \S+)*)", re.MULTILINE)
 
 
 class Function(NamedTuple):
@@ -20,15 +24,22 @@ class Function(NamedTuple):
     name: str
 
 
-def record(pids: Sequence[int], seconds: float, file: Path) -> None:
-    options = ["--freq", SAMPLES_PER_SECOND, "--pid", ",".join(map(str, pids)), "--no-buildid-cache", "--output", file]
-    process.run(["perf", "record", *options, "--", "sleep", seconds], seconds + 60)
+def profile(pids: Sequence[int], work: Callable[[], object], last_seconds: float, file: Path) -> list[Function]:
+    """Records the processes during `work`, and returns the functions of its last seconds, the hottest first.
 
-
-def functions(file: Path) -> list[Function]:
-    """The functions of a recording, the hottest first. A function's share does not include the functions that it calls."""
-    report = process.run(["perf", "report", "--input", file, "--stdio", "--quiet", "--sort", "symbol"], 300)
-    if not (found := parse(report)):
+    A function's share does not include the functions that it calls.
+    """
+    options = ["--freq", SAMPLES_PER_SECOND, "--pid", ",".join(map(str, pids)), "--clockid", "monotonic", "--no-buildid-cache"]
+    recorder = process.start(["perf", "record", *options, "--output", file], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
+    try:
+        work()
+        end = time.monotonic()
+        if recorder.poll() is not None:
+            raise Failure(f"perf cannot record:{process.last_lines(recorder.stderr.read(), 20)}")
+    finally:
+        process.end(recorder, signal.SIGINT)
+    window = f"{end - last_seconds:.3f},{end:.3f}"
+    if not (found := parse(process.run(["perf", "report", "--input", file, "--stdio", "--quiet", "--sort", "symbol", "--time", window], 300))):
         raise Failure(f"{file} has no samples")
     return found
 
