@@ -1,11 +1,6 @@
 //! `cargo xtask tune`: builds the lean server in the `tune` profile, and measures it with `interop/bench/tune.py`.
 
-use std::{
-    fs,
-    os::unix::fs::PermissionsExt as _,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 use crate::steps::{self, StepError, io_error};
 
@@ -42,15 +37,25 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
     let only_builds = args == ["--build"];
     if !only_builds {
         // A mistake in the arguments is reported before a build that may take minutes.
-        let mut check = script();
-        steps::run(check.arg("--check").args(args).stdin(Stdio::null()))?;
+        run_script(
+            script().arg("--check").args(args),
+            "the arguments are invalid; see --help",
+        )?;
     }
     steps::run(steps::callers_cargo(root).args(BUILD))?;
     install_launcher(root, &directory.join("examples/server"), &launcher)?;
     if only_builds {
         return Ok(());
     }
-    steps::run(script().args(args))
+    run_script(script().args(args), "the measurement has failed")
+}
+
+/// The script prints the cause of its own failure, so the error has only `summary`.
+fn run_script(script: &mut Command, summary: &str) -> Result<(), StepError> {
+    steps::run(script).map_err(|error| match error {
+        StepError::Command { .. } => StepError::Check(summary.to_owned()),
+        other => other,
+    })
 }
 
 /// Writes the script that the benchmarks take in place of the `ottla` binary.
