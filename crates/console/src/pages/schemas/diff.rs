@@ -105,8 +105,7 @@ impl Diff {
 fn compare(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
     let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
     let deadline = Some(Instant::now() + MAX_TIME);
-    let Ok(()) =
-        patience::diff_deadline_raw(&mut hook, old, 0..old.len(), new, 0..new.len(), deadline);
+    let Ok(()) = patience::diff_deadline(&mut hook, old, 0..old.len(), new, 0..new.len(), deadline);
     hook.into_inner().into_inner().into_ops()
 }
 
