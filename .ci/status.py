@@ -14,6 +14,7 @@ from times import (
     read_histories,
     read_rows,
     read_table,
+    seed_of,
     with_prerequisites,
 )
 
@@ -23,8 +24,8 @@ RUN_RECORDS = "target/ci/*-????????T??????-*.tsv"
 
 def headline(steps: list[Step], histories: dict[str, History]) -> str:
     passes = [(histories[step.name].last_pass, step.name) for step in steps if histories[step.name].last_pass]
-    failed = sum(bool(histories[step.name].later_failure) for step in steps)
-    text = f"No recorded pass: {len(steps) - len(passes)} of {len(steps)} steps. Failed in the latest run: {failed}."
+    failed = sum(bool(histories[step.name].failures) for step in steps)
+    text = f"No recorded pass: {len(steps) - len(passes)} of {len(steps)} steps. Failing: {failed}."
     if passes:
         stamp, name = min(passes)
         text += f" Oldest pass: {name}, {describe(stamp)}."
@@ -32,7 +33,7 @@ def headline(steps: list[Step], histories: dict[str, History]) -> str:
 
 
 def describe(stamp: str) -> str:
-    time, commit = stamp.split()
+    time, commit, *_ = stamp.split()
     return f"{time.partition('T')[0]} {commit}"
 
 
@@ -58,15 +59,19 @@ def main() -> None:
     steps = with_prerequisites(step for step in parse_steps(options.suite, sys.stdin) if step.kind in options.kinds)
     known = read_histories(read_table(), [row for path in Path().glob(RUN_RECORDS) for row in read_rows(path)])
     histories = {step.name: known.get((options.suite, step.name), History()) for step in steps}
-    steps.sort(key=lambda step: (not histories[step.name].later_failure, histories[step.name].last_pass))
+    steps.sort(key=lambda step: (not histories[step.name].failures, histories[step.name].last_pass))
 
     print(headline(steps, histories))
-    print(f"Run the failed and the stalest steps with: {options.script}", *first_that_fit(steps, options.budget))
+    for step in steps:
+        for seed in map(seed_of, histories[step.name].failed()):
+            print(f"Repeat a failure with: {f'SEED={seed} ' if seed else ''}{options.script} {step.name}")
+    if stalest := first_that_fit([step for step in steps if not histories[step.name].failures], options.budget):
+        print(f"Run the stalest steps that fit in {options.budget} min with: {options.script}", *stalest)
     print(f"\n{'step':42} last pass")
     for step in steps:
-        last_pass, failure = histories[step.name]
-        line = f"{step.name:42} {describe(last_pass) if last_pass else 'no record':27}"
-        print(f"{line}  FAILED {describe(failure)}" if failure else line.rstrip())
+        history = histories[step.name]
+        line = f"{step.name:42} {describe(history.last_pass) if history.last_pass else 'no record':27}"
+        print(f"{line}  FAILED {describe(max(history.failed()))}" if history.failures else line.rstrip())
 
 
 if __name__ == "__main__":

@@ -91,10 +91,10 @@ tree_has_changed() {
   [ -n "$passes" ] && [ "$(tree_state)" != "$initial_tree" ]
 }
 
-# record NAME SECONDS CPU_SECONDS RESULT: adds the result of a step to the file of this run, with the time and the commit.
+# record NAME SECONDS CPU_SECONDS RESULT: adds the result of a step to the file of this run, with the time, the commit and any seed.
 record() {
   results[$1]=$4
-  printf '%s\t%s\t%s\t%s\t%s\t%s\n' "${suite:?}" "$@" "$(date -u +%FT%TZ) $(tested_commit)" >>"$run_record"
+  printf '%s\t%s\t%s\t%s\t%s\t%s\n' "${suite:?}" "$@" "$(date -u +%FT%TZ) $(tested_commit)${SEED:+ $SEED}" >>"$run_record"
 }
 
 # Runs a step after its prerequisites, unless this run has its result already.

@@ -182,9 +182,10 @@ class Driver(unittest.TestCase):
         self.shell("mkdir target/ci")
         self.write("target/ci/long-20010107T000000-1.tsv", "".join(f"slow\t{name}\t0\t0\t{result}\t{stamp(day)}\n" for name, result, day in results))
         self.write("target/ci/run-20010107T000000-2.tsv", f"slow\tcrash\t1\t1\tpassed\nquick\tcrash\t1\t1\tpassed\t{stamp(7)}\n")
-        self.assertEqual(self.shell(".ci/long --status").splitlines()[:2], [
-            "No recorded pass: 2 of 5 steps. Failed in the latest run: 1. Oldest pass: a, 2001-01-04 commit4.",
-            "Run the failed and the stalest steps with: .ci/long c crash a",
+        self.assertEqual(self.shell(".ci/long --status").splitlines()[:3], [
+            "No recorded pass: 2 of 5 steps. Failing: 1. Oldest pass: a, 2001-01-04 commit4.",
+            "Repeat a failure with: .ci/long c",
+            "Run the stalest steps that fit in 150 min with: .ci/long crash a b",
         ])
         self.assertEqual(list(self.status().items()), [
             ("c", "no record FAILED 2001-01-01 commit1"),
@@ -193,6 +194,14 @@ class Driver(unittest.TestCase):
             ("b", "2001-01-05 commit5"),
             ("build", "2001-01-06 commit6"),
         ])
+
+    def test_only_a_pass_with_the_same_seed_clears_a_failure(self) -> None:
+        self.write("target/crash.sh", '((SEED > 2))')
+        self.shell("SEED=1 .ci/long crash; SEED=2 .ci/long crash; SEED=3 .ci/long crash && .ci/times.py record target/ci/*.tsv")
+        self.assertEqual(re.findall(r"SEED=(\d) .ci/long crash", self.shell(".ci/long --status")), ["1", "2"])
+        self.write("target/crash.sh", "")
+        self.shell("rm -r target/ci && SEED=1 .ci/long crash")
+        self.assertEqual(re.findall(r"SEED=(\d) .ci/long crash", self.shell(".ci/long --status")), ["2"])
 
     def test_steps_run_outside_a_repository(self) -> None:
         self.shell("rm -rf .git && .ci/long crash")

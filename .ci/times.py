@@ -2,7 +2,7 @@
 """Keeps the table of step times, times.tsv, and plans runs with it.
 
 `.ci/times.py record FILE...` copies the times of passed steps from the files that runs leave in target/ci. It takes the longest time of
-each step, since a repeated build has nothing to do. It also copies each step's last pass, and a failure after it. The other commands
+each step, since a repeated build has nothing to do. It also copies each step's last pass, and its failures that still count. The other commands
 are for steps.sh.
 """
 
@@ -19,8 +19,8 @@ TABLE = Path(__file__).with_name("times.tsv")
 HEADER = """\
 # Seconds on two shared cores. A budget is an allowance, not a measurement; `-` means not measured.
 # `.ci/times.py record FILE...` writes the columns after the budget. `quick` is .ci/run, and `slow` is .ci/long and .ci/release.
-# A step without a recorded result lacks the last two columns. Each has a time and a commit, or `-`.
-# suite\tstep\tbudget\tmeasured\tmeasured CPU\tlast pass\tlater failure
+# A step without a recorded result lacks the last two columns. A result has a time, a commit and any seed.
+# suite\tstep\tbudget\tmeasured\tmeasured CPU\tlast pass\tfailures
 """
 CORES = 2
 # The share of a script's budget that the rotation fills. The rest is for steps that take longer than expected.
@@ -42,19 +42,28 @@ class Step:
 
 
 class History(NamedTuple):
-    """The latest results of a step. Each is empty, or a time in UTC followed by a commit, so that a later one sorts after an earlier one."""
+    """The results of a step that still count. A stamp is a time in UTC, a commit and any seed, so a later one sorts after an earlier one."""
 
     last_pass: str = ""
-    later_failure: str = ""
+    # The stamp of the last failure with each seed that has not passed since, separated by commas. A pass with another seed proves nothing.
+    failures: str = ""
+
+    def failed(self) -> list[str]:
+        return list(filter(None, self.failures.split(",")))
 
     def after(self, result: str, stamp: str) -> History:
-        last_pass, failure = self
+        same = [it for it in self.failed() if seed_of(it) == seed_of(stamp)]
+        others = [it for it in self.failed() if it not in same]
         if result == "passed":
-            last_pass = max(last_pass, stamp)
-        elif result.startswith("FAILED") and not result.startswith(NO_VERDICT):
-            failure = max(failure, stamp)
-        # A failure in the same second as a pass counts as the later one.
-        return History(last_pass, failure if failure.split()[:1] >= last_pass.split()[:1] else "")
+            return History(max(self.last_pass, stamp), ",".join(sorted(others + [it for it in same if it > stamp])))
+        is_cured = seed_of(self.last_pass) == seed_of(stamp) and self.last_pass > stamp
+        if result.startswith("FAILED") and not result.startswith(NO_VERDICT) and not is_cured:
+            return History(self.last_pass, ",".join(sorted([*others, max([*same, stamp])])))
+        return self
+
+
+def seed_of(stamp: str) -> str:
+    return "".join(stamp.split()[2:])
 
 
 def read_rows(path: Path) -> list[list[str]]:
@@ -68,7 +77,7 @@ def read_table() -> dict[tuple[str, str], list[str]]:
 def read_histories(table: dict[tuple[str, str], list[str]], results: list[list[str]]) -> dict[tuple[str, str], History]:
     """Combines the table with the rows of runs. A row without a time and a commit is left out."""
     histories = {key: History(*("" if it == "-" else it for it in columns[3:])) for key, columns in table.items()}
-    for suite, name, _, _, result, *stamp in results:
+    for suite, name, _, _, result, *stamp in sorted(results, key=lambda row: "".join(row[5:]).partition(" ")[0]):
         if stamp:
             histories[suite, name] = histories.get((suite, name), History()).after(result, stamp[0])
     return histories
