@@ -12,8 +12,8 @@ case ${1:-} in
     # The benchmarks turn these two listeners on, as they are by default. The lean server has neither.
     exec "$here/examples/server" "$@" --override ottla.admin.listener= --override ottla.schema.registry.listener=
     ;;
-  cluster | test-broker)
-    echo "$0: \`$1\` would start another server than the lean one" >&2
+  cluster | test-broker | *mirror-maker* | *server-start*)
+    echo "$0: \`$1\` would run a server of another build. Use a release build for this benchmark." >&2
     exit 2
     ;;
 esac

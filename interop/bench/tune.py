@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 import shutil
 import sys
 from contextlib import AbstractContextManager
@@ -37,10 +38,18 @@ def is_synced(options: argparse.Namespace) -> bool:
     return dict(it.lower().split("=", 1) for it in options.set).get("ottla.acks.all.sync") != "false"
 
 
+def refuse_unknown_settings(running: Running) -> None:
+    """A server only warns about a misspelt setting, which would then seem to have no effect."""
+    for log in running.home.glob("node-*.log"):
+        if unknown := re.findall(r"\S+ is not a known configuration", log.read_text(errors="replace")):
+            raise Failure(", ".join(unknown))
+
+
 def measure(server: str, shape: Load, options: argparse.Namespace) -> load.Figures:
     # The null broker has no replication, so a cluster is compared with a single null broker.
     shape = shape._replace(nodes=1) if server == NULL else shape
     with started(server, shape, options) as running:
+        refuse_unknown_settings(running)
         return headline.measure(options.tools / "load", shape, headline.prepare(running, shape), options.seconds)
 
 
@@ -116,7 +125,9 @@ def main() -> None:
     # A fast machine writes 2 GB per second.
     setup = command.set_up(options, 2 * (options.seconds + headline.WARM_UP_S))
     mode = f", sync {'on' if is_synced(options) else 'off'}" if shape.is_acks_all else ""
-    print(f"Measuring `load {shape.options}`{mode}, {shape.nodes} node(s): {setup}", file=sys.stderr)
+    print(f"Measuring `load {shape.options}`{mode}", *options.set, setup, sep=", ", file=sys.stderr)
+    if shape.nodes > 1:
+        print(f"Each of Ottla's {shape.nodes} nodes gets that load, and their CPU times are added. There is only one null broker.", file=sys.stderr)
     print_ratio(shape, options)
     print_profile(shape, options)
 
