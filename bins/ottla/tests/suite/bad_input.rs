@@ -179,7 +179,7 @@ fn served(address: &str) -> BTreeMap<String, i64> {
         .collect()
 }
 
-/// A client that produces and fetches without a pause, each answer as it has to be.
+/// A client that produces and fetches once for each call of `start_round`, and checks each answer.
 struct Healthy {
     rounds: SyncSender<()>,
     work: thread::JoinHandle<Vec<u8>>,

@@ -440,7 +440,7 @@ fn a_log_that_is_truncated_at_the_start_is_reported_and_its_records_are_kept() {
     assert_eq!(kept.len, told.cut.bytes);
 }
 
-/// This tries a sample of the calls to the disk. `cargo xtask crash` runs the same scenario with many more.
+/// This tries one in 29 calls to the disk. `cargo xtask crash` tries one in five, and every call with `--long`.
 #[test]
 fn a_directory_that_fails_or_is_full_leaves_the_other_one_serving() {
     let all = scenarios(1);
