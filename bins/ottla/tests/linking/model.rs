@@ -22,10 +22,13 @@ const THREADS: usize = 4;
 const SAMPLE: Range<u64> = 19..20;
 
 fn seeds() -> Range<u64> {
-    std::env::var_os("OTTLA_HISTORIES").map_or(sample_or_all(SAMPLE, 0..4), |text| {
-        let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
-        first.parse().unwrap()..end.parse().unwrap()
-    })
+    std::env::var_os("OTTLA_HISTORIES").map_or_else(
+        || sample_or_all(SAMPLE, 0..4),
+        |text| {
+            let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
+            first.parse().unwrap()..end.parse().unwrap()
+        },
+    )
 }
 
 #[test]

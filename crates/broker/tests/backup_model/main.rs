@@ -23,10 +23,13 @@ use self::history::Step;
 const THREADS: usize = 4;
 
 fn seeds() -> Range<u64> {
-    std::env::var_os("OTTLA_HISTORIES").map_or(sample_or_all(0..2, 0..8), |text| {
-        let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
-        first.parse().unwrap()..end.parse().unwrap()
-    })
+    std::env::var_os("OTTLA_HISTORIES").map_or_else(
+        || sample_or_all(0..2, 0..8),
+        |text| {
+            let (first, end) = text.to_str().unwrap().split_once("..").unwrap();
+            first.parse().unwrap()..end.parse().unwrap()
+        },
+    )
 }
 
 #[test]
