@@ -74,7 +74,7 @@ def run_executable(results: str, path: str) -> None:
         lines = subprocess.check_output([path, "--list", "--format=terse", *options], text=True).splitlines()
         return {line.removesuffix(": test") for line in lines}
 
-    with ProcessPoolExecutor() as pool, open(results, "a") as file:
+    with ProcessPoolExecutor(max(4, os.cpu_count() or 0)) as pool, open(results, "a") as file:
         for measured in pool.map(partial(measure_test, path), sorted(listed() - listed("--ignored"))):
             print(json.dumps(measured), file=file, flush=True)
 
