@@ -81,6 +81,7 @@ pub use self::{
     partition_metadata::PARTITION_METADATA,
     partition_name::{Role, current_name, parse_name, suffixed_name},
 };
+use crate::fs::Reason;
 use crate::{
     file_names::{UNSYNCED, segment_paths},
     fs::{Access, DirEntry, FileSystem, Lock, rewrite},
@@ -631,8 +632,23 @@ impl LogDirectory {
         Ok(())
     }
 
+    /// Creates the directory of an open partition and its `partition.metadata` again, if somebody has deleted them. The log syncs them.
+    ///
+    /// # Errors
+    /// When the disk fails, or this log directory is gone.
+    #[doc(hidden)]
+    pub fn restore_partition(&self, path: &Path, topic: TopicId) -> Result<(), DirectoryError> {
+        self.check_present()?;
+        if partition_metadata::read(&*self.fs, path)?.is_none() {
+            let created = self.fs.create_dir_all(path);
+            created.map_err(DirectoryError::io("create", path))?;
+            partition_metadata::write(&*self.fs, path, topic)?;
+        }
+        Ok(())
+    }
+
     fn remove_all(&self, path: &Path) -> Result<(), DirectoryError> {
-        match self.fs.remove_dir_all(path) {
+        match Reason::TopicDeleted.apply(|| self.fs.remove_dir_all(path)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             result => result.map_err(DirectoryError::io("remove", path)),
         }
@@ -697,7 +713,7 @@ fn make(fs: &dyn FileSystem, path: &Path) -> Result<(), DirectoryError> {
 /// open, and refuse to remove its directory until then.
 fn remove_unless_busy(fs: &dyn FileSystem, path: &Path) -> Result<bool, DirectoryError> {
     use io::ErrorKind::{DirectoryNotEmpty, NotFound, ResourceBusy};
-    match fs.remove_dir_all(path) {
+    match Reason::TopicDeleted.apply(|| fs.remove_dir_all(path)) {
         Err(error) if matches!(error.kind(), DirectoryNotEmpty | ResourceBusy) => {
             tracing::debug!("{} is still in use: {error}", path.display());
             Ok(false)

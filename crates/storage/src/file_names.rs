@@ -10,7 +10,7 @@ pub(crate) use ottla_types::extensions::files::{
 };
 use ottla_types::{
     Offset,
-    extensions::files::{MISSING, RESTART_EPOCHS, RESTART_SNAPSHOT},
+    extensions::files::{LOOSE, MISSING, RESTART_EPOCHS, RESTART_SNAPSHOT},
 };
 
 use crate::fs::FileSystem;
@@ -23,12 +23,24 @@ pub(crate) fn missing_marker(dir: &Path, base: i64) -> PathBuf {
     dir.join(format!("{base:020}{MISSING}"))
 }
 
+/// The path of batches from `base` on that have no place in a segment yet.
+pub(crate) fn loose_path(dir: &Path, base: i64) -> PathBuf {
+    dir.join(format!("{base:020}{LOOSE}"))
+}
+
+/// The base offset, if this is the name of such batches.
+pub(crate) fn parse_loose(name: &str) -> Option<i64> {
+    parse_base(name.strip_suffix(LOOSE)?)
+}
+
+fn parse_base(digits: &str) -> Option<i64> {
+    let is_base = digits.len() == 20 && digits.bytes().all(|it| it.is_ascii_digit());
+    digits.parse().ok().filter(|_| is_base)
+}
+
 /// The base offset, if this is the name of a marker for a missing segment.
 pub(crate) fn parse_missing_marker(name: &str) -> Option<i64> {
-    name.strip_suffix(MISSING)
-        .filter(|it| it.len() == 20)?
-        .parse()
-        .ok()
+    parse_base(name.strip_suffix(MISSING)?)
 }
 
 /// The files of a segment.

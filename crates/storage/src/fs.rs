@@ -11,6 +11,7 @@ mod open_files;
 mod os;
 mod platform;
 mod precedence;
+mod reason;
 pub(crate) mod release;
 mod reserve;
 mod space;
@@ -32,6 +33,8 @@ pub use open_files::{Evictions, OpenFiles};
 pub(crate) use open_files::{Slots, is_no_descriptor};
 pub use os::OsFileSystem;
 pub(crate) use precedence::{Background, SHARED_STEP};
+#[doc(hidden)]
+pub use reason::Reason;
 #[doc(hidden)]
 pub use reserve::ReserveFile;
 #[doc(hidden)]

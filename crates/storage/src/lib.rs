@@ -46,8 +46,9 @@ pub use event_log::{Event, EventLog, EventLogError, EventLogOptions, Events, Kee
 pub use fault::Fault;
 #[doc(hidden)]
 pub use log::{
-    DamagedSegment, FetchRead, Patch, ReplicaState, SegmentCheck, SetAside, Unread, is_empty_batch,
-    last_empty_batch, suspicions, without_empty_batches,
+    ChangedFiles, DamagedSegment, Evidence, FetchRead, Patch, ReplicaState, SegmentCheck,
+    SegmentRepair, SetAside, Unread, is_empty_batch, last_empty_batch, suspicions,
+    without_empty_batches,
 };
 #[doc(no_inline)]
 pub use partition::*;

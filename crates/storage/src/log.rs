@@ -35,6 +35,7 @@ use crate::{directory::incomplete::Incomplete, fault::Fault, fs::FileSystem};
 
 mod append;
 mod buffers;
+mod changed_files;
 mod clean;
 mod config;
 mod damage;
@@ -51,6 +52,7 @@ mod producers;
 mod published;
 mod read;
 mod readers;
+mod reconcile;
 mod recovery;
 mod retention;
 mod roll;
@@ -59,6 +61,7 @@ mod segment;
 mod segment_list;
 mod space;
 mod status;
+mod stored;
 mod summary;
 mod synced_end;
 mod tiered;
@@ -66,12 +69,15 @@ mod truncate;
 mod unread;
 
 pub use append::Appended;
+pub use changed_files::ChangedFiles;
 pub use clean::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, OffsetMapFull, Throttle, next_to_clean,
 };
 pub use config::LogConfig;
 use config::Settings;
-pub use damage::{DamagedSegment, Patch, ReplicaState, SegmentCheck, SetAside, suspicions};
+pub use damage::{
+    DamagedSegment, Patch, ReplicaState, SegmentCheck, SegmentRepair, SetAside, suspicions,
+};
 pub use durability::{close::close_together, volume::sync_together};
 use durability::{flush_turns::FlushTurns, sync::Syncs};
 pub(crate) use durability::{
@@ -81,7 +87,7 @@ pub(crate) use durability::{
 use epochs::SavedEpochs;
 pub use error::{AppendError, ReadError, StorageError};
 pub use lookup::{AbortedTransaction, TimestampedOffset};
-pub use open::{Cut, OpenState, Recovered};
+pub use open::{Cut, Evidence, OpenState, Recovered};
 pub use own_directory::OpenError;
 use own_directory::OwnDirectory;
 pub use producers::{
@@ -95,9 +101,11 @@ pub use read::{
     consumer::{is_empty_batch, last_empty_batch, without_empty_batches},
     fetch::FetchRead,
 };
+pub(crate) use reconcile::survey::end_of_segment;
 pub(crate) use segment::Segment;
 use segment_list::ListState;
 use status::Status;
+pub(crate) use stored::StoredSegments;
 pub use summary::LogSummary;
 pub use tiered::{
     restart::RestartError,
@@ -132,6 +140,8 @@ pub struct Log {
     is_replicated: AtomicBool,
     /// Whether a broker repairs what a check finds, so that compaction can wait for that.
     is_repaired: AtomicBool,
+    /// Whether a broker looks for [changed files](Self::changed_files).
+    is_hosted: AtomicBool,
     marker_searches: Mutex<Vec<read::outcomes::MarkerSearch>>,
     incomplete: Mutex<Option<Box<Incomplete>>>,
     /// Set when the journal of the log directory is first used.
@@ -330,10 +340,15 @@ impl Log {
         self.published.lock().clone()
     }
 
-    /// Takes the log out of service, unless the error is a lack of space or descriptors.
+    /// Whether the broker will handle the fault for this log alone, since somebody has deleted one of its files.
+    fn is_deleted_file(&self, fault: &Fault) -> bool {
+        fault.kind() == std::io::ErrorKind::NotFound && self.is_hosted.load(Ordering::Relaxed)
+    }
+
+    /// Takes the log out of service, unless the error is a lack of space or descriptors, or a deleted file.
     fn failed(&self, operation: &'static str, path: &Path, error: std::io::Error) -> Fault {
         let fault = Fault::new(operation, path, error);
-        if !fault.is_shortage() {
+        if !fault.is_shortage() && !self.is_deleted_file(&fault) {
             self.status.latch(&fault);
         }
         fault

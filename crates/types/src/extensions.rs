@@ -189,7 +189,8 @@ extensions! {
             "Partition: the segments that the log should have. Apache Kafka and earlier releases take it for an unfinished compaction, and delete it \
              before they change any segment.";
         MISSING: &str = ".log.missing", "Partition: the suffix of the marker beside an empty segment that stands for a missing one. It outlasts the segment list.";
-        QUARANTINED: &str = ".quarantined", "Partition: the suffix of records that were set aside after damage.";
+        LOOSE: &str = ".log.loose", "Partition: the suffix of records that do not continue a segment in place. The next start makes them a segment, or sets them aside.";
+        QUARANTINED: &str = ".quarantined", "Partition: the suffix of records that were set aside after damage, or after a conflict between files.";
         INCOMPLETE: &str = "ottla.incomplete", "Partition: the log may lack records at its end.";
         SYNCED_END: &str = "ottla.synced-end", "Standalone log: the offset up to which its records were synced. A broker ignores it.";
         UNSYNCED: &str = "ottla.unsynced", "Partition: a sync of the log has failed.";

@@ -9,6 +9,7 @@
 //! safe wherever these rules hold.
 
 mod crash;
+mod reasons;
 mod state;
 
 use std::{
@@ -118,7 +119,10 @@ impl MemoryFileSystem {
     /// is unchanged.
     #[must_use]
     pub fn crash(&self, choice: Crash) -> Self {
-        self.state().crash(choice).into()
+        let state = self.state();
+        let mut crashed = state.crash(choice);
+        crashed.needs_reasons = state.needs_reasons;
+        crashed.into()
     }
 
     /// The power cuts to test on the present state. These are all choices of unsynced changes if there
@@ -217,6 +221,13 @@ impl MemoryFileSystem {
     #[must_use]
     pub fn space_used(&self) -> u64 {
         self.state().space_used()
+    }
+
+    /// From now on, an operation panics if it destroys a valid batch in a segment or a set-aside file without a
+    /// [`Reason`](super::Reason). Copies of this file system inherit the check.
+    #[doc(hidden)]
+    pub fn require_reasons(&self) {
+        self.state().needs_reasons = true;
     }
 
     /// Sets the time that changed files and directories get, milliseconds since 1970. It is 0 at first.

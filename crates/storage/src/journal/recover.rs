@@ -8,10 +8,7 @@ use std::{
 use ottla_types::BrokerId;
 
 use super::{
-    Damage, Leftover, LogState, WrittenBack,
-    damage::Cause,
-    registrations::{Registrations, Standing},
-    review_set_aside,
+    Damage, Leftover, WrittenBack, damage::Cause, registrations::Registrations, review_set_aside,
 };
 use crate::{
     directory::{DirectoryError, Expected, Layout, METADATA_LOG, directory_id},
@@ -42,7 +39,7 @@ pub struct Report {
 /// registrations of this `node`. Returns `None` if there was nothing to write back.
 ///
 /// A damaged journal is recovered as far as it is readable, logged, and kept under another name. A journal
-/// is also kept, and not written back, if a later process has registered with this directory.
+/// is also kept, and not written back, if Apache Kafka has registered with this directory since.
 ///
 /// # Errors
 /// When the disk fails, or the format is [unknown](DirectoryError::is_unknown_format). The journal
@@ -73,26 +70,15 @@ pub fn recover_with_report(
     if !left.is_empty() {
         let metadata_log = metadata_directory.join(METADATA_LOG);
         let registrations = Registrations::read(&**fs, &metadata_log, node)?;
-        let is_outdated = match registrations.judge(&left, directory_id(&**fs, directory)?) {
-            Standing::Current => {
-                left.write_logs()?;
-                false
-            }
-            Standing::Unproven => {
-                let logs = left.restore()?;
-                if logs.iter().any(|log| log.state == LogState::Absent) && !left.is_damaged() {
-                    left.damage = Some(Cause::MissingLog);
-                }
-                logs.iter().any(|log| log.state == LogState::Diverged)
-            }
-            Standing::Outdated => true,
-        };
+        let is_outdated = registrations.outdate(&left, directory_id(&**fs, directory)?);
         if is_outdated {
             left.damage = Some(if registrations.is_intact {
                 Cause::Outdated
             } else {
                 Cause::MetadataLog
             });
+        } else {
+            left.write_logs()?;
         }
         recovered = Some(Recovered {
             content: left.content(),

@@ -20,17 +20,6 @@ use crate::{
 /// The end of the incarnation ids of Ottla's brokers.
 const OTTLA_MARK: &[u8] = b"ottl";
 
-/// The state of a journal relative to the logs of its directory.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
-    /// No process has used the directory since.
-    Current,
-    /// No process is known to have used the directory since, but the evidence is incomplete.
-    Unproven,
-    /// A later process has registered with the directory.
-    Outdated,
-}
-
 #[derive(Debug)]
 struct Registration {
     incarnation: Uuid,
@@ -125,27 +114,15 @@ impl Registrations {
         }
     }
 
-    /// The standing of `journal`, whose directory has the id `directory`, if that is known.
-    pub(super) fn judge(&self, journal: &Leftover, directory: Option<Uuid>) -> Standing {
-        let is_own = |it: &Registration| journal.is_of(it.incarnation);
-        let later = self.all.iter().rev().take_while(|it| !is_own(it));
-        // A directory without an id and without registrations belongs to no node.
-        let mut is_proven =
-            self.all.iter().any(is_own) || self.all.is_empty() && directory.is_none();
-        for registration in later {
-            let listed = &registration.directories;
-            match directory.filter(|_| !listed.is_empty()) {
-                Some(id) if listed.contains(&id) => return Standing::Outdated,
-                Some(_) => {}
-                // Ottla would have recovered the journal if it had had the directory.
-                None if registration.incarnation.0.ends_with(OTTLA_MARK) => is_proven = false,
-                None => return Standing::Outdated,
-            }
-        }
-        if is_proven {
-            Standing::Current
-        } else {
-            Standing::Unproven
-        }
+    /// Whether Apache Kafka has used the directory of `journal` since it was written. `directory` is its id, if that is known. A later
+    /// process of Ottla does not count: it has recovered the journal, so only a copy can have brought that back.
+    pub(super) fn outdate(&self, journal: &Leftover, directory: Option<Uuid>) -> bool {
+        let later = self.all.iter().rev();
+        later
+            .take_while(|it| !journal.is_of(it.incarnation))
+            .filter(|it| !it.incarnation.0.ends_with(OTTLA_MARK))
+            .any(|it| {
+                directory.is_none_or(|id| it.directories.is_empty() || it.directories.contains(&id))
+            })
     }
 }

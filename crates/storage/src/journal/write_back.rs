@@ -22,14 +22,15 @@ use crate::{
         CLEAN_SHUTDOWN, DirectoryError, METADATA_LOG, incomplete::Incomplete,
         inventory::ReplicaList, parse_name, partition_metadata,
     },
-    file_names::{segment_path, segment_paths},
-    fs::{Access, File, FileSystem, rewrite},
+    file_names::{loose_path, segment_path},
+    fs::{Access, File, FileSystem, Reason, rewrite},
 };
 
 mod compare;
-mod doubtful;
+mod fit;
 
 pub use compare::{JournaledLog, LogState};
+use fit::Fit;
 
 /// A journal left by an earlier process that did not shut down cleanly.
 #[derive(Debug)]
@@ -227,7 +228,10 @@ impl Leftover {
                     Quoted(&name)
                 );
             } else if !self.lacks_beginning(&self.directory.join(name), pieces)? {
-                self.write_log(&*journal, name, pieces, &mut written)?;
+                let path = self.directory.join(name);
+                let fits = fit::fit(&*self.fs, &*journal, &path, &pieces.all);
+                let fits = fits.map_err(DirectoryError::io("read", &path))?;
+                self.write_log(&*journal, name, pieces, &fits, &mut written)?;
             } else if !self.is_damaged() {
                 self.damage = Some(Cause::MissingLog);
                 // The power cut may have taken the entry that keeps the replica from starting empty.
@@ -245,18 +249,19 @@ impl Leftover {
         journal.map_err(DirectoryError::io("read", &self.path))
     }
 
-    /// Whether the pieces continue a log that has no segment in `directory`. Its beginning was synced, so no power
-    /// cut has removed it. The pieces alone would look like a complete replica.
+    /// Whether the pieces continue a log that has no trace in `directory`. Its beginning was synced, so no power cut has removed it.
+    /// The pieces alone would look like a complete replica.
     fn lacks_beginning(&self, directory: &Path, pieces: &Pieces) -> Result<bool, DirectoryError> {
         let first = pieces.all.first();
         if first.is_none_or(|first| first.segment == 0 && first.position == 0) {
             return Ok(false);
         }
-        match segment_paths(&*self.fs, directory) {
-            Ok(segments) => Ok(segments.is_empty()),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
-            Err(error) => Err(DirectoryError::io("list", directory)(error)),
-        }
+        let segments = fit::segment_lengths(&*self.fs, directory);
+        let is_empty = segments
+            .map_err(DirectoryError::io("list", directory))?
+            .is_empty();
+        Ok(is_empty
+            && !matches!(partition_metadata::read(&*self.fs, directory), Ok(Some(id)) if id == pieces.topic_id))
     }
 
     fn add_commit(
@@ -321,12 +326,13 @@ impl Leftover {
         journal: &dyn File,
         name: &str,
         pieces: &Pieces,
+        fits: &[(&[Piece], Fit)],
         written: &mut Vec<PathBuf>,
     ) -> Result<(), DirectoryError> {
         let path = self.directory.join(name);
-        let safe = doubtful::safe_pieces(&*self.fs, journal, &path, &pieces.all)
-            .map_err(DirectoryError::io("read", &path))?;
-        if safe.is_empty() {
+        // A doubtful piece may have been voided, so it only completes a segment.
+        let is_wanted = |(run, fit): &&(&[Piece], Fit)| *fit != Fit::Apart || !run[0].is_doubtful;
+        if !fits.iter().any(|it| is_wanted(&it)) {
             return Ok(());
         }
         self.fs
@@ -374,19 +380,65 @@ impl Leftover {
             tracing::warn!("Cannot keep the time of {}: {error}", metadata.display());
         }
         written.push(metadata);
-        for adjacent in safe.chunk_by(Piece::adjoins) {
-            let Some(first) = adjacent.first() else {
-                continue;
-            };
-            let path = segment_path(&path, first.segment);
-            let file = self.fs.open(&path, Access::Create);
-            let file = file.map_err(DirectoryError::io("open", &path))?;
-            for together in adjacent.chunks(WRITTEN_TOGETHER) {
-                write_pieces(journal, &*file, together)
-                    .map_err(DirectoryError::io("write", &path))?;
-            }
-            written.push(path);
+        if fits.iter().any(|it| it.1 != Fit::Present) {
+            // The next start must recover the logs, to index the restored batches.
+            let marker = self.directory.join(CLEAN_SHUTDOWN);
+            remove_file(&*self.fs, &marker).map_err(DirectoryError::io("remove", &marker))?;
         }
+        for (run, fit) in fits.iter().filter(is_wanted) {
+            let outcome = match fit {
+                // After a failed sync, the disk may lack even the pieces that can be read from the file.
+                Fit::Present | Fit::Continues => {
+                    let segment = segment_path(&path, run[0].segment);
+                    self.write_run(journal, run, &segment, 0)
+                        .map(|()| written.push(segment))
+                }
+                Fit::Apart => self.write_loose(journal, run, &path, written),
+            };
+            outcome.map_err(DirectoryError::io("write to", &path))?;
+        }
+        Ok(())
+    }
+
+    /// Writes adjacent pieces to a file, `shift` bytes before their positions.
+    fn write_run(
+        &self,
+        journal: &dyn File,
+        run: &[Piece],
+        path: &Path,
+        shift: u64,
+    ) -> io::Result<()> {
+        let file = self.fs.open(path, Access::Create)?;
+        for together in run.chunks(WRITTEN_TOGETHER) {
+            let mut bytes = Vec::new();
+            for piece in together {
+                journal.read_at(&mut bytes, piece.len.saturate(), piece.at)?;
+            }
+            let position = together[0].position - shift;
+            Reason::NoValidBatch.apply(|| file.write_at(&[IoSlice::new(&bytes)], position))?;
+        }
+        Ok(())
+    }
+
+    /// Writes adjacent pieces to a loose file in the directory of their log.
+    fn write_loose(
+        &self,
+        journal: &dyn File,
+        run: &[Piece],
+        directory: &Path,
+        written: &mut Vec<PathBuf>,
+    ) -> io::Result<()> {
+        if fit::segment_lengths(&*self.fs, directory)?.is_empty() {
+            // An empty segment shows that the log began earlier.
+            let segment = segment_path(directory, run[0].segment);
+            self.fs.open(&segment, Access::Create)?;
+            written.push(segment);
+        }
+        let path = loose_path(directory, fit::first_offset(journal, &run[0])?);
+        // An interrupted recovery may have left a part of the file.
+        Reason::HeldElsewhere.apply(|| remove_file(&*self.fs, &path))?;
+        self.write_run(journal, run, &path, run[0].position)?;
+        written.push(path);
         Ok(())
     }
 
@@ -412,16 +464,6 @@ impl Leftover {
         }
         Ok(())
     }
-}
-
-/// Writes adjacent pieces to their segment.
-fn write_pieces(journal: &dyn File, segment: &dyn File, pieces: &[Piece]) -> io::Result<()> {
-    let mut bytes = Vec::new();
-    for piece in pieces {
-        journal.read_at(&mut bytes, piece.len.saturate(), piece.at)?;
-    }
-    let position = pieces.first().map_or(0, |first| first.position);
-    segment.write_at(&[IoSlice::new(&bytes)], position)
 }
 
 /// How many adjacent pieces are written at once. Few have more than 128 KiB.

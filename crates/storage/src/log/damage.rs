@@ -9,10 +9,11 @@
 //!
 //! Not responsible for the time of a check, nor for fetching batches.
 //!
-//! H1  no read returns bytes of a known hole, or skips its offsets
+//! H1  no read returns bytes of a known hole, or skips its offsets unless the hole has a [bridge](bridge)
 //! H2  a hole is filled only with intact batches of this log's history
 //! H3  damaged bytes are deleted only when all their offsets have been replaced
 
+mod bridge;
 mod check;
 mod discard;
 mod incomplete;
@@ -20,6 +21,7 @@ mod indexes;
 mod lost_markers;
 mod missing;
 mod patch;
+mod rewrite;
 pub(super) mod set_aside;
 mod tolerant;
 mod versions;
@@ -41,6 +43,7 @@ use ottla_records::BatchError;
 use ottla_types::Offset;
 use parking_lot::Mutex;
 pub use patch::Patch;
+pub use rewrite::SegmentRepair;
 pub use set_aside::SetAside;
 
 use super::{Log, Segment, scan::ScanError, segment_list::Mark};
@@ -73,6 +76,8 @@ pub(super) struct Hole {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Findings {
     holes: Vec<Hole>,
+    /// The holes that readers pass.
+    bridges: Vec<bridge::Bridge>,
     /// Offsets that are damaged only if another replica disagrees: a gap, or a batch with an unexpected epoch.
     doubts: Vec<Range<Offset>>,
     /// Whether the last doubt is a gap after a segment that shows no sign of compaction.
@@ -105,8 +110,15 @@ impl Health {
             .flatten()
     }
 
-    fn set(&self, findings: Findings) {
+    /// Replaces the findings. A hole that remains keeps its bridge.
+    fn set(&self, mut findings: Findings) {
         let mut current = self.findings.lock();
+        let bridges = current.iter().flat_map(|it| &it.bridges);
+        let bridges = bridges.filter(|it| !findings.bridges.contains(it));
+        findings.bridges.extend(Vec::from_iter(bridges.cloned()));
+        findings
+            .bridges
+            .retain(|it| findings.holes.contains(&it.hole));
         *current = (findings != Findings::default()).then(|| Arc::new(findings));
         match *current {
             Some(_) => self.flags.fetch_or(HAS_FINDINGS, Ordering::AcqRel),
@@ -182,10 +194,19 @@ impl Health {
         Some((before.map_or(0, |it| it.bytes.end), !findings.has_bad_index))
     }
 
+    /// The first hole that ends after `offset`.
+    pub(super) fn hole_at(&self, offset: Offset) -> Option<Hole> {
+        let findings = self.findings()?;
+        findings
+            .holes
+            .iter()
+            .find(|it| it.offsets.end > offset)
+            .cloned()
+    }
+
     /// The position and first offset of the first hole that ends after `offset`.
     pub(super) fn next_hole(&self, offset: Offset) -> Option<(u64, Offset)> {
-        let findings = self.findings()?;
-        let hole = findings.holes.iter().find(|it| it.offsets.end > offset)?;
+        let hole = self.hole_at(offset)?;
         Some((hole.bytes.start, hole.offsets.start))
     }
 }
@@ -286,6 +307,7 @@ impl Log {
     /// Sets whether other replicas exist. Reads then fail at an unexpected gap until they have been asked about it.
     pub fn set_replicated(&self, is_replicated: bool) {
         self.is_repaired.store(true, Ordering::Relaxed);
+        self.is_hosted.store(true, Ordering::Relaxed);
         self.is_replicated.store(is_replicated, Ordering::Relaxed);
     }
 

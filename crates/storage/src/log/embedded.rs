@@ -13,7 +13,7 @@ use ottla_records::{BatchBuilder, BatchHeader, RecordDraft, RecordView, stamp};
 use ottla_types::{LeaderEpoch, Now, Offset};
 
 use super::{
-    AppendError, Appended, CleanError, Log, LogConfig, OpenState, ReadError, Recovered,
+    AppendError, Appended, CleanError, Evidence, Log, LogConfig, OpenState, ReadError, Recovered,
     ReplicaState, StorageError,
     append::PlacedBatch,
     open::OpenMode,
@@ -108,13 +108,19 @@ impl Log {
             now,
             ..directory.take_state()?
         };
-        let mode = OpenMode::Sole(ReplicaState {
-            is_tiered: false,
-            committed: directory.known_end(),
-            leader_epoch: LeaderEpoch(i32::MAX),
-            syncs: true,
-            has_gaps: false,
-        });
+        let mode = OpenMode::Sole(
+            ReplicaState {
+                is_tiered: false,
+                committed: directory.known_end(),
+                leader_epoch: LeaderEpoch(i32::MAX),
+                syncs: true,
+                has_gaps: false,
+            },
+            Evidence {
+                has_end: state.clean,
+                ..Evidence::default()
+            },
+        );
         let (log, recovered) = Self::open_as(fs, dir.to_owned(), config, state, mode)?;
         Ok(Unconfirmed {
             log,

@@ -265,6 +265,11 @@ impl SavedEpochs {
         self.saved_before.load(Ordering::Acquire) >= offset
     }
 
+    /// Has the file written again, since it may have been deleted.
+    pub(super) fn note_unsaved(&self) {
+        self.has_old_start.store(true, Ordering::Release);
+    }
+
     /// Replaces the epochs. The caller brings the file into line.
     pub(super) fn reset(&self, epochs: Epochs) {
         let mut current = self.epochs.lock();

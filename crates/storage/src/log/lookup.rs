@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
+use std::sync::Arc;
+
 use ottla_records::{BatchError, CompressionError, Decompressor};
 use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
@@ -57,7 +59,9 @@ impl Log {
                 let fail = |error| scan_failed(segment, error);
                 let largest = segment.largest_timestamp().map_err(|e| fail(e.into()))?;
                 if largest.is_none_or(|(largest, _)| largest < timestamp) {
-                    if segment.marks.has(Mark::Short) && !begins_before(view, index + 1, timestamp)?
+                    if segment.marks.has(Mark::Short)
+                        && !segment.health.is_bridged()
+                        && !begins_before(view, index + 1, timestamp)?
                     {
                         return Err(fail(missing_at(segment.size())));
                     }
@@ -203,7 +207,9 @@ impl Log {
 
 /// Whether the first batch from the segment at `index` on is older than `timestamp`.
 fn begins_before(view: &View, index: usize, timestamp: i64) -> Result<bool, StorageError> {
-    let Some(segment) = view.segments.iter().skip(index).find(|it| it.size() > 0) else {
+    let has_batch =
+        |it: &&Arc<Segment>| it.size() > 0 && it.health.bridge_at(Offset(it.base())).is_none();
+    let Some(segment) = view.segments.iter().skip(index).find(has_batch) else {
         return Ok(false);
     };
     let first = segment
@@ -227,7 +233,13 @@ fn aborted_in(
         // A sealed segment may be the replacement of the one with the fresh batches.
         let fresh = fresh.filter(|it| it.place.0 == segment.base() && !segment.is_sealed());
         let entries = segment.aborted_from(fresh.map_or(0, |it| it.aborts));
-        let entries = entries.map_err(|error| scan_failed(segment, error.into()))?;
+        let mut entries = entries.map_err(|error| scan_failed(segment, error.into()))?;
+        for bridge in segment.health.bridges() {
+            // A consumer needs the marker of each aborted transaction that it is told about.
+            entries.retain(|it| !bridge.hole.offsets.contains(&Offset(it.last_offset)));
+            entries.extend(bridge.aborted);
+            entries.sort_by_key(|it| it.last_offset);
+        }
         for entry in entries {
             if entry.last_offset >= start.0 && entry.first_offset < end.0 {
                 found.push(AbortedTransaction {
@@ -251,7 +263,15 @@ fn end_of_read(view: &View, offset: Offset, size: u64) -> Result<Offset, Storage
             break;
         };
         let fail = |error| scan_failed(segment, error);
-        let first = segment.locate(offset.0, view.size_of(index));
+        let from = offset.max(Offset(segment.base()));
+        let from = segment
+            .health
+            .bridge_at(from)
+            .map_or(from, |it| it.hole.offsets.end);
+        if from >= view.end_of(index) {
+            continue;
+        }
+        let first = segment.locate(from.0, view.size_of(index));
         let Some(first) = first.map_err(fail)? else {
             continue;
         };
@@ -335,8 +355,23 @@ impl Segment {
         Ok(self.floor_position(offset.max(start.0))?)
     }
 
-    /// The first wanted record. Batches whose records are all older than `timestamp` are not decompressed.
+    /// The first wanted record from `position` on, outside the holes that readers pass.
     fn find(
+        &self,
+        position: u64,
+        end: u64,
+        timestamp: i64,
+        is_wanted: impl Fn(&ottla_records::RecordView<'_>) -> bool,
+    ) -> Result<Option<TimestampedOffset>, ScanError> {
+        let parts = self.health.around_bridges(end).into_iter();
+        parts
+            .map(|it| self.find_within(it.start.max(position), it.end, timestamp, &is_wanted))
+            .find_map(Result::transpose)
+            .transpose()
+    }
+
+    /// The first wanted record. Batches whose records are all older than `timestamp` are not decompressed.
+    fn find_within(
         &self,
         position: u64,
         end: u64,

@@ -28,10 +28,15 @@ use super::{
     segment_list::ListState,
     status::Status,
 };
-use crate::{directory::incomplete::Incomplete, fault::Fault, file_names::Kind, fs::FileSystem};
+use crate::{
+    directory::incomplete::Incomplete,
+    fault::Fault,
+    file_names::{self, Kind},
+    fs::{FileSystem, Reason},
+};
 
+mod apply;
 mod holes;
-mod missing;
 mod remote_start;
 mod segments;
 
@@ -103,6 +108,18 @@ impl Cut {
     }
 }
 
+/// How far the offsets with which a log is opened describe it.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Evidence {
+    /// Whether the offsets are stored by the name of the topic, so that they may be those of another log.
+    pub is_by_name: bool,
+    /// Whether the recovery point was stored, rather than assumed to be 0.
+    pub has_end: bool,
+    /// Whether a log without any segment keeps its end, because its files cannot be anywhere else.
+    pub outlasts_segments: bool,
+}
+
 /// The ways of opening a log.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum OpenMode {
@@ -111,8 +128,8 @@ pub(super) enum OpenMode {
         is_tiered: bool,
     },
     /// The log has no other replica.
-    Sole(ReplicaState),
-    Replica(ReplicaState),
+    Sole(ReplicaState, Evidence),
+    Replica(ReplicaState, Evidence),
     Unlisted,
 }
 
@@ -189,11 +206,11 @@ impl Log {
         start: OpenState,
         mode: OpenMode,
     ) -> Result<(Self, Recovered), StorageError> {
-        let (is_tiered, sole, replica) = match mode {
-            OpenMode::Unlisted => (false, None, None),
-            OpenMode::Plain { is_tiered } => (is_tiered, None, None),
-            OpenMode::Sole(it) => (it.is_tiered, Some(it), None),
-            OpenMode::Replica(it) => (it.is_tiered, None, Some(it)),
+        let (is_tiered, sole, replica, evidence) = match mode {
+            OpenMode::Unlisted => (false, None, None, Evidence::default()),
+            OpenMode::Plain { is_tiered } => (is_tiered, None, None, Evidence::default()),
+            OpenMode::Sole(it, evidence) => (it.is_tiered, Some(it), None, evidence),
+            OpenMode::Replica(it, evidence) => (it.is_tiered, None, Some(it), evidence),
         };
         let is_new_dir = match fs.metadata(&dir) {
             Ok(_) => false,
@@ -203,7 +220,7 @@ impl Log {
         if is_new_dir {
             create_dir(&*fs, &dir)?;
         }
-        let listing = repair(&*fs, &dir)?;
+        let listing = repair(&*fs, &dir, start.clean)?;
         if listing.is_unsynced {
             write_again(&*fs, &dir, start.recovery_point)?;
         }
@@ -220,7 +237,10 @@ impl Log {
                 (_, checksum) => checksum.map_or(ListState::Absent, ListState::Written),
             },
             has_lost_unknown_end: false,
-            has_inner_gap: false,
+            evidence,
+            changed: Vec::new(),
+            ends_before: None,
+            synced_end: Offset(0),
             fileless: BTreeSet::new(),
             quarantined: Vec::new(),
             has_quarantined: false,
@@ -249,7 +269,7 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
-        opening.replace_missing(sole.or(replica).map_or(Offset(0), |it| it.committed))?;
+        opening.reconcile()?;
         opening.open_segments()?;
         opening.keep_synced_end()?;
         opening.judge_end()?;
@@ -310,8 +330,11 @@ pub(super) struct Opening {
     pub(super) has_lost_unknown_end: bool,
     /// The missing segments whose placeholders could not be created.
     fileless: BTreeSet<i64>,
-    /// Whether recovery has met a gap within a segment.
-    has_inner_gap: bool,
+    evidence: Evidence,
+    /// The fields of the same names in the plan.
+    changed: Vec<i64>,
+    ends_before: Option<(i64, bool)>,
+    synced_end: Offset,
     list_state: ListState,
     pub(super) names_dirty: bool,
     is_new_dir: bool,
@@ -347,7 +370,17 @@ impl Opening {
             let bases: Vec<_> = self.listing.logs.keys().copied().collect();
             self.segments.clear();
             self.unlist_end()?;
-            self.drop_segments(&bases)?;
+            for base in bases.into_iter().rev() {
+                let path = file_names::path(&self.dir, base, Kind::Log);
+                if self.is_start_confirmed() || self.len_of(base) == 0 {
+                    self.drop_segments(&[base], Reason::DeleteRecords)?;
+                } else {
+                    self.set_aside(&path, base, Some(log_start.0))?;
+                    self.sync_dir()?;
+                    self.forget_segment(base)?;
+                    self.recovered.quarantined_files += 1;
+                }
+            }
             self.epochs = Epochs::default();
             self.drop_snapshots(Offset::NONE)?;
         }
@@ -489,6 +522,7 @@ impl Opening {
             status: Status::default(),
             is_replicated: self.replica.is_some().into(),
             is_repaired: self.replica.or(self.sole).is_some().into(),
+            is_hosted: self.evidence.is_by_name.into(),
             incomplete: Mutex::new(self.incomplete),
             marker_searches: Mutex::default(),
             journal: OnceLock::new(),

@@ -176,10 +176,24 @@ impl Log {
                 if segment.base() >= limit.0 {
                     break;
                 }
-                let (next, size) = (view.end_of(index), view.size_of(index));
+                let (mut next, mut size) = (view.end_of(index), view.size_of(index));
+                // A read that comes from a gap must meet a hole at the start of this segment.
+                let mut offset = offset.max(Offset(segment.base()));
+                let bridge = segment.health.bridge_at(offset);
+                let segment = match &bridge {
+                    None => segment,
+                    Some(bridge) if offset < bridge.end => {
+                        (next, size) = (bridge.hole.offsets.end, bridge.segment.size());
+                        &bridge.segment
+                    }
+                    Some(bridge) if bridge.hole.offsets.end < next.min(limit) => {
+                        offset = bridge.hole.offsets.end;
+                        segment
+                    }
+                    Some(_) => continue,
+                };
                 let wanted = SegmentRead {
-                    // A read that comes from a gap must meet a hole at the start of this segment.
-                    offset: offset.max(Offset(segment.base())),
+                    offset,
                     max_bytes: max_bytes.saturate(),
                     upper_bound: (limit < next).then_some(limit),
                     next,

@@ -16,6 +16,7 @@ use super::{
     segment::Segment,
     segment_list::Mark,
 };
+use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
@@ -34,9 +35,18 @@ pub(super) struct Removable {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Removal {
     /// They are deleted: the log start offset moves.
-    Total,
+    Total(Reason),
     /// A tiered log keeps them in the remote store: only the local start moves.
     Local,
+}
+
+impl Removal {
+    const fn reason(self) -> Reason {
+        match self {
+            Self::Total(reason) => reason,
+            Self::Local => Reason::HeldElsewhere,
+        }
+    }
 }
 
 impl Log {
@@ -69,7 +79,13 @@ impl Log {
             self.remove_closed(&mut flushing, now, count, Removal::Local, &mut removed)?;
             return Ok(removed);
         }
-        self.remove_first(&mut flushing, now, &passed, &mut removed)?;
+        self.remove_first(
+            &mut flushing,
+            now,
+            &passed,
+            Reason::DeleteRecords,
+            &mut removed,
+        )?;
         if !config.delete {
             return Ok(removed);
         }
@@ -79,7 +95,13 @@ impl Log {
                 excess = excess.and_then(|it| it.checked_sub(segment.size()));
                 Ok(excess.is_some())
             })?;
-            self.remove_first(&mut flushing, now, &too_large, &mut removed)?;
+            self.remove_first(
+                &mut flushing,
+                now,
+                &too_large,
+                Reason::Retention,
+                &mut removed,
+            )?;
         }
         let limit_ms = config.retention_ms;
         if limit_ms >= 0 {
@@ -88,9 +110,31 @@ impl Log {
                 Ok(is_old(self.newest_timestamp(segment)?)
                     && unindexed_timestamp(segment).is_none_or(is_old))
             })?;
-            self.remove_first(&mut flushing, now, &too_old, &mut removed)?;
+            self.remove_first(
+                &mut flushing,
+                now,
+                &too_old,
+                Reason::Retention,
+                &mut removed,
+            )?;
         }
         Ok(removed)
+    }
+
+    /// Lets the log's own files confirm its start offset, if that has passed a segment. After a crash, a start that only the caller
+    /// has stored hides the records before it, but their segments are set aside instead of being deleted.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn confirm_start(&self) -> Result<(), StorageError> {
+        let (view, start) = (self.view(), self.log_start_offset());
+        if view.end_of(0) > start {
+            return Ok(());
+        }
+        let mut flushing = self.flushing.lock();
+        self.status.check_open()?;
+        Ok(self.write_epochs(&mut flushing)?)
     }
 
     /// Unlinks files that were renamed `file.delete.delay.ms` ago or earlier. Returns how many are left: for
@@ -160,10 +204,11 @@ impl Log {
         flushing: &mut Flushing,
         now: Now,
         removable: &Removable,
+        reason: Reason,
         removed: &mut Vec<Offset>,
     ) -> Result<(), StorageError> {
         let count = self.close_first(now, removable)?;
-        self.remove_closed(flushing, now, count, Removal::Total, removed)
+        self.remove_closed(flushing, now, count, Removal::Total(reason), removed)
     }
 
     /// Removes the first `count` segments, which are closed.
@@ -192,7 +237,7 @@ impl Log {
             let Some((segment, behind)) = left.split_first() else {
                 break self.sync_names();
             };
-            match self.set_segment_aside(segment, flushing, &mut deletion) {
+            match self.set_segment_aside(segment, removal.reason(), flushing, &mut deletion) {
                 Ok(()) => removed.push(Offset(segment.base())),
                 Err(fault) => break Err(fault),
             }
@@ -272,7 +317,7 @@ impl Log {
         let gone: Vec<_> = view.segments.iter().take(count).cloned().collect();
         if let Some(first) = kept.first() {
             let mut view = self.published.lock();
-            if removal == Removal::Total || !self.is_tiered() {
+            if removal != Removal::Local || !self.is_tiered() {
                 self.raise_start(&view, Offset(first.base()));
             }
             self.published
@@ -290,6 +335,7 @@ impl Log {
     fn set_segment_aside(
         &self,
         segment: &Segment,
+        reason: Reason,
         flushing: &mut Flushing,
         deletion: &mut PendingDeletion,
     ) -> Result<(), Fault> {
@@ -298,7 +344,7 @@ impl Log {
         flushing.snapshots.remove(base);
         for kind in Kind::ALL {
             let from = file_names::path(&self.dir, base, kind);
-            deletion.paths.extend(self.set_aside(&from)?);
+            deletion.paths.extend(self.set_aside(&from, reason)?);
             self.syncs.note_new_name();
             // The names of each segment's files are synced before the next segment is removed, and
             // batches before indexes, so that a power cut leaves neither a gap nor batches without
@@ -314,10 +360,10 @@ impl Log {
     /// there is no space for the new name, the file is unlinked at once: readers that have it open go
     /// on, and others would not find it by its old name anyway. It must not stay, or it would belong to
     /// the log again after a restart.
-    pub(super) fn set_aside(&self, from: &Path) -> Result<Option<PathBuf>, Fault> {
+    pub(super) fn set_aside(&self, from: &Path, reason: Reason) -> Result<Option<PathBuf>, Fault> {
         let to = file_names::deleted(from);
         let is_gone = |error: &std::io::Error| error.kind() == ErrorKind::NotFound;
-        match self.fs.rename(from, &to) {
+        match reason.apply(|| self.fs.rename(from, &to)) {
             Ok(()) => return Ok(Some(to)),
             Err(error) if is_gone(&error) => return Ok(None),
             Err(error) => {
@@ -327,7 +373,7 @@ impl Log {
                 }
             }
         }
-        match self.fs.remove_file(from) {
+        match reason.remove(&*self.fs, from) {
             Err(error) if !is_gone(&error) => Err(self.failed("remove", from, error)),
             _ => Ok(None),
         }

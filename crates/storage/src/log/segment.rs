@@ -189,6 +189,14 @@ impl Segment {
         Ok(())
     }
 
+    /// Notes that the file has lost its batches, so that nothing is written or synced for them any more.
+    pub(super) fn write_off(&self) {
+        self.has_tail.store(false, Ordering::Release);
+        self.forget_unread_timestamp();
+        self.set_synced(self.size());
+        self.set_sealed(true);
+    }
+
     pub(crate) const fn base(&self) -> i64 {
         self.base
     }

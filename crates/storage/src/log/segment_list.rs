@@ -1,6 +1,6 @@
 //! The segment list: a file that names the segments which a log should have, so that a start notices a missing one.
 //!
-//! Responsible for keeping the file true while the log is open. `open::missing` compares it with the directory.
+//! Responsible for keeping the file true while the log is open. `reconcile` compares it with the directory.
 //!
 //! M1  each line is true on its own, so a torn or lost write only reduces the protection
 //! M2  a segment is listed only once it is durable, so adding it needs no sync
@@ -153,9 +153,11 @@ impl Log {
         }
         let mut entries = self.entries_of(&self.view().segments);
         entries.retain(|it| !(old.base()..next).contains(&it.base));
-        // A crash leaves one of the two files, and neither must look too short.
-        let smaller = if new.size() < old.size() { new } else { old };
-        entries.push(smaller.list_entry(next));
+        entries.push(ListEntry {
+            is_short: [old, new].iter().any(|it| it.marks.has(Mark::Short)),
+            is_replacing: true,
+            ..new.list_entry(next)
+        });
         entries.sort_by_key(|it| it.base);
         *state = ListState::Unknown;
         let text = file::encode(&entries);

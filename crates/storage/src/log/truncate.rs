@@ -12,7 +12,7 @@ use parking_lot::MutexGuard;
 use super::{
     Flushing, Log, SetAside, StorageError, View, Writer,
     append::scan_failed,
-    damage::set_aside::Keep,
+    damage::set_aside::Disposal,
     epochs::Epochs,
     index::{OffsetEntry, TimeEntry, TxnEntry},
     producers::{Producers, snapshot},
@@ -20,6 +20,7 @@ use super::{
     scan::{Scan, ScanError},
     segment::{LargestTimestamp, NO_TIMESTAMP, Segment},
 };
+use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
@@ -40,7 +41,7 @@ impl Log {
     /// # Errors
     /// [`StorageError`].
     pub fn truncate_to(&self, now: Now, offset: Offset) -> Result<Offset, StorageError> {
-        self.truncate(now, offset, None, false)
+        self.truncate(now, offset, |_| Disposal::Remove(Reason::Caller), false)
     }
 
     /// Like [`Self::truncate_keeping`], for records that need no copy.
@@ -49,7 +50,12 @@ impl Log {
     /// [`StorageError`].
     #[doc(hidden)]
     pub fn truncate_discarding(&self, now: Now, offset: Offset) -> Result<Offset, StorageError> {
-        self.truncate(now, offset, None, true)
+        self.truncate(
+            now,
+            offset,
+            |_| Disposal::Remove(Reason::HeldElsewhere),
+            true,
+        )
     }
 
     /// Like [`Self::truncate_to`], but the removed records are kept in files beside the log.
@@ -67,7 +73,11 @@ impl Log {
         if kind == SetAside::Committed {
             self.flush()?;
         }
-        self.truncate(now, offset, has_records.then_some(kind), has_records)
+        let disposal = |end| match has_records {
+            true => Disposal::Keep(self.keep_as(kind, end)),
+            false => Disposal::Remove(Reason::DeleteRecords),
+        };
+        self.truncate(now, offset, disposal, has_records)
     }
 
     /// With `awaits_repair`, damage in the batches that have to be replayed is an error that changes nothing.
@@ -75,7 +85,7 @@ impl Log {
         &self,
         now: Now,
         offset: Offset,
-        kind: Option<SetAside>,
+        disposal_at: impl FnOnce(Offset) -> Disposal,
         awaits_repair: bool,
     ) -> Result<Offset, StorageError> {
         let mut flushing = self.flushing.lock();
@@ -85,9 +95,9 @@ impl Log {
             return Ok(view.end);
         }
         if offset.0 < self.published.first_base.load(Ordering::Acquire) {
-            let keep = kind.map(|kind| self.keep_as(kind, offset));
+            let disposal = disposal_at(offset);
             let offset = offset.min(self.log_start_offset());
-            self.restart(&mut flushing, &mut writer, now, offset, keep)?;
+            self.restart(&mut flushing, &mut writer, now, offset, disposal)?;
             return Ok(offset);
         }
         // Before the indexes are written (E2), and before anything is cut off: if there is no space,
@@ -104,8 +114,8 @@ impl Log {
                     .last(),
             )?;
         }
-        let keep = kind.map(|kind| self.keep_as(kind, cut.kept.end));
-        if let Some(keep) = keep {
+        let disposal = disposal_at(cut.kept.end);
+        if let Disposal::Keep(keep) = disposal {
             self.set_tail_aside(&cut.segment, cut.kept.position, keep)?;
         }
         self.leave_journal()?;
@@ -116,7 +126,7 @@ impl Log {
         self.publish_truncation(&cut);
         writer.bytes_since_index = 0;
         self.latch_if_failed(
-            self.cut_files(&mut flushing, &cut, keep)
+            self.cut_files(&mut flushing, &cut, disposal)
                 .and_then(|()| self.reload_producers(&flushing, now, &writer, &cut))
                 .and_then(|()| self.write_own_checkpoints()),
         )?;
@@ -135,7 +145,13 @@ impl Log {
     ) -> Result<(), StorageError> {
         let mut flushing = self.flushing.lock();
         let mut writer = self.lock_writer()?;
-        self.restart(&mut flushing, &mut writer, now, offset, None)
+        self.restart(
+            &mut flushing,
+            &mut writer,
+            now,
+            offset,
+            Disposal::Remove(Reason::Caller),
+        )
     }
 
     /// Deletes all records before `offset`, or all if it is past the end. Their segments are removed by
@@ -197,14 +213,17 @@ impl Log {
         &self,
         flushing: &mut Flushing,
         cut: &Truncation,
-        keep: Option<Keep>,
+        disposal: Disposal,
     ) -> Result<(), StorageError> {
         let segment = &cut.segment;
-        self.remove_now(&cut.gone, keep)?;
+        self.remove_now(&cut.gone, disposal)?;
         let path = segment.path(Kind::Log);
         let failed = |error| Fault::new("cut", &path, error);
         let file = segment.log().map_err(failed)?;
-        file.set_len(cut.kept.position).map_err(failed)?;
+        disposal
+            .reason()
+            .cut(&*file, cut.kept.position)
+            .map_err(failed)?;
         file.sync_data().map_err(failed)?;
         self.check_earlier_syncs(segment)?;
         segment.set_synced(cut.kept.position);
@@ -236,9 +255,9 @@ impl Log {
 
     /// Removes segments, the last one first and batches before their indexes, so that a power cut
     /// meanwhile leaves neither a gap nor batches without their indexes.
-    fn remove_now(&self, segments: &[Arc<Segment>], keep: Option<Keep>) -> Result<(), Fault> {
+    fn remove_now(&self, segments: &[Arc<Segment>], disposal: Disposal) -> Result<(), Fault> {
         for segment in segments.iter().rev() {
-            self.remove_batches(segment, keep)?;
+            self.remove_batches(segment, disposal)?;
             self.sync_names()?;
             for kind in [Kind::OffsetIndex, Kind::TimeIndex, Kind::TxnIndex] {
                 self.remove_if_there(&segment.path(kind))?;
@@ -261,10 +280,7 @@ impl Log {
         self.pending.snapshots.lock().retain(pending);
         for offset in flushing.snapshots.take_after(end.0) {
             let path = file_names::path(&self.dir, offset, Kind::Snapshot);
-            self.fs
-                .remove_file(&path)
-                .map_err(|error| Fault::new("remove", &path, error))?;
-            self.syncs.note_new_name();
+            self.remove_if_there(&path)?;
         }
         Ok(())
     }
@@ -312,7 +328,7 @@ impl Log {
         writer: &mut Writer,
         now: Now,
         offset: Offset,
-        keep: Option<Keep>,
+        disposal: Disposal,
     ) -> Result<(), StorageError> {
         self.leave_journal()?;
         let segment = Segment::empty(&self.fs, &self.dir, offset.0, now.wall.0);
@@ -323,7 +339,7 @@ impl Log {
         writer.bytes_since_index = 0;
         let first_len = writer.config.first_len();
         self.latch_if_failed(
-            self.replace_files(flushing, (&old, keep), &segment, first_len)
+            self.replace_files(flushing, &old, disposal, &segment, first_len)
                 .and_then(|()| self.write_own_checkpoints()),
         )
     }
@@ -360,9 +376,9 @@ impl Log {
         &self,
         flushing: &mut Flushing,
         old: &[Arc<Segment>],
-        keep: Option<Keep>,
+        disposal: Disposal,
     ) -> Result<(), Fault> {
-        self.remove_now(old, keep)?;
+        self.remove_now(old, disposal)?;
         self.drop_snapshots_after(flushing, Offset::NONE)?;
         self.sync_names()
     }
@@ -371,11 +387,12 @@ impl Log {
     fn replace_files(
         &self,
         flushing: &mut Flushing,
-        (old, keep): (&[Arc<Segment>], Option<Keep>),
+        old: &[Arc<Segment>],
+        disposal: Disposal,
         new: &Segment,
         first_len: u64,
     ) -> Result<(), StorageError> {
-        self.remove_all(flushing, old, keep)?;
+        self.remove_all(flushing, old, disposal)?;
         self.forget_epochs()?;
         let created = new.create_file(first_len);
         created.map_err(|error| Fault::new("create", &new.path(Kind::Log), error))?;

@@ -16,6 +16,7 @@ use std::{
 
 use rustix::io::Errno;
 
+use super::reasons;
 use crate::fs::{Access, DirEntry, Footprint, Metadata};
 
 /// Identifies a file or directory, whatever its path.
@@ -36,6 +37,7 @@ pub(super) struct State {
     pub(super) now_ms: i64,
     pub(super) steps: u64,
     pub(super) cut: bool,
+    pub(super) needs_reasons: bool,
     pub(super) faults: Faults,
 }
 
@@ -211,6 +213,10 @@ impl State {
         }
         if let Some(replaced) = self.directory(directory)?.live.get(&name) {
             check_replaceable(&self.nodes[&id], &self.nodes[replaced])?;
+            self.check_reason(*replaced, &(0..usize::MAX));
+        }
+        if !reasons::keeps_records(&name) {
+            self.check_reason(id, &(0..usize::MAX));
         }
         self.step()?;
         self.change_names(vec![
@@ -256,6 +262,9 @@ impl State {
     }
 
     fn unlink(&mut self, directory: Id, name: OsString) -> io::Result<()> {
+        if let Some(id) = self.directory(directory)?.live.get(&name) {
+            self.check_reason(*id, &(0..usize::MAX));
+        }
         self.step()?;
         self.change_names(vec![NameEntry {
             directory,
@@ -363,6 +372,9 @@ impl State {
     }
 
     pub(super) fn change(&mut self, id: Id, change: Change) {
+        if self.needs_reasons {
+            self.check_reason(id, &change.destroyed(&self.file(id).live));
+        }
         let now_ms = self.now_ms;
         let number = self.number();
         let file = self.file_mut(id);
@@ -426,6 +438,25 @@ impl State {
         Ok(())
     }
 
+    /// Panics if destroying these bytes of a file needs a reason, and the operation has none.
+    fn check_reason(&self, id: Id, destroyed: &Range<usize>) {
+        if self.needs_reasons
+            && !destroyed.is_empty()
+            && !reasons::is_justified()
+            && let Node::File(file) = &self.nodes[&id]
+            && let Some(name) = self.name_of(id).filter(|it| reasons::keeps_records(it))
+        {
+            reasons::assert_no_batch(name, &file.live, destroyed);
+        }
+    }
+
+    fn name_of(&self, id: Id) -> Option<&OsStr> {
+        self.nodes.values().find_map(|node| match node {
+            Node::Directory(it) => it.live.iter().find(|it| *it.1 == id).map(|it| &**it.0),
+            Node::File(_) => None,
+        })
+    }
+
     /// The length up to which a file may grow.
     fn room(&self, id: Id) -> usize {
         let Some(space) = self.faults.space else {
@@ -457,6 +488,7 @@ impl State {
             pending: self.pending.clone(),
             next_change: self.next_change,
             now_ms: self.now_ms,
+            needs_reasons: self.needs_reasons,
             ..Self::of(self.nodes.clone())
         }
     }
@@ -484,6 +516,7 @@ impl State {
             now_ms: 0,
             steps: 0,
             cut: false,
+            needs_reasons: false,
             faults: Faults::default(),
         }
     }
@@ -643,6 +676,20 @@ impl FileNode {
 }
 
 impl Change {
+    /// The bytes of `content` from the first to the last one that this change alters or removes.
+    fn destroyed(&self, content: &[u8]) -> Range<usize> {
+        match self {
+            Self::SetLen(len) => *len..content.len(),
+            Self::Write { offset, bytes } => {
+                let pairs = || content.iter().skip(*offset).zip(bytes.iter());
+                let differs = |(old, new): (&u8, &u8)| old != new;
+                match (pairs().position(differs), pairs().rposition(differs)) {
+                    (Some(first), Some(last)) => offset + first..offset + last + 1,
+                    _ => 0..0,
+                }
+            }
+        }
+    }
     pub(super) fn apply(&self, to: &mut Vec<u8>) {
         match self {
             Self::Write { offset, bytes } => {

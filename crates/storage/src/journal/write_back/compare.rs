@@ -5,14 +5,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_types::Saturate;
-
-use super::{Leftover, Piece, Pieces, doubtful, write_pieces};
+use super::{
+    Leftover, Piece, Pieces,
+    fit::{self, Fit},
+};
 use crate::{
-    directory::{CLEAN_SHUTDOWN, DirectoryError, Role, parse_name, partition_metadata},
-    file_names::{segment_path, segment_paths},
+    directory::{DirectoryError, Role, parse_name, partition_metadata},
+    file_names::segment_path,
     fs::{Access, File},
-    journal::remove_file,
 };
 
 /// The bytes that a journal has for one log.
@@ -85,16 +85,14 @@ impl Leftover {
     /// When the disk fails.
     pub fn restore(&self) -> Result<Vec<JournaledLog>, DirectoryError> {
         let compared = self.compare()?;
-        if compared.iter().any(|it| it.state == LogState::Restorable) {
-            // The next start must recover the logs, to index the restored batches.
-            let marker = self.directory.join(CLEAN_SHUTDOWN);
-            remove_file(&*self.fs, &marker).map_err(DirectoryError::io("remove", &marker))?;
-        }
         let journal = self.open()?;
         let mut written = Vec::new();
         for (log, pieces) in compared.iter().zip(self.logs.values()) {
             if log.state.fits() {
-                self.write_log(&*journal, &log.name, pieces, &mut written)?;
+                let path = self.directory.join(&log.name);
+                let fits = fit::fit(&*self.fs, &*journal, &path, &pieces.all);
+                let fits = fits.map_err(DirectoryError::io("read", &path))?;
+                self.write_log(&*journal, &log.name, pieces, &fits, &mut written)?;
             }
         }
         self.sync(&written)?;
@@ -128,16 +126,10 @@ impl Leftover {
         let Some(first) = adjacent.first() else {
             return Ok(None);
         };
-        let mut front = Vec::new();
-        journal.read_at(&mut front, size_of::<i64>(), first.at)?;
-        let offset = front.try_into().map_or(first.segment, i64::from_be_bytes);
-        let path = segment_path(directory, offset.max(first.segment));
+        let path = segment_path(directory, fit::first_offset(journal, first)?);
         self.fs.create_dir_all(directory)?;
         let file = self.fs.open(&path, Access::CreateNew)?;
-        for piece in adjacent {
-            let position = piece.position - first.position;
-            write_pieces(journal, &*file, &[Piece { position, ..*piece }])?;
-        }
+        self.write_run(journal, adjacent, &path, first.position)?;
         file.sync_data()?;
         Ok(Some(path))
     }
@@ -155,109 +147,18 @@ impl Leftover {
         if partition_metadata::read(&*self.fs, &path)?.is_some_and(|id| id != pieces.topic_id) {
             return Ok(LogState::Diverged);
         }
-        match self.state_of_segments(journal, &path, &pieces.all) {
-            // A bad sector in one log must not stop the start. The journal is kept.
-            Err(error)
-                if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::IO) =>
-            {
-                tracing::error!(
-                    "Cannot compare the journal with {}, which counts as diverged: {error}",
-                    path.display()
-                );
-                Ok(LogState::Diverged)
-            }
-            state => state.map_err(DirectoryError::io("read", &path)),
-        }
-    }
-
-    fn state_of_segments(
-        &self,
-        journal: &dyn File,
-        directory: &Path,
-        all: &[Piece],
-    ) -> io::Result<LogState> {
-        let mut first_missing = None;
-        for piece in all {
-            if !self.is_in_log(journal, directory, piece)? {
-                first_missing = Some(piece);
-                break;
-            }
-        }
-        let Some(first_missing) = first_missing else {
-            return Ok(LogState::Complete);
-        };
-        if self.is_newer_log(journal, directory, first_missing)? {
-            return Ok(LogState::Diverged);
-        }
-        let first_missing = segment_path(directory, first_missing.segment);
-        let existing = match segment_paths(&*self.fs, directory) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-            existing => existing?,
-        };
-        // A later segment that the journal does not know has taken the offsets of the missing batches.
-        let is_journaled = |path: &PathBuf| {
-            all.iter()
-                .any(|it| segment_path(directory, it.segment) == *path)
-        };
-        let mut later = existing.iter().filter(|path| **path > first_missing);
-        let doubt = |piece: &Piece| Piece {
-            is_doubtful: true,
-            ..*piece
-        };
-        let doubted: Vec<_> = all.iter().map(doubt).collect();
-        let safe = doubtful::safe_pieces(&*self.fs, journal, directory, &doubted)?;
-        Ok(if later.all(is_journaled) && safe.len() == all.len() {
-            LogState::Restorable
-        } else {
-            LogState::Diverged
+        let fits = fit::fit(&*self.fs, journal, &path, &pieces.all);
+        let fits = fits.map_err(DirectoryError::io("read", &path))?;
+        let has = |wanted| fits.iter().any(|it| it.1 == wanted);
+        Ok(match (has(Fit::Apart), has(Fit::Continues)) {
+            (true, _) => LogState::Diverged,
+            (false, true) => LogState::Restorable,
+            (false, false) => LogState::Complete,
         })
-    }
-
-    /// Whether the segment that a piece would continue begins in a later leader epoch, as a log that was created again
-    /// does. Its length may fit the piece by chance.
-    fn is_newer_log(
-        &self,
-        journal: &dyn File,
-        directory: &Path,
-        piece: &Piece,
-    ) -> io::Result<bool> {
-        let path = segment_path(directory, piece.segment);
-        let segment = match self.fs.open(&path, Access::Read) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-            segment => segment?,
-        };
-        let (of_log, of_piece) = (
-            leader_epoch(&*segment, 0)?,
-            leader_epoch(journal, piece.at)?,
-        );
-        Ok(of_log.zip(of_piece).is_some_and(|(log, piece)| log > piece))
-    }
-
-    fn is_in_log(&self, journal: &dyn File, directory: &Path, piece: &Piece) -> io::Result<bool> {
-        let path = segment_path(directory, piece.segment);
-        let segment = match self.fs.open(&path, Access::Read) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-            segment => segment?,
-        };
-        let (mut in_log, mut in_journal) = (Vec::new(), Vec::new());
-        segment.read_at(&mut in_log, piece.len.saturate(), piece.position)?;
-        journal.read_at(&mut in_journal, piece.len.saturate(), piece.at)?;
-        Ok(in_log == in_journal)
     }
 }
 
 /// Whether a name in the journal is that of a current replica's directory, and so cannot lead elsewhere.
 pub(super) fn is_partition(name: &str) -> bool {
     matches!(parse_name(name), Some((_, Role::Current)))
-}
-
-/// The leader epoch of the record batch at a file position, if one begins there.
-fn leader_epoch(file: &dyn File, at: u64) -> io::Result<Option<i32>> {
-    // The epoch and the magic byte follow the base offset and the length.
-    let mut bytes = Vec::new();
-    file.read_at(&mut bytes, 5, at + 12)?;
-    Ok(match bytes[..] {
-        [a, b, c, d, 2] => Some(i32::from_be_bytes([a, b, c, d])),
-        _ => None,
-    })
 }

@@ -14,6 +14,7 @@ use super::{
     filter::LastBatches,
     output::{Output, Replacement},
 };
+use crate::fs::Reason;
 use crate::log::{
     Log, Segment,
     read::consumer::is_empty_batch,
@@ -71,7 +72,7 @@ impl Log {
             let new = self.copy_without(now, &segment, is_surplus, throttle);
             let new = new.inspect_err(|_| self.remove_cleaned(old))?;
             new.segment.marks.note_cleaned();
-            self.swap(now, old, new, cuts)?;
+            self.swap(now, old, new, cuts, Reason::Compaction)?;
             removed += surplus;
         }
         self.store_marks()?;

@@ -45,6 +45,46 @@ pub(in crate::log) struct Output<'a> {
     untold: u64,
 }
 
+/// An [`Output`] between two steps of a repair.
+#[derive(Debug)]
+pub(in crate::log) struct Paused {
+    base: i64,
+    walk: IndexBuilder,
+    file: Option<Arc<dyn File>>,
+    buffer: Vec<u8>,
+    written: u64,
+    written_back: u64,
+}
+
+impl Paused {
+    /// The beginning of the segment that replaces the one at `base`.
+    pub(in crate::log) fn new(base: i64, interval: u64) -> Self {
+        Self {
+            base,
+            walk: IndexBuilder::new(base, interval, ResumePoint::nothing()),
+            file: None,
+            buffer: Vec::new(),
+            written: 0,
+            written_back: 0,
+        }
+    }
+
+    pub(in crate::log) fn resume(self, log: &Log) -> Output<'_> {
+        Output {
+            log,
+            base: self.base,
+            walk: self.walk,
+            same_as: None,
+            file: self.file,
+            buffer: self.buffer,
+            written: self.written,
+            written_back: self.written_back,
+            room: 0,
+            untold: 0,
+        }
+    }
+}
+
 /// A finished segment. The names of its files end in `.cleaned`.
 #[derive(Debug)]
 pub(in crate::log) struct Replacement {
@@ -78,6 +118,17 @@ impl<'a> Output<'a> {
         Self {
             same_as: None,
             ..Self::new(log, group, interval)
+        }
+    }
+
+    pub(in crate::log) fn pause(self) -> Paused {
+        Paused {
+            base: self.base,
+            walk: self.walk,
+            file: self.file,
+            buffer: self.buffer,
+            written: self.written,
+            written_back: self.written_back,
         }
     }
 

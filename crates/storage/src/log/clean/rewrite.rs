@@ -21,6 +21,7 @@ use super::{
     output::Output,
     plan::{Limits, SegmentSize, groups},
 };
+use crate::fs::Reason;
 use crate::{fault::Fault, file_names::Kind};
 
 /// The rewrite of a log.
@@ -157,7 +158,13 @@ impl<'a> Rewrite<'a> {
         };
         replacement.segment.marks.note_cleaned();
         let after = replacement.segment.size();
-        self.log.swap(self.now, sources, replacement, self.cuts)?;
+        self.log.swap(
+            self.now,
+            sources,
+            replacement,
+            self.cuts,
+            Reason::Compaction,
+        )?;
         self.cleaned.bytes_kept += after;
         self.cleaned.bytes_written += after;
         self.log.go_on(self.throttle, 0)

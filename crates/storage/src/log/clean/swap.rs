@@ -27,6 +27,7 @@ use super::{
     CleanError,
     output::Replacement,
 };
+use crate::fs::{Reason, remove_leftover};
 use crate::{
     fault::Fault,
     file_names::{self, Kind, Suffix},
@@ -43,6 +44,7 @@ impl Log {
         old: &[Arc<Segment>],
         new: Replacement,
         cuts: u64,
+        reason: Reason,
     ) -> Result<(), CleanError> {
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;
@@ -56,18 +58,20 @@ impl Log {
         };
         new.segment.marks.set(Mark::Listed);
         let committed = self
-            .void_closed(old)
+            .pin_all(old)
+            .and_then(|()| self.void_closed(old))
             .and_then(|()| self.list_replacement(&flushing, (first, &new.segment), next.base()))
             .and_then(|()| self.commit(&new));
         if let Err(fault) = committed {
+            old.iter().for_each(|it| it.unpin());
             if self.fault().is_none() {
                 self.undo(&new);
             }
             return Err(fault.into());
         }
         let base = new.segment.base();
-        let finished = self.show(old, &new).and_then(|()| {
-            let deletion = self.set_old_aside(now, old)?;
+        self.show(old, &new);
+        let finished = self.set_old_aside(now, old, reason).and_then(|deletion| {
             self.sync_dir(&self.dir)?;
             for kind in &new.kinds {
                 let path = file_names::path(&self.dir, base, *kind);
@@ -110,19 +114,23 @@ impl Log {
         self.sync_dir(&self.dir)
     }
 
-    /// Step 3: shows readers the new segment.
-    fn show(&self, old: &[Arc<Segment>], new: &Replacement) -> Result<(), Fault> {
-        for segment in old {
+    /// Opens all files of the old segments. It fails while the replacement can be undone, if somebody has deleted one.
+    fn pin_all(&self, old: &[Arc<Segment>]) -> Result<(), Fault> {
+        old.iter().try_for_each(|segment| {
             let pinned = segment.pin();
-            pinned.map_err(|error| self.failed("open", &segment.path(Kind::Log), error))?;
-        }
+            pinned.map_err(|error| self.failed("open", &segment.path(Kind::Log), error))
+        })
+    }
+
+    /// Step 3: shows readers the new segment.
+    fn show(&self, old: &[Arc<Segment>], new: &Replacement) {
         // Appends replace the list of segments too.
         let _writer = self.writer.lock();
         // The positions of the last appends may be those of a segment that is replaced.
         self.published.forget_positions();
         let mut view = self.published.lock();
         let Some(first) = place_of(&view, old) else {
-            return Ok(());
+            return;
         };
         let before = view.segments.iter().take(first);
         let behind = view.segments.iter().skip(first + old.len());
@@ -136,11 +144,15 @@ impl Log {
             .size
             .fetch_add(new.segment.size(), Ordering::AcqRel);
         self.published.size.fetch_sub(old_bytes, Ordering::AcqRel);
-        Ok(())
     }
 
     /// Step 4, without its sync.
-    fn set_old_aside(&self, now: Now, old: &[Arc<Segment>]) -> Result<PendingDeletion, Fault> {
+    fn set_old_aside(
+        &self,
+        now: Now,
+        old: &[Arc<Segment>],
+        reason: Reason,
+    ) -> Result<PendingDeletion, Fault> {
         let delay_ms = self.config().file_delete_delay_ms;
         let mut deletion = PendingDeletion {
             paths: Vec::new(),
@@ -148,7 +160,9 @@ impl Log {
         };
         for segment in old {
             for kind in SWAPPED {
-                deletion.paths.extend(self.set_aside(&segment.path(kind))?);
+                deletion
+                    .paths
+                    .extend(self.set_aside(&segment.path(kind), reason)?);
             }
         }
         Ok(deletion)
@@ -192,7 +206,7 @@ impl Log {
         for kind in SWAPPED {
             let path = file_names::suffixed(&file_names::path(&self.dir, base, kind), suffix);
             // The next start removes the file if this fails, and the next compaction overwrites it.
-            are_gone &= crate::fs::remove_leftover(&*self.fs, &path);
+            are_gone &= Reason::HeldElsewhere.apply(|| remove_leftover(&*self.fs, &path));
         }
         are_gone
     }

@@ -256,7 +256,11 @@ impl Log {
             .passes(self, throttle))
     }
 
-    fn begin_check(&self, offset: Offset, is_cached: bool) -> Result<SegmentCheck, StorageError> {
+    pub(super) fn begin_check(
+        &self,
+        offset: Offset,
+        is_cached: bool,
+    ) -> Result<SegmentCheck, StorageError> {
         // Under this lock, the files have their final names, and the indexes are not written.
         let flushing = self.flushing.lock();
         self.status.check_open()?;

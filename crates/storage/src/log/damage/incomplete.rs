@@ -26,7 +26,7 @@ use crate::{
     file_names::{self, Kind, base_of},
     fs::{Access, File, FileSystem},
     log::{
-        AbortedTransaction, Log, LogConfig, OpenState, Recovered, StorageError,
+        AbortedTransaction, Evidence, Log, LogConfig, OpenState, Recovered, StorageError,
         append::marker_of,
         open::{OpenMode, Opening},
         recovery::quarantine,
@@ -92,11 +92,6 @@ impl UncheckedFields {
         self.runs
             .insert(0, (before.unwrap_or(LeaderEpoch::NONE), 0, 0));
         self.runs.extend(after.map(|epoch| (epoch, 0, 0)));
-    }
-
-    /// Whether offsets are missing before a batch, as only compaction leaves them.
-    pub(crate) const fn has_gap(&self) -> bool {
-        self.gaps > 0
     }
 
     /// The first of the offsets that are missing before the last batch.
@@ -261,7 +256,7 @@ impl Log {
         start: OpenState,
         replica: ReplicaState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_damaged(fs, dir, config, start, (OpenMode::Replica, replica))
+        Self::open_hosted(fs, dir, config, start, replica, true, Evidence::default())
     }
 
     /// Like [`Self::open_replica`], for a log without other replicas. Its stored high watermark must cover only synced records.
@@ -276,17 +271,28 @@ impl Log {
         start: OpenState,
         replica: ReplicaState,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_damaged(fs, dir, config, start, (OpenMode::Sole, replica))
+        Self::open_hosted(fs, dir, config, start, replica, false, Evidence::default())
     }
 
-    /// Opens a log, and tries again after each failure that damage explains.
-    fn open_damaged(
+    /// Like [`Self::open_replica`] or [`Self::open_sole`], with the `evidence` for the stored offsets. Tries again after each failure
+    /// that damage explains.
+    ///
+    /// # Errors
+    /// The errors of [`Self::open`].
+    pub fn open_hosted(
         fs: &Arc<dyn FileSystem>,
         dir: &Path,
         config: &Arc<LogConfig>,
         mut start: OpenState,
-        (mode, mut replica): (fn(ReplicaState) -> OpenMode, ReplicaState),
+        mut replica: ReplicaState,
+        is_replicated: bool,
+        evidence: Evidence,
     ) -> Result<(Self, Recovered), StorageError> {
+        let mode = if is_replicated {
+            OpenMode::Replica
+        } else {
+            OpenMode::Sole
+        };
         let mut suspects = Vec::new();
         loop {
             let error = match Self::open_as(
@@ -294,7 +300,7 @@ impl Log {
                 dir.to_owned(),
                 Arc::clone(config),
                 start,
-                mode(replica),
+                mode(replica, evidence),
             ) {
                 Ok((log, recovered)) => {
                     suspects

@@ -34,9 +34,19 @@ const PRESUMED: i64 = -1;
 /// A larger hole is not examined.
 const MOST_EXAMINED: u64 = 16 << 20;
 
+/// The markers that take the place of lost offsets.
+#[derive(Debug, Default)]
+pub(super) struct Markers {
+    pub(super) records: Vec<u8>,
+    pub(super) aborted: Vec<TxnEntry>,
+    /// The first offset of the transactions that count as aborted because their outcome is lost.
+    first_presumed: Option<Offset>,
+}
+
 /// The producer and the outcome of each marker in a hole. `None` unless its bytes are one batch that is still recognizable.
 fn markers_in(walk: &mut Walk, hole: &Hole) -> Option<Vec<(ProducerId, bool)>> {
-    if hole.bytes.end - hole.bytes.start > MOST_EXAMINED {
+    // A file that ends within a batch may have had any number of batches after it.
+    if hole.bytes.end - hole.bytes.start > MOST_EXAMINED || walk.absence(hole).is_some() {
         return None;
     }
     let mut bytes = walk.read(hole.bytes.clone()).to_vec();
@@ -162,7 +172,7 @@ impl Log {
         damaged: &DamagedSegment,
         offsets: Range<Offset>,
     ) -> Result<Patch, StorageError> {
-        let (records, _) = self.markers_for(damaged, &offsets)?;
+        let records = self.markers_for(damaged, &offsets)?.records;
         Ok(Patch { offsets, records })
     }
 
@@ -175,15 +185,14 @@ impl Log {
         damaged: &DamagedSegment,
         offsets: Range<Offset>,
     ) -> Result<Option<Offset>, StorageError> {
-        Ok(self.markers_for(damaged, &offsets)?.1)
+        Ok(self.markers_for(damaged, &offsets)?.first_presumed)
     }
 
-    /// The batches of [`Self::patch_for_lost`], and the result of [`Self::first_interrupted`].
-    fn markers_for(
+    pub(super) fn markers_for(
         &self,
         damaged: &DamagedSegment,
         offsets: &Range<Offset>,
-    ) -> Result<(Vec<u8>, Option<Offset>), StorageError> {
+    ) -> Result<Markers, StorageError> {
         let (segment, view) = (&damaged.segment, self.view());
         let index = view.floor(damaged.base());
         let mut producers = {
@@ -210,7 +219,7 @@ impl Log {
                 Some(outcomes) => outcomes,
                 None => self.outcomes_at(damaged, &producers, lost, &mut presumed)?,
             };
-            let (mut batches, _) = end(&mut producers, &outcomes, lost);
+            let (mut batches, aborted) = end(&mut producers, &outcomes, lost);
             if is_wanted {
                 let last = offsets.end.plus(-1);
                 let has_last = batches
@@ -227,11 +236,15 @@ impl Log {
                     bytes[LEADER_EPOCH]
                         .copy_from_slice(&epoch.unwrap_or(LeaderEpoch::NONE).0.to_be_bytes());
                 }
-                return Ok((batches.concat(), presumed.into_iter().min()));
+                return Ok(Markers {
+                    records: batches.concat(),
+                    aborted,
+                    first_presumed: presumed.into_iter().min(),
+                });
             }
         }
         // The offsets are a gap already.
-        Ok((Vec::new(), None))
+        Ok(Markers::default())
     }
 
     /// The open transactions of `producers` that need a marker among the `lost` offsets, each with whether it commits. The

@@ -2,16 +2,16 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_records::{AnyBatch, AnyHeader, any_batches};
+use ottla_records::AnyHeader;
 use ottla_types::Offset;
 
-use super::{Patch, missing_at, tolerant::TolerantFile};
+use super::{missing_at, tolerant::TolerantFile};
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
     log::{
         CleanError, Log, Segment, StorageError, View,
-        append::{marker_of, scan_failed},
+        append::scan_failed,
         scan::{Scan, ScanError},
         segment_list::Mark,
     },
@@ -20,7 +20,10 @@ use crate::{
 impl Segment {
     /// Lets an empty segment be read although it has no file.
     pub(in crate::log) fn do_without_file(&self) {
-        self.pin_as(vec![(Kind::Log, Arc::new(TolerantFile::missing()))]);
+        self.pin_as(vec![(
+            Kind::Log,
+            Arc::new(TolerantFile::in_memory(Vec::new())),
+        )]);
     }
 }
 
@@ -36,7 +39,7 @@ impl View {
             return Ok(());
         };
         let hole = short.health.next_hole(start);
-        if hole.is_none() && short.health.findings().is_some() {
+        if hole.is_none() && short.health.findings().is_some() || short.health.is_bridged() {
             return Ok(());
         }
         let hole_position = hole.map_or_else(|| short.size(), |(position, _)| position);
@@ -98,24 +101,16 @@ impl Log {
         self.remove_if_there(&file_names::missing_marker(&self.dir, segment.base()))
     }
 
-    /// Rebuilds the producer snapshot at a missing segment before `patches` fill it. The segment's transaction index takes the
+    /// Rebuilds the producer snapshot at a missing segment before a repair fills it. The segment's transaction index takes the
     /// first offsets of the transactions that began earlier from it.
-    pub(super) fn restore_snapshot_at(
-        &self,
-        segment: &Segment,
-        patches: &[Patch],
-    ) -> Result<(), CleanError> {
-        let mut batches = patches.iter().flat_map(|it| any_batches(&it.records));
-        let has_abort = batches.any(
-            |it| matches!(it, Ok(AnyBatch::V2(it)) if marker_of(&it).is_some_and(|it| !it.committed)),
-        );
+    pub(super) fn restore_snapshot_at(&self, segment: &Segment) -> Result<(), CleanError> {
         let mut flushing = self.flushing.lock();
         self.status.check_open()?;
         let view = self.view();
         let index = view.floor(Offset(segment.base()));
         let first = view.floor(self.local_start_offset());
         let before = view.segments.get(first..index).unwrap_or_default();
-        if !has_abort || before.is_empty() || flushing.snapshots.contains(segment.base()) {
+        if before.is_empty() || flushing.snapshots.contains(segment.base()) {
             return Ok(());
         }
         let from = before
@@ -123,7 +118,7 @@ impl Log {
             .rposition(|it| flushing.snapshots.contains(it.base()));
         let mut replayed = before.iter().skip(from.unwrap_or(0));
         // An earlier hole has to be repaired or given up first.
-        if replayed.any(|it| it.marks.has(Mark::Short))
+        if replayed.any(|it| it.marks.has(Mark::Short) && !it.health.is_bridged())
             || !self
                 .snapshot_after(&mut flushing, before, segment.base())?
                 .is_written

@@ -1,24 +1,18 @@
-//! The three steps of a repair: another replica reads intact batches, this one accepts them, and rewrites its segment.
+//! The first two steps of a repair: another replica reads intact batches, and this one accepts them.
 
-use std::{collections::BTreeSet, ops::Range, sync::Arc};
+use std::{collections::BTreeSet, ops::Range};
 
 use ottla_records::{AnyBatch, any_batches};
-use ottla_types::{Now, Offset};
+use ottla_types::Offset;
 
 use super::{
-    DamagedSegment, Findings, Hole,
-    indexes::Aborts,
-    tolerant::{FILLER, TolerantFile},
-    walk::{HEADER_BYTES, Item, Walk, epoch_of, offsets_of},
+    tolerant::TolerantFile,
+    walk::{Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
     fault::Fault,
-    file_names::{self, Kind, Suffix},
-    fs::Access,
-    log::{
-        AbortedTransaction, CleanError, Log, Segment, StorageError, clean::output::Output,
-        recovery::quarantine, segment_list::Mark,
-    },
+    file_names::Kind,
+    log::{AbortedTransaction, Log, StorageError},
 };
 
 /// All batches that a replica has for a range of offsets. Compaction may have left none.
@@ -172,205 +166,5 @@ impl Log {
         }
         patch.offsets.end = end;
         Ok(Some(patch).filter(|it| !it.offsets.is_empty()))
-    }
-
-    /// Replaces a damaged segment by its intact batches and the accepted `patches`, which are in offset order, with new
-    /// indexes. Returns whether it is whole now. Must not overlap with [`Self::clean`].
-    ///
-    /// # Errors
-    /// [`CleanError::Interrupted`] if the log has changed since `damaged` was taken.
-    pub fn patch_segment(
-        &self,
-        now: Now,
-        damaged: &DamagedSegment,
-        patches: &[Patch],
-    ) -> Result<bool, CleanError> {
-        self.patch_segment_with(now, damaged, patches, &[])
-    }
-
-    /// Like [`Self::patch_segment`]. `aborted` are the other replicas' aborted transactions in the patches. Only they tell where
-    /// a transaction began if the segment is missing, and the earlier ones are only in the remote store.
-    ///
-    /// # Errors
-    /// The errors of [`Self::patch_segment`].
-    pub fn patch_segment_with(
-        &self,
-        now: Now,
-        damaged: &DamagedSegment,
-        patches: &[Patch],
-        aborted: &[AbortedTransaction],
-    ) -> Result<bool, CleanError> {
-        let old = [Arc::clone(&damaged.segment)];
-        if Arc::ptr_eq(self.view().active(), &damaged.segment) {
-            // The entry for the largest timestamp may be unreadable, and a roll needs it.
-            damaged.segment.forget_unread_timestamp();
-            self.roll(now)?;
-        }
-        self.flush_closed_segments()?;
-        if damaged.is_missing() {
-            self.restore_snapshot_at(&damaged.segment, patches)?;
-        }
-        let mut check = self.check_segment(damaged.base())?;
-        if !Arc::ptr_eq(&check.segment, &damaged.segment) || check.next_base().is_none() {
-            return Err(CleanError::Interrupted);
-        }
-        if damaged.is_missing() && self.is_tiered() {
-            check.aborts.inherit(damaged.base(), aborted);
-        }
-        let modified_ms = self.recreate_files(&damaged.segment)?;
-        let mut rewrite = Rewrite {
-            output: Output::replacing(self, &old, self.config().index_interval_bytes),
-            aborts: check.aborts,
-            patches,
-            end: damaged.base(),
-            log_start: self.local_start_offset(),
-            holes: Vec::new(),
-        };
-        let written = rewrite.run(&mut check.walk, &damaged.findings);
-        let finished = written.and_then(|()| rewrite.output.finish(now.wall.0, modified_ms));
-        let new = finished
-            .and_then(|it| it.ok_or(CleanError::Interrupted))
-            .inspect_err(|_| {
-                self.remove_cleaned(&old);
-                damaged.check_again();
-            })?;
-        let is_whole = rewrite.holes.is_empty();
-        let marks = &new.segment.marks;
-        marks.set_if(Mark::Short, damaged.is_missing() && !is_whole);
-        marks.set_if(
-            Mark::Compacted,
-            self.config().compact || damaged.segment.marks.has(Mark::Compacted),
-        );
-        new.segment.health.set(Findings {
-            holes: rewrite.holes,
-            ..Findings::default()
-        });
-        self.swap(now, &old, new, damaged.truncations)?;
-        let is_filler = |it: &Hole| it.bytes.end - it.bytes.start <= HEADER_BYTES as u64;
-        if !is_whole && !damaged.findings.holes.iter().all(is_filler) {
-            // H3
-            let path = damaged.segment.path(Kind::Log);
-            let kept = quarantine::free_name(&*self.fs, &path, quarantine::SUFFIX)?;
-            let renamed = self
-                .fs
-                .rename(&file_names::suffixed(&path, Suffix::Deleted), &kept);
-            renamed.map_err(|error| Fault::new("keep", &path, error))?;
-            self.aside.note_file();
-            self.sync_dir(&self.dir)?;
-        }
-        Ok(is_whole)
-    }
-
-    /// Creates the files that were removed from a segment, since its replacement opens them. Returns its time.
-    fn recreate_files(&self, segment: &Arc<Segment>) -> Result<i64, CleanError> {
-        let _flushing = self.flushing.lock();
-        self.status.check_open()?;
-        if !self
-            .view()
-            .segments
-            .iter()
-            .any(|it| Arc::ptr_eq(it, segment))
-        {
-            return Err(CleanError::Interrupted);
-        }
-        let failed = |error| Fault::new("open", &segment.path(Kind::Log), error);
-        for kind in [
-            Kind::Log,
-            Kind::OffsetIndex,
-            Kind::TimeIndex,
-            Kind::TxnIndex,
-        ] {
-            self.fs
-                .open(&segment.path(kind), Access::Create)
-                .map_err(failed)?;
-        }
-        Ok(self
-            .fs
-            .metadata(&segment.path(Kind::Log))
-            .map_err(failed)?
-            .modified_ms)
-    }
-}
-
-/// The merge of intact batches and patches.
-struct Rewrite<'a> {
-    output: Output<'a>,
-    aborts: Aborts,
-    patches: &'a [Patch],
-    /// The offset up to which the new segment is written.
-    end: Offset,
-    log_start: Offset,
-    /// The holes that remain.
-    holes: Vec<Hole>,
-}
-
-impl Rewrite<'_> {
-    fn run(&mut self, walk: &mut Walk, known: &Findings) -> Result<(), CleanError> {
-        while let Some(item) = walk.next() {
-            match item {
-                Item::Batch(_, batch) => {
-                    let offsets = offsets_of(&batch.header());
-                    self.fill(offsets.end, false)?;
-                    if offsets.start >= self.end {
-                        self.add(&batch)?;
-                    }
-                }
-                Item::Hole(hole) if known.holes.iter().any(|it| it.offsets == hole.offsets) => {
-                    self.fill(hole.offsets.end, true)?;
-                }
-                Item::Hole(_) => return Err(CleanError::Interrupted),
-            }
-        }
-        let is_hole = known.holes.iter().any(|it| it.offsets == walk.offsets);
-        self.fill(walk.offsets.end, is_hole)
-    }
-
-    /// Writes the patches that begin before `end`. With `is_hole`, the other offsets before `end` stay missing.
-    fn fill(&mut self, end: Offset, is_hole: bool) -> Result<(), CleanError> {
-        while let Some((patch, later)) = self
-            .patches
-            .split_first()
-            .filter(|it| it.0.offsets.start < end)
-        {
-            self.patches = later;
-            if is_hole {
-                self.leave_hole(patch.offsets.start)?;
-            }
-            for batch in any_batches(&patch.records) {
-                self.add(&batch.map_err(|error| self.output.bad(error))?)?;
-            }
-            self.end = self.end.max(patch.offsets.end);
-        }
-        if is_hole {
-            self.leave_hole(end)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn add(&mut self, batch: &AnyBatch<'_>) -> Result<(), CleanError> {
-        self.output.keep(&batch.header(), batch.bytes())?;
-        if let Some(entry) = self.aborts.meet(batch) {
-            self.output.push_aborted(entry);
-        }
-        self.end = offsets_of(&batch.header()).end;
-        Ok(())
-    }
-
-    /// Writes bytes that are no batch, so that no reader takes the offsets up to `end` for a gap of compaction (H1).
-    fn leave_hole(&mut self, end: Offset) -> Result<(), CleanError> {
-        let offsets = self.end..end;
-        if offsets.is_empty() {
-            return Ok(());
-        }
-        for entry in self.aborts.skip(&offsets) {
-            self.output.push_aborted(entry);
-        }
-        if end > self.log_start {
-            let bytes = self.output.pad(&[FILLER; HEADER_BYTES])?;
-            self.holes.push(Hole { bytes, offsets });
-        }
-        self.end = end;
-        Ok(())
     }
 }

@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 
 pub(in crate::log) use self::name::{CutPoint, FileName};
 use super::{tolerant::TolerantFile, walk::Walk};
+use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::Kind,
@@ -41,6 +42,23 @@ impl SetAside {
         match self {
             Self::Committed => ".truncated",
             Self::Diverged => ".diverged",
+        }
+    }
+}
+
+/// What a truncation does with its records.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::log) enum Disposal {
+    Keep(Keep),
+    Remove(Reason),
+}
+
+impl Disposal {
+    /// The reason for removing the records from their segment.
+    pub(in crate::log) const fn reason(self) -> Reason {
+        match self {
+            Self::Keep(_) => Reason::Diverged,
+            Self::Remove(reason) => reason,
         }
     }
 }
@@ -131,7 +149,7 @@ impl Log {
             .check_room(segment.size() - position)
             .and_then(|()| quarantine::copy(&*self.fs, &source, position, segment.size(), &target));
         if let Err(error) = copied {
-            remove_leftover(&*self.fs, &target);
+            Reason::HeldElsewhere.apply(|| remove_leftover(&*self.fs, &target));
             return keep.give_up(
                 segment.size() - position,
                 Fault::new("write", &target, error),
@@ -157,19 +175,24 @@ impl Log {
     pub(in crate::log) fn remove_batches(
         &self,
         segment: &Segment,
-        keep: Option<Keep>,
+        disposal: Disposal,
     ) -> Result<(), Fault> {
         let path = segment.path(Kind::Log);
-        let Some(keep) = keep.filter(|_| segment.size() > 0) else {
-            return self.remove_if_there(&path);
+        let remove = || disposal.reason().apply(|| self.remove_if_there(&path));
+        let keep = match disposal {
+            Disposal::Keep(keep) if segment.size() > 0 => keep,
+            _ => return remove(),
         };
         let target = self.name_for(&path, keep)?;
         self.syncs.note_new_name();
         let renamed = self.fs.rename(&path, &target);
         self.aside.note_file();
         renamed.or_else(|error| {
+            if error.kind() == io::ErrorKind::NotFound {
+                return Ok(());
+            }
             keep.give_up(segment.size(), Fault::new("rename", &path, error))?;
-            self.remove_if_there(&path)
+            remove()
         })
     }
 

@@ -21,6 +21,8 @@ const SECTOR: u64 = 4096;
 pub(super) struct TolerantFile {
     /// `None` if the file does not exist.
     file: Option<Arc<dyn File>>,
+    /// The content of a file that does not exist.
+    content: Vec<u8>,
     has_failed: AtomicBool,
 }
 
@@ -32,6 +34,7 @@ impl TolerantFile {
         };
         Ok(Self {
             file,
+            content: Vec::new(),
             has_failed: AtomicBool::new(false),
         })
     }
@@ -39,14 +42,16 @@ impl TolerantFile {
     pub(super) const fn of(file: Arc<dyn File>) -> Self {
         Self {
             file: Some(file),
+            content: Vec::new(),
             has_failed: AtomicBool::new(false),
         }
     }
 
-    /// The view of a file that does not exist.
-    pub(super) const fn missing() -> Self {
+    /// A file that exists only in memory.
+    pub(super) const fn in_memory(content: Vec<u8>) -> Self {
         Self {
             file: None,
+            content,
             has_failed: AtomicBool::new(false),
         }
     }
@@ -59,6 +64,8 @@ impl TolerantFile {
     /// Appends exactly `len` bytes.
     fn fill(&self, to: &mut Vec<u8>, len: usize, position: u64) -> io::Result<()> {
         let start = to.len();
+        let content = self.content.get(position.saturate()..).unwrap_or_default();
+        to.extend(content.iter().take(len));
         let read = self
             .file
             .as_ref()
@@ -91,7 +98,8 @@ impl File for TolerantFile {
     }
 
     fn len(&self) -> io::Result<u64> {
-        self.file.as_ref().map_or(Ok(0), |it| it.len())
+        let len = self.content.len().saturate();
+        self.file.as_ref().map_or(Ok(len), |it| it.len())
     }
 
     fn write_at(&self, _: &[IoSlice<'_>], _: u64) -> io::Result<()> {

@@ -3,10 +3,13 @@
 use std::{cell::Cell, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
-use ottla_records::{AnyBatch, AnyHeader, BatchError};
+use ottla_records::{AnyBatch, AnyHeader, BatchError, crc32c};
 use ottla_types::{LeaderEpoch, Offset, Saturate};
 
-use super::{Hole, tolerant::TolerantFile};
+use super::{
+    Hole,
+    tolerant::{FILLER, TolerantFile},
+};
 use crate::{
     fs::File,
     log::{Segment, scan::ScanError, segment_list::Mark},
@@ -15,6 +18,8 @@ use crate::{
 /// Enough bytes for the header of a batch of any format.
 pub(in crate::log) const HEADER_BYTES: usize = 61;
 const MAGIC_AT: u64 = 16;
+/// The position in a batch of the first byte that its checksum covers.
+pub(in crate::log) const CRC_COVERS_FROM: u64 = 21;
 /// The size of a read. Writes to the same disk may have to wait for one.
 const CHUNK: u64 = 256 << 10;
 /// A larger batch is read only if another one follows it, since its size may be the damage. No append to an event log is larger.
@@ -33,6 +38,15 @@ pub(in crate::log) enum Item<'a> {
     /// An intact batch at this position.
     Batch(u64, AnyBatch<'a>),
     Hole(Hole),
+}
+
+/// The way in which a hole has nothing that could be rescued.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::log) enum Absence {
+    /// It has only zeros, or no bytes.
+    Blank,
+    /// The file ends within its first batch, or a repair has marked the place of batches that it did not get.
+    Cut,
 }
 
 #[derive(Debug)]
@@ -67,7 +81,7 @@ impl Drop for Walk {
 
 impl Segment {
     /// A walk over the whole segment, which ends at the offset `end`. A missing end is a hole.
-    pub(super) fn walk(&self, end: Offset) -> io::Result<Walk> {
+    pub(in crate::log) fn walk(&self, end: Offset) -> io::Result<Walk> {
         let mut walk = Walk::new(
             TolerantFile::new(self.log())?,
             0..self.size(),
@@ -232,6 +246,37 @@ impl Walk {
             bytes: position..self.bytes.start,
             offsets: first..self.offsets.start,
         }
+    }
+
+    /// Tells a hole whose batches are absent from one whose bytes are present but damaged.
+    pub(in crate::log) fn absence(&mut self, hole: &Hole) -> Option<Absence> {
+        let Range { start, end } = hole.bytes;
+        let is_last = end == self.bytes.end;
+        let mut steps = (start..end).step_by(CHUNK.saturate());
+        let absence = if is_last
+            && steps.all(|at| self.read(at..end.min(at + CHUNK)).iter().all(|it| *it == 0))
+        {
+            Some(Absence::Blank)
+        } else {
+            let is_cut = match self.header_at(start) {
+                _ if end - start <= HEADER_BYTES as u64
+                    && self.read(start..end) == [FILLER; HEADER_BYTES] =>
+                {
+                    true
+                }
+                // If only the length field is damaged, the checksum matches the rest of the file.
+                Some(AnyHeader::V2(it)) => {
+                    is_last
+                        && end < end_of(&AnyHeader::V2(it), start)
+                        && end - start <= PLAUSIBLE_BYTES
+                        && crc32c(self.read(start + CRC_COVERS_FROM..end)) != it.crc()
+                }
+                Some(legacy) => is_last && end < end_of(&legacy, start),
+                None => is_last && end - start < HEADER_BYTES as u64,
+            };
+            is_cut.then_some(Absence::Cut)
+        };
+        absence.filter(|_| !self.file.has_failed())
     }
 
     /// Whether the batch leaves offsets for the hole before it, or its successor confirms that there are none. Zeros

@@ -139,7 +139,10 @@ impl Log {
         Ok(())
     }
 
-    pub(super) fn checkpoint_locked(&self, flushing: &mut Flushing) -> Result<(), StorageError> {
+    pub(in crate::log) fn checkpoint_locked(
+        &self,
+        flushing: &mut Flushing,
+    ) -> Result<(), StorageError> {
         self.status.check_readable()?;
         let (active, size, at, producers) = {
             let _writer = self.writer.lock();

@@ -44,6 +44,11 @@ impl Syncs {
         self.has_new_names.store(true, Ordering::Release);
     }
 
+    /// Notes that the directory may have been created again.
+    pub(in crate::log) fn note_new_directory(&self) {
+        self.is_directory_new.store(true, Ordering::Release);
+    }
+
     /// Whether a power cut may undo a name.
     pub(super) fn has_unsynced_name(&self) -> bool {
         self.has_new_names.load(Ordering::Acquire) || self.is_directory_new.load(Ordering::Acquire)
@@ -133,7 +138,7 @@ impl Log {
         self.fs.sync_dir(dir).map_err(|error| {
             let fault = Fault::new("sync", dir, error);
             // Without a descriptor the directory was not even opened: the sync can be tried again.
-            if !fault.is_no_descriptor() {
+            if !fault.is_no_descriptor() && !self.is_deleted_file(&fault) {
                 self.status.latch(&fault);
             }
             fault

@@ -17,7 +17,7 @@ use crate::{
         StorageError,
         damage::{
             Hole,
-            walk::{Item, Walk, offsets_of},
+            walk::{CRC_COVERS_FROM, Item, Walk, offsets_of},
         },
         index::builder::IndexBuilder,
         recovery::rescan::RecoveredSegment,
@@ -27,23 +27,10 @@ use crate::{
 
 /// A power cut loses whole sectors, which then read as zeros.
 const SECTOR: u64 = 512;
-/// The position in a batch of the first byte that its checksum covers.
-const CRC_COVERS_FROM: u64 = 21;
-
 impl Opening {
     /// The offset up to which the log is known to have been synced, if its damage is to be confined.
-    pub(super) fn synced_end(&self) -> Option<Offset> {
-        let (committed, point) = (self.sole?.committed, self.start.recovery_point);
-        let synced = match self.start.clean {
-            // A clean stop stores the end three times, so one damaged checkpoint invents no loss.
-            true => committed
-                .min(point)
-                .max(Offset(self.listing.snapshots.last().copied().unwrap_or(0))),
-            false => committed.max(point),
-        };
-        // A segment is listed only once it is durable.
-        let listed = self.listing.list.entries.values().next_back();
-        Some(synced.max(Offset(listed.map_or(0, |it| it.next))))
+    fn synced_end(&self) -> Option<Offset> {
+        self.sole.map(|_| self.synced_end)
     }
 
     /// Reads the segment again and past its damage, if `outcome` shows damage that is to be confined. Returns the holes.
@@ -68,7 +55,8 @@ impl Opening {
             && outcome.fields.last_gap().is_some_and(|it| it < synced);
         let is_damaged = has_jumped
             || next.is_some_and(|it| it < outcome.end)
-            || size < len && (outcome.end < synced || self.has_batch_behind(base, size, &[])?);
+            || size < len
+                && (outcome.end < synced || self.has_batch_behind(self.end, base, size, &[])?);
         if !is_damaged {
             return Ok(Vec::new());
         }
@@ -122,31 +110,37 @@ impl Opening {
         Ok(holes)
     }
 
-    /// Takes the offsets between the last opened segment and `next` for a hole, if synced batches are missing there. Returns
-    /// whether it does.
-    pub(super) fn confine_gap(&self, next: i64) -> bool {
-        let end = self.end.max(self.start.log_start_offset);
-        let is_synced = self
-            .synced_end()
-            .is_some_and(|it| end < it.min(Offset(next)));
-        let last = self.segments.last().filter(|_| is_synced);
-        last.inspect(|it| it.marks.set(Mark::Short)).is_some()
-    }
-
     /// Begins a new segment if the log would end before its synced end, or with a hole.
     pub(super) fn keep_synced_end(&mut self) -> Result<(), StorageError> {
         let (Some(synced), Some(last)) = (self.synced_end(), self.segments.last()) else {
             return Ok(());
         };
         // A log without any batch is lost as a whole, which its caller finds out by the recovery point.
-        if self.start.recovery_point > self.end && self.segments.iter().all(|it| it.size() == 0) {
+        let is_empty = self.segments.iter().all(|it| it.size() == 0);
+        if is_empty && self.start.recovery_point > self.end && !self.evidence.outlasts_segments {
             return Ok(());
         }
-        if self.confine_gap(synced.0) || last.health.next_hole(self.end.plus(-1)).is_some() {
-            let base = self.end.max(synced).0;
-            self.create_placeholder(base)?;
-            self.recover(base, true)?;
+        let is_short = self.end.max(self.start.log_start_offset) < synced;
+        let hole = last.health.hole_at(self.end.plus(-1));
+        if !is_short && hole.is_none() {
+            return Ok(());
         }
+        let walk = last.walk(self.end);
+        let mut walk = walk.map_err(|error| Fault::new("read", &last.path(Kind::Log), error))?;
+        let is_absent = hole.is_some_and(|it| walk.absence(&it).is_some());
+        last.marks.set_if(Mark::Short, is_short || is_absent);
+        let base = self.end.max(synced).0;
+        // The line is the only evidence that the gap before the new segment is a loss.
+        self.listing
+            .list
+            .entries
+            .insert(last.base(), last.list_entry(base));
+        if last.marks.has(Mark::Short) {
+            last.marks.set(Mark::Listed);
+            self.store_list()?;
+        }
+        self.create_placeholder(base)?;
+        self.recover(base, true)?;
         Ok(())
     }
 }

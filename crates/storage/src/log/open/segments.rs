@@ -20,9 +20,9 @@ use super::{
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
-    fs::Access,
+    fs::{Access, Reason},
     log::{
-        index::Entry,
+        end_of_segment,
         producers::snapshot,
         recovery::rescan::{RecoveredSegment, Recovery},
     },
@@ -55,23 +55,20 @@ impl Opening {
         }
         for (index, &base) in bases.iter().enumerate() {
             let is_last = base == last;
-            let is_lost = base > suspect && self.has_lost_end_before(base)?;
-            if base > suspect && (is_lost || self.has_gap_before(base)) {
-                let has_snapshot = self.doubtful_snapshots.contains(&base);
-                let was_synced = has_snapshot || self.is_last_marked(Mark::Listed);
-                if is_lost || !(was_synced || self.accepts_any_gap() || self.confine_gap(base)) {
-                    if let Some(replica) = self.replica.as_mut().filter(|_| was_synced) {
-                        replica.committed = replica.committed.max(Offset(base));
-                    }
-                    self.note_cut(None)?;
-                    self.remove_or_quarantine(bases.get(index..).unwrap_or_default())?;
-                    break;
+            if let Some((_, was_synced)) = self.ends_before.filter(|it| it.0 == base) {
+                if let Some(replica) = self.replica.as_mut().filter(|_| was_synced) {
+                    replica.committed = replica.committed.max(Offset(base));
                 }
-                self.gap_snapshots.extend(has_snapshot.then_some(base));
-            } else if base > suspect && self.is_last_uncleaned() {
-                self.confine_gap(base);
+                self.note_cut(None)?;
+                self.cut_off(bases.get(index..).unwrap_or_default())?;
+                break;
             }
-            if self.start.clean && self.len_of(base) > 0 && self.parts_of_files(base).is_none() {
+            if base > suspect && self.end.0 < base && self.doubtful_snapshots.contains(&base) {
+                self.gap_snapshots.insert(base);
+            }
+            let is_expected =
+                self.start.clean && self.len_of(base) > 0 && !self.changed.contains(&base);
+            if is_expected && self.parts_of_files(base).is_none() {
                 let path = file_names::path(&self.dir, base, Kind::Log);
                 tracing::warn!(
                     "An index of {} is missing or damaged. Rebuilding it",
@@ -91,39 +88,42 @@ impl Opening {
         self.drop_doubtful_snapshots()
     }
 
-    /// Cuts the last segment that was read to its intact batches, and removes the segments behind it.
+    /// Cuts the last segment that was read to its intact batches, and takes the segments behind it out of the log. Bytes with a valid
+    /// batch are quarantined.
     fn cut_off(&mut self, behind: &[i64]) -> Result<(), Fault> {
-        let last = self.segments.last().map(Arc::clone);
-        let Some(last) = last else {
-            return self.drop_segments(behind);
+        let Some(last) = self.segments.last().map(Arc::clone) else {
+            return Ok(());
         };
         let (base, size) = (last.base(), last.size());
         // A clean stop leaves no incomplete write, so these bytes hold records even if no batch is intact.
         let lacks_records = self.start.clean && self.end < self.start.recovery_point;
-        if lacks_records || self.has_batch_behind(base, size, behind)? {
+        let is_loss = lacks_records || self.has_batch_behind(self.end, base, size, behind)?;
+        if is_loss {
             self.note_loss()?;
+        }
+        let mut reason = Reason::NoValidBatch;
+        // A batch whose base offset is damaged has a valid checksum too.
+        if is_loss || self.has_batch_behind(Offset(i64::MIN), base, size, behind)? {
             let kept = self.quarantine_tail(base, size)?;
             self.quarantine_segments(behind)?;
             if let Some(cut) = &mut self.recovered.cut {
                 cut.quarantined += kept;
             }
+            if !is_loss {
+                self.quarantined.clear();
+            }
+            reason = Reason::HeldElsewhere;
         } else {
-            self.drop_segments(behind)?;
+            self.drop_segments(behind, reason)?;
         }
-        self.cut_last()
-    }
-
-    /// Removes segments that lie behind a gap in the offsets, or quarantines them if one holds a batch.
-    fn remove_or_quarantine(&mut self, bases: &[i64]) -> Result<(), Fault> {
-        let Some((first, behind)) = bases.split_first() else {
-            return Ok(());
-        };
-        if self.has_batch_behind(*first, 0, behind)? {
-            self.note_loss()?;
-            self.quarantine_segments(bases)
-        } else {
-            self.drop_segments(bases)
+        let len = self.len_of(base);
+        if size < len {
+            self.cut_file(base, size, reason)?;
         }
+        if let Some(cut) = &mut self.recovered.cut {
+            cut.bytes += len - size;
+        }
+        Ok(())
     }
 
     pub(in crate::log) fn len_of(&self, base: i64) -> u64 {
@@ -201,7 +201,7 @@ impl Opening {
         // intact. Zeros at the end were allocated and never written: a power cut may have undone that
         // they were cut off.
         let size = if outcome.parts.size < len && self.is_blank(base, outcome.parts.size)? {
-            self.cut_file(base, outcome.parts.size)?;
+            self.cut_file(base, outcome.parts.size, Reason::NoValidBatch)?;
             outcome.parts.size
         } else {
             len
@@ -244,11 +244,11 @@ impl Opening {
         Ok(true)
     }
 
-    fn cut_file(&self, base: i64, len: u64) -> Result<(), Fault> {
+    fn cut_file(&self, base: i64, len: u64, reason: Reason) -> Result<(), Fault> {
         let path = file_names::path(&self.dir, base, Kind::Log);
         let failed = |error| Fault::new("cut", &path, error);
         let file = self.fs.open(&path, Access::Write).map_err(failed)?;
-        file.set_len(len).map_err(failed)?;
+        reason.cut(&*file, len).map_err(failed)?;
         file.sync_data().map_err(failed)
     }
 
@@ -349,14 +349,40 @@ impl Opening {
                 .run(&self.listing)?;
             }
         }
-        let holes = self.read_around_holes(base, &mut outcome)?;
+        let mut holes = self.read_around_holes(base, &mut outcome)?;
+        if let Some(end) = self.end_of_unkept(base, &outcome)? {
+            self.synced_end = self.synced_end.max(end);
+            holes = self.read_around_holes(base, &mut outcome)?;
+        }
         self.recovered.segments_indexed += 1;
         self.end = outcome.end;
-        self.has_inner_gap |= outcome.fields.has_gap();
+
         self.correct_epochs(&outcome);
         let (len, size) = (self.len_of(base), outcome.parts.size);
         self.push(base, outcome.parts).health.note_holes(holes);
         Ok((size < len).then_some(outcome.fault))
+    }
+
+    /// The end of the valid batches behind the damage in a segment of the only replica, if there is no space to quarantine them.
+    /// They then stay in place, behind a hole.
+    fn end_of_unkept(
+        &mut self,
+        base: i64,
+        outcome: &RecoveredSegment,
+    ) -> Result<Option<Offset>, Fault> {
+        let (len, size) = (self.len_of(base), outcome.parts.size);
+        if self.sole.is_none()
+            || size == len
+            || !self.has_batch_behind(outcome.end, base, size, &[])?
+            || self.quarantine_tail(base, size)? > 0
+        {
+            return Ok(None);
+        }
+        let end = end_of_segment(&*self.fs, &self.dir, base, len);
+        let path = file_names::path(&self.dir, base, Kind::Log);
+        Ok(Some(Offset(
+            end.map_err(|error| Fault::new("read", &path, error))?,
+        )))
     }
 
     /// The position of the last batch in a replica's segment, if it cannot have its leader epoch.
@@ -384,78 +410,6 @@ impl Opening {
                 self.epochs.correct(*run);
             }
         }
-    }
-
-    /// Cuts the last segment to its intact batches.
-    fn cut_last(&mut self) -> Result<(), Fault> {
-        let Some(segment) = self.segments.last() else {
-            return Ok(());
-        };
-        let (len, size) = (self.len_of(segment.base()), segment.size());
-        let path = segment.path(Kind::Log);
-        let failed = |error| Fault::new("cut", &path, error);
-        let file = segment.log().map_err(failed)?;
-        file.set_len(size).map_err(failed)?;
-        file.sync_data().map_err(failed)?;
-        if let Some(cut) = &mut self.recovered.cut {
-            cut.bytes += len - size;
-        }
-        Ok(())
-    }
-
-    /// Whether offsets past the recovery point are missing before the segment. Either compaction
-    /// removed their records, or a power cut took them; then the segment must go too.
-    fn has_gap_before(&self, base: i64) -> bool {
-        self.end >= self.start.recovery_point && base > self.end.max(self.start.log_start_offset).0
-    }
-
-    /// Whether the log is the only copy, was compacted, and has lost the list that would tell its gaps from lost writes.
-    fn accepts_any_gap(&self) -> bool {
-        self.config.compact
-            && self.has_inner_gap
-            && self.replica.is_none()
-            && self.listing.list.checksum.is_none()
-    }
-
-    /// Whether the last opened segment was closed so recently that it is not listed, so that the cleaner cannot have changed it.
-    fn is_last_uncleaned(&self) -> bool {
-        self.listing.list.checksum.is_some() && !self.is_last_marked(Mark::Listed)
-    }
-
-    fn is_last_marked(&self, mark: Mark) -> bool {
-        self.segments.last().is_some_and(|it| it.marks.has(mark))
-    }
-
-    /// Whether a replica takes a gap before the segment for the lost end of the previous one, whatever the snapshots say.
-    /// An append leaves such a gap only if an index entry cannot span it. The epochs and producers must not be rebuilt
-    /// without those batches, and the other replicas have them.
-    fn has_lost_end_before(&self, base: i64) -> Result<bool, Fault> {
-        let gap = base.saturating_sub(self.end.max(self.start.log_start_offset).0);
-        let is_gap = self.replica.is_some() && (1..FAR_GAP).contains(&gap);
-        if self.is_last_marked(Mark::Short) {
-            return Ok(is_gap);
-        }
-        if self.is_last_marked(Mark::Compacted) {
-            return Ok(false);
-        }
-        let indexed = self.segments.last().filter(|it| {
-            self.listing
-                .indexes
-                .contains_key(&(it.base(), Kind::TimeIndex))
-        });
-        let Some(last) = indexed.filter(|_| is_gap && self.config.compact) else {
-            return Ok(is_gap);
-        };
-        // Compaction leaves no index entry in its gaps.
-        let path = last.path(Kind::TimeIndex);
-        let bytes = self
-            .fs
-            .read(&path)
-            .map_err(|error| Fault::new("read", &path, error))?;
-        let mut entries = bytes
-            .chunks_exact(TimeEntry::SIZE)
-            .filter_map(TimeEntry::decode);
-        Ok(entries.any(|it| it.timestamp > 0 && it.relative >= last.relative(self.end.0)))
     }
 
     /// To be called before the last opened segment is truncated, or later ones are removed.
@@ -491,7 +445,7 @@ impl Opening {
         let (fs, dir) = (Arc::clone(&self.fs), Arc::clone(&self.dir));
         let segment = Arc::new(Segment::new(fs, dir, base, parts));
         if let Some(entry) = self.listing.list.entries.get(&base) {
-            segment.restore_marks(entry, self.len_of(base));
+            segment.restore_marks(entry);
         }
         self.segments.push(Arc::clone(&segment));
         segment
@@ -499,9 +453,9 @@ impl Opening {
 
     /// Removes segments, the last one first and batches before their indexes, so that a power cut
     /// meanwhile leaves no gap.
-    pub(super) fn drop_segments(&mut self, bases: &[i64]) -> Result<(), Fault> {
+    pub(super) fn drop_segments(&mut self, bases: &[i64], reason: Reason) -> Result<(), Fault> {
         for &base in bases.iter().rev() {
-            self.remove(base, Kind::Log)?;
+            reason.apply(|| self.remove(base, Kind::Log))?;
             self.sync_dir()?;
             self.forget_segment(base)?;
         }
@@ -568,9 +522,6 @@ fn end_of(
     }
     Ok((end, epoch))
 }
-
-/// A gap of so many offsets may have made an append begin a segment.
-const FAR_GAP: i64 = 1 << 30;
 
 /// How many bytes are compared with zero at once.
 const BLANK_CHUNK: usize = 256 * 1024;

@@ -18,7 +18,7 @@ use std::{
 };
 
 use ottla_records::AnyBatch;
-use ottla_types::{Saturate, extensions::files};
+use ottla_types::{Offset, Saturate, extensions::files};
 
 use crate::{
     fault::Fault,
@@ -28,10 +28,11 @@ use crate::{
 };
 
 impl Opening {
-    /// Whether an intact batch lies at or behind `from` in the segment at `base`, or in a later
+    /// Whether an intact batch from `offset` on lies at or behind `from` in the segment at `base`, or in a later
     /// segment.
     pub(in crate::log) fn has_batch_behind(
         &self,
+        offset: Offset,
         base: i64,
         from: u64,
         later: &[i64],
@@ -43,7 +44,7 @@ impl Opening {
             let file = self.fs.open(&path, Access::Read).map_err(failed)?;
             let len = self.len_of(base);
             if is_later_format(&*file, self.end.0, from).map_err(failed)?
-                || find_batch(&*file, self.end.0, from, len).map_err(failed)?
+                || find_batch(&*file, offset.0, from, len).map_err(failed)?
             {
                 return Ok(true);
             }
@@ -217,7 +218,12 @@ fn is_same(source: &dyn File, from: u64, len: u64, other: &dyn File) -> io::Resu
 }
 
 /// Whether an intact batch with offsets from `offset` on begins anywhere in `[from, len)`.
-fn find_batch(file: &dyn File, offset: i64, from: u64, len: u64) -> io::Result<bool> {
+pub(in crate::log) fn find_batch(
+    file: &dyn File,
+    offset: i64,
+    from: u64,
+    len: u64,
+) -> io::Result<bool> {
     let (mut at, mut blank) = (from, 0);
     while at + BATCH_BYTES_MIN <= len && blank < MOST_BLANK {
         let bytes = read(file, at, len)?;

@@ -191,7 +191,8 @@ pub(in crate::log) fn replay(
     end: Offset,
     producers: &mut Producers,
 ) -> Result<Vec<(i64, Vec<u8>)>, StorageError> {
-    replay_with(segments, from..end, producers, false)
+    let skips_holes = segments.iter().any(|it| it.health.is_bridged());
+    replay_with(segments, from..end, producers, skips_holes)
 }
 
 /// The same. With `skips_holes`, damage is no error.

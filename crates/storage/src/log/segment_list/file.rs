@@ -1,7 +1,7 @@
 //! The format of the segment list: one line for each closed segment, with a version and a checksum of its own.
 //!
 //! ```text
-//! ottla-segment VERSION BASE NEXT_BASE BYTES [compacted] [healed] [short] CRC32C
+//! ottla-segment VERSION BASE NEXT_BASE BYTES [compacted] [healed] [short] [replacing] CRC32C
 //! ```
 //!
 //! The file is overwritten in place, which needs no space if it shrinks.
@@ -34,6 +34,8 @@ pub(crate) struct ListEntry {
     pub(crate) is_compacted: bool,
     pub(crate) is_healed: bool,
     pub(crate) is_short: bool,
+    /// Whether a new file of `size` bytes is about to replace the segments up to `next`, so that either may be there.
+    pub(crate) is_replacing: bool,
 }
 
 impl ListEntry {
@@ -56,6 +58,7 @@ impl ListEntry {
         line.extend(self.is_compacted.then_some(" compacted"));
         line.extend(self.is_healed.then_some(" healed"));
         line.extend(self.is_short.then_some(" short"));
+        line.extend(self.is_replacing.then_some(" replacing"));
         format!("{line} {:08x}\n", crc32c(line.as_bytes()))
     }
 
@@ -69,6 +72,7 @@ impl ListEntry {
             is_compacted: marks.contains(&"compacted"),
             is_healed: marks.contains(&"healed"),
             is_short: marks.contains(&"short"),
+            is_replacing: marks.contains(&"replacing"),
         };
         (0 <= entry.base && entry.base <= entry.next && entry.next < i64::MAX).then_some(entry)
     }

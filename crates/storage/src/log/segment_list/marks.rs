@@ -74,7 +74,7 @@ impl Marks {
 
 impl Segment {
     /// The line of this segment, which is followed by the segment at `next`.
-    pub(super) fn list_entry(&self, next: i64) -> ListEntry {
+    pub(in crate::log) fn list_entry(&self, next: i64) -> ListEntry {
         ListEntry {
             base: self.base(),
             next,
@@ -82,21 +82,19 @@ impl Segment {
             is_compacted: self.marks.has(Mark::Compacted),
             is_healed: self.marks.is_healed_from(0),
             is_short: self.marks.has(Mark::Short),
+            is_replacing: false,
         }
     }
 
-    /// Takes the marks from the segment's line. A longer file than the listed one has replaced it, and gets none.
-    pub(in crate::log) fn restore_marks(&self, entry: &ListEntry, file_len: u64) {
-        if entry.is_start() {
+    /// Takes the marks from the segment's line, which describes its file.
+    pub(in crate::log) fn restore_marks(&self, entry: &ListEntry) {
+        if entry.is_start() || self.size() != entry.size && !entry.is_short {
             return;
         }
-        let is_same = self.size() == entry.size;
-        let is_short = file_len < entry.size || is_same && entry.is_short;
-        self.marks.set_if(Mark::Listed, is_same || is_short);
-        self.marks.set_if(Mark::Short, is_short);
-        self.marks
-            .set_if(Mark::Compacted, entry.is_compacted && (is_same || is_short));
-        if is_same && entry.is_healed {
+        self.marks.set(Mark::Listed);
+        self.marks.set_if(Mark::Short, entry.is_short);
+        self.marks.set_if(Mark::Compacted, entry.is_compacted);
+        if entry.is_healed {
             self.marks.set_unhealed(0);
         }
     }

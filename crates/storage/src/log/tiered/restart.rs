@@ -27,6 +27,7 @@ use crate::{
         segment::Segment,
     },
 };
+use crate::{fs::Reason, log::damage::set_aside::Disposal};
 
 /// The most bytes of a leader epoch checkpoint: about a million epochs.
 const MAX_EPOCHS_BYTES: usize = 16 << 20;
@@ -227,11 +228,14 @@ impl Log {
     ) -> Result<(), Fault> {
         let others = old.iter().filter(|old| old.base() != new.base());
         let others: Vec<_> = others.cloned().collect();
-        self.remove_all(flushing, &others, None)?;
+        let reason = Reason::HeldElsewhere;
+        self.remove_all(flushing, &others, Disposal::Remove(reason))?;
         flushing.snapshots.insert(new.base());
         if others.len() < old.len() {
             // The new segment has the files of an old one.
-            let emptied = new.create_file(0).and_then(|file| file.sync_data());
+            let emptied = reason
+                .apply(|| new.create_file(0))
+                .and_then(|file| file.sync_data());
             emptied.map_err(|error| Fault::new("cut", &new.path(Kind::Log), error))?;
             for kind in [Kind::OffsetIndex, Kind::TimeIndex, Kind::TxnIndex] {
                 self.remove_if_there(&new.path(kind))?;

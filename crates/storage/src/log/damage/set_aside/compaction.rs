@@ -12,6 +12,7 @@ use ottla_records::{AnyBatch, BatchError, Decompressor};
 use ottla_types::{Offset, Saturate};
 
 use super::FileName;
+use crate::fs::Reason;
 use crate::{
     fault::Fault,
     fs::{Access, DirEntry, remove_leftover},
@@ -40,7 +41,7 @@ impl Log {
             if self.may_salvage(name) {
                 continue;
             }
-            match self.compact_file(name, &entry, tools) {
+            match Reason::Compaction.apply(|| self.compact_file(name, &entry, tools)) {
                 Err(CleanError::Storage(StorageError::Io(fault))) => tracing::warn!(
                     "{} may keep records that compaction has removed from the log: {fault}: {}. Delete it unless you need it",
                     self.dir.join(&entry.name).display(),

@@ -48,7 +48,7 @@ pub(in crate::log) struct FileName {
     pub(super) base: Offset,
     /// `None` for a quarantined file.
     pub(super) kind: Option<SetAside>,
-    /// `None` for a quarantined file, and for one of an earlier release.
+    /// `None` for a file that was quarantined after damage or as a duplicate, and for one of an earlier release.
     pub(super) cut: Option<CutPoint>,
 }
 

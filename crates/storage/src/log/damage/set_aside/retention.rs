@@ -8,6 +8,7 @@ use std::{cmp::Reverse, ops::Range, sync::atomic::Ordering};
 use ottla_types::{LeaderEpoch, Now, Offset, loss::Loss};
 
 use super::{FileName, SetAside};
+use crate::fs::Reason;
 use crate::{
     fault::Fault,
     fs::DirEntry,
@@ -97,7 +98,8 @@ impl Log {
                     Some(SetAside::Committed) => {
                         losses.iter().any(|it| contents.belongs_to(name, it))
                     }
-                    None => self.has_committed(&contents, high_watermark),
+                    // A file with a cut has lost a conflict, so equal epochs do not show that the log has its records.
+                    None => name.cut.is_none() && self.has_committed(&contents, high_watermark),
                 };
             let is_surplus = match name.kind {
                 Some(SetAside::Diverged) => {
@@ -118,7 +120,7 @@ impl Log {
             if has_expired || contents.is_before(name, &offsets, is_spare) || is_spare && is_surplus
             {
                 let path = self.dir.join(&entry.name);
-                self.change_set_aside(|| self.remove_if_there(&path))?;
+                self.change_set_aside(|| Reason::Retention.apply(|| self.remove_if_there(&path)))?;
                 tracing::info!(
                     "Removed {}: its records are no longer retained.",
                     path.display()

@@ -1,0 +1,173 @@
+//! Notices that somebody has deleted, cut or replaced segment files of an open log.
+//!
+//! The log does not mend that. It stores what it knows, and is opened again, so that `reconcile` does what it does at any start.
+
+use std::{
+    io::{self, ErrorKind},
+    sync::Arc,
+};
+
+use ottla_types::{Now, Offset};
+
+use super::{
+    Log, Segment, StorageError,
+    segment_list::{ListState, Mark},
+};
+use crate::{
+    fault::Fault,
+    file_names::{self, Kind, SegmentFileName},
+    fs::{Access, File},
+};
+
+/// The segment files that are not as their log has left them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ChangedFiles {
+    /// The base offset of each, and its length unless it is gone.
+    lengths: Vec<(i64, Option<u64>)>,
+}
+
+impl ChangedFiles {
+    /// Whether all are gone. Otherwise somebody may still be writing one.
+    #[must_use]
+    pub fn are_deleted(&self) -> bool {
+        self.lengths.iter().all(|it| it.1.is_none())
+    }
+
+    /// The base offsets of the segments.
+    pub fn bases(&self) -> impl Iterator<Item = Offset> {
+        self.lengths.iter().map(|it| Offset(it.0))
+    }
+}
+
+#[doc(hidden)]
+impl Log {
+    /// Compares the segments with their files, which takes one system call for each. `None` if they agree. With `is_brief`, the other
+    /// segments are compared only if the active one differs.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn changed_files(&self, is_brief: bool) -> Result<Option<ChangedFiles>, StorageError> {
+        if self.compare_files(is_brief)?.is_none() {
+            return Ok(None);
+        }
+        // The log changes its own files under this lock.
+        let _flushing = self.flushing.lock();
+        self.status.check_open()?;
+        Ok(self.compare_files(false)?)
+    }
+
+    fn compare_files(&self, is_brief: bool) -> Result<Option<ChangedFiles>, Fault> {
+        let (view, mut lengths) = (self.view(), Vec::new());
+        let first = self.first_segment_base();
+        let skipped = if is_brief { view.segments.len() - 1 } else { 0 };
+        for (index, segment) in view.segments.iter().enumerate().skip(skipped) {
+            let (size, is_active) = (view.size_of(index), index + 1 == view.segments.len());
+            let path = segment.path(Kind::Log);
+            let len = match self.fs.metadata(&path) {
+                Err(error) if error.kind() == ErrorKind::NotFound => None,
+                found => Some(
+                    found
+                        .map_err(|error| Fault::new("look at", &path, error))?
+                        .len,
+                ),
+            };
+            let is_changed = match len {
+                // Retention has failed halfway, or a full disk had no room for a placeholder.
+                None => segment.base() >= first && (size > 0 || !segment.marks.has(Mark::Short)),
+                Some(len) if is_active => len < size || is_unlinked(segment),
+                Some(len) => len != size,
+            };
+            lengths.extend(is_changed.then_some((segment.base(), len)));
+        }
+        // A hole can span several of the files that are put back.
+        if !is_brief && view.segments.iter().any(|it| it.marks.has(Mark::Short)) {
+            let entries = match self.fs.read_dir(&self.dir) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+                listed => listed.map_err(|error| Fault::new("list", &self.dir, error))?,
+            };
+            for entry in entries {
+                let name = entry.name.to_str().and_then(SegmentFileName::parse);
+                if let Some(name) = name.filter(|it| it.kind == Kind::Log && it.suffix.is_none())
+                    && let segment = &view.segments[view.floor(Offset(name.offset))]
+                    && segment.base() < name.offset
+                    && segment.marks.has(Mark::Short)
+                {
+                    lengths.push((name.offset, Some(entry.metadata.len)));
+                }
+            }
+        }
+        Ok((!lengths.is_empty()).then_some(ChangedFiles { lengths }))
+    }
+
+    /// Ends the appends to a changed file, and durably lists the segments as they were, so that the next opening finds what is missing.
+    /// The directory must exist. Adds the deleted files that are still open to `deleted`: their space is freed when they are dropped.
+    ///
+    /// # Errors
+    /// [`StorageError`]. The call can be repeated.
+    pub fn leave_changed_files(
+        &self,
+        now: Now,
+        changed: &ChangedFiles,
+        deleted: &mut Vec<Arc<dyn File>>,
+    ) -> Result<(), StorageError> {
+        let mut flushing = self.flushing.lock();
+        let mut writer = self.lock_writer()?;
+        let view = self.view();
+        for &(base, len) in &changed.lengths {
+            let Some(segment) = view.segments.iter().find(|it| it.base() == base) else {
+                continue;
+            };
+            if len.is_none_or(|it| it < segment.size()) {
+                let is_new = |file: &Arc<dyn File>| !deleted.iter().any(|it| Arc::ptr_eq(it, file));
+                deleted.extend(
+                    segment
+                        .log_if_open()
+                        .filter(|it| len.is_none() && is_new(it)),
+                );
+                segment.write_off();
+            }
+        }
+        // The whole directory may have been deleted.
+        self.syncs.note_new_directory();
+        self.epochs.note_unsaved();
+        for offset in Vec::from_iter(flushing.snapshots.iter()) {
+            let found = self
+                .fs
+                .metadata(&file_names::path(&self.dir, offset, Kind::Snapshot));
+            if found.is_err_and(|it| it.kind() == ErrorKind::NotFound) {
+                flushing.snapshots.remove(offset);
+            }
+        }
+        let active = view.active();
+        if changed.bases().any(|it| it.0 == active.base()) {
+            if view.position > 0 {
+                self.roll_at(&mut writer, now, view.end)?;
+            } else {
+                active.release_files(false);
+                active.set_sealed(false);
+                let path = active.path(Kind::Log);
+                let created = self.fs.open(&path, Access::Create);
+                created.map_err(|error| self.failed("create", &path, error))?;
+            }
+        }
+        drop(writer);
+        self.checkpoint_locked(&mut flushing)?;
+        *self.list.lock() = ListState::Unknown;
+        self.shrink_list(&flushing, &self.view().segments)?;
+        self.syncs.note_new_name();
+        Ok(self.sync_names()?)
+    }
+}
+
+/// Whether the open file of a segment has no name any more, so that another file has taken it.
+fn is_unlinked(segment: &Segment) -> bool {
+    let links = |file: Arc<dyn File>| -> Option<io::Result<_>> {
+        Some(
+            rustix::fs::fstat(file.descriptor()?)
+                .map(|it| it.st_nlink)
+                .map_err(Into::into),
+        )
+    };
+    // A descriptor that cannot be examined fails the next write too.
+    matches!(segment.log_if_open().and_then(links), Some(Ok(0)))
+}
