@@ -10,6 +10,7 @@
 //! | `fetcher_routes.rs` | the group of replica fetchers that owns each follower |
 //! | `watch.rs`, `pauses.rs` | stalled followers, hanging and slow disks, pauses of this process |
 //! | `scrub.rs`, `log_reports.rs` | damaged segments and their repair; the reports for elections |
+//! | `changed_files.rs` | segment files that somebody deletes or puts back while the node runs |
 //! | `losses.rs` | the durable records of losses |
 //! | `journals.rs`, `sync_retries.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
@@ -19,6 +20,7 @@
 
 mod alarm;
 mod assignments;
+mod changed_files;
 mod cleaning;
 mod counters;
 mod deletions;
@@ -113,6 +115,7 @@ pub(crate) struct HostedPartitions {
     pub(crate) postponed: postponed::Postponed,
     log_reports: log_reports::LogReports,
     scrubber: scrub::Scrubber,
+    changed_logs: changed_files::ChangedLogs,
     losses: losses::Losses,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
@@ -154,6 +157,7 @@ impl HostedPartitions {
             postponed: postponed::Postponed::default(),
             log_reports: log_reports::LogReports::default(),
             scrubber: scrub::Scrubber::default(),
+            changed_logs: changed_files::ChangedLogs::default(),
             losses: losses::Losses::default(),
             sync_retries: SyncRetries::default(),
             deletions: WaitingDeletions::default(),

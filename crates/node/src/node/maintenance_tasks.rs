@@ -55,7 +55,7 @@ impl Node {
     }
 
     /// Flushes logs of one log directory, and writes its recovery points, log start offsets and high watermarks.
-    /// After a crash, only later records need recovery.
+    /// After a crash, only later records need recovery. Logs whose segment files were deleted or put back are opened again first.
     ///
     /// A flush takes some five syncs, for which others wait. So the logs with the most bytes to recover come first,
     /// and the rest is left out once a start after a crash would read at most `bytes_left`.
@@ -69,6 +69,7 @@ impl Node {
         bytes_left: u64,
         out: &mut Vec<Output>,
     ) -> Result<(), DirectoryError> {
+        self.partitions.review_files(now, directory, out);
         self.partitions.checkpoint(now, directory, bytes_left, out)
     }
 

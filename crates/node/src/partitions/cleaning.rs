@@ -39,6 +39,20 @@ struct State {
     uncleanable: BTreeSet<(TopicId, PartitionIndex)>,
 }
 
+/// A log that no cleaner takes until this is dropped. Then it is tried again, even if it has failed before (K1).
+pub(super) struct LogClaim<'a> {
+    cleaning: &'a Cleaning,
+    id: (TopicId, PartitionIndex),
+}
+
+impl Drop for LogClaim<'_> {
+    fn drop(&mut self) {
+        let mut state = self.cleaning.state.lock();
+        state.in_progress.remove(&self.id);
+        state.uncleanable.remove(&self.id);
+    }
+}
+
 /// A log that was chosen for one cleaner thread.
 #[derive(Debug)]
 pub struct CleaningJob {
@@ -203,10 +217,7 @@ impl HostedPartitions {
         base: Offset,
         rewrite: impl FnOnce() -> Result<T, CleanError>,
     ) -> Result<T, CleaningFault> {
-        let id = partition.id();
-        if !self.cleaning.state.lock().in_progress.insert(id) {
-            return Err(CleanError::Interrupted.into());
-        }
+        let _claim = self.claim_log(partition).ok_or(CleanError::Interrupted)?;
         // The other replica may have compacted less.
         let lowered = match self.directories.first_dirty(partition) {
             Some(first_dirty) if first_dirty > base => {
@@ -214,13 +225,15 @@ impl HostedPartitions {
             }
             _ => Ok(()),
         };
-        let outcome = lowered
-            .map_err(CleaningFault::from)
-            .and_then(|()| Ok(rewrite()?));
-        let mut state = self.cleaning.state.lock();
-        state.in_progress.remove(&id);
-        state.uncleanable.remove(&id);
-        outcome
+        lowered?;
+        Ok(rewrite()?)
+    }
+
+    /// Keeps the cleaners away from a log while its segments are replaced. `None` if one has it.
+    pub(super) fn claim_log(&self, partition: &Partition) -> Option<LogClaim<'_>> {
+        let (cleaning, id) = (&self.cleaning, partition.id());
+        let is_free = cleaning.state.lock().in_progress.insert(id);
+        is_free.then(|| LogClaim { cleaning, id })
     }
 
     fn dirtiness(&self, now: Now, partition: &Partition) -> Result<Dirtiness, StorageError> {

@@ -185,6 +185,7 @@ impl Directory {
             requests: Arc::clone(&self.requests),
             space: Arc::clone(&self.space),
             has_grown: AtomicBool::new(false),
+            is_written: AtomicBool::new(false),
             unstored_cut: UnstoredCut::new(None),
         }
     }

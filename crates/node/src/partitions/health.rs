@@ -13,6 +13,8 @@ impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
         self.report_closed(problems);
+        self.report_changed_logs(problems);
+        self.report_waiting_repairs(problems);
         self.report_held_retention(problems);
         problems.extend(self.directories.held_notices());
         problems.extend(self.directories.inode_problems());

@@ -310,6 +310,15 @@ impl HostedPartitions {
             state.advance(now, out);
             drop(state);
             self.retry_repairs(out);
+            // Readers of acknowledged holes wait for their gaps from now on.
+            for partition in self
+                .scrubber
+                .damaged()
+                .into_iter()
+                .filter_map(|id| self.in_service(id))
+            {
+                self.note_damage(now, &partition, out);
+            }
         }
     }
 

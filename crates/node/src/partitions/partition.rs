@@ -120,6 +120,8 @@ pub(crate) struct PartitionLog {
     pub(crate) space: Arc<DirectorySpace>,
     /// Whether this process has appended to the log.
     pub(crate) has_grown: AtomicBool,
+    /// Whether it has since the log was last compared with its files.
+    pub(crate) is_written: AtomicBool,
     pub(crate) unstored_cut: UnstoredCut,
 }
 

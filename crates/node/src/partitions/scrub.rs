@@ -7,8 +7,8 @@
 //! S2  a segment whose read has failed is checked before the periodic scan continues, even if that is turned off
 //! S3  offsets are reported as lost only after every other replica, and the bucket, have answered
 
-mod lost_start;
 mod repairs;
+mod rewrite;
 mod scan;
 
 use std::{

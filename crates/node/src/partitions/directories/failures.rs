@@ -9,6 +9,7 @@ use ottla_storage::{
 use ottla_types::{TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
+use ottla_storage::directory::parse_name;
 
 impl Directories {
     /// Whether a directory has failed, or could not be opened.
@@ -99,7 +100,16 @@ impl Directories {
     ) -> Result<T, DirectoryError> {
         outcome.map_err(|error| {
             let error = error.into();
-            if let Some(fault) = error.fault() {
+            // The next checkpoint handles a file that was deleted from a partition, and notices if the log directory is gone.
+            let is_of_partition = |it: &Fault| {
+                it.kind() == ErrorKind::NotFound
+                    && it.path().strip_prefix(directory.path()).is_ok_and(|it| {
+                        let name = it.iter().next().and_then(|it| it.to_str());
+                        name.and_then(parse_name).is_some()
+                    })
+                    && directory.handle.check_present().is_ok()
+            };
+            if let Some(fault) = error.fault().filter(|it| !is_of_partition(it)) {
                 self.report(directory.id, &fault);
             }
             error

@@ -7,7 +7,8 @@
 //!     does not have, so that it cannot be elected. The broker stays fenced until that is so
 //! M2  a lost replica that cannot be copied from another one starts empty only after the operator has confirmed it
 //! M3  no lost replica is created again while a directory is offline or unconfirmed
-//! M4  a partition directory without segments counts as missing, in any log directory
+//! M4  a partition directory without segments counts as missing, in any log directory, unless it is the only replica, its end is
+//!     known and no disk is absent
 //! M5  below `metadata.version` 3.7, nothing keeps a lost replica from being elected. So a confirmation does not count
 //!     while the partition has other replicas, unless the topic itself allows unclean elections
 
@@ -119,7 +120,10 @@ impl Directories {
             let offset = |all: &PartitionOffsets| all.get(name).map_or(0, |it| it.0);
             (offset(&stored.log_starts), offset(&stored.recovery_points))
         };
-        if start < end || end == 0 && self.needs_segments(id, self.assigned(record)) {
+        let assigned = self.assigned(record);
+        let keeps_end =
+            record.replicas.len() == 1 && self.outlasts_segments(directory, name, assigned);
+        if !keeps_end && (start < end || end == 0 && self.needs_segments(id, assigned)) {
             match directory.handle.has_segments(&found) {
                 Ok(true) => {}
                 Ok(false) => {

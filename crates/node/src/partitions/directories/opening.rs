@@ -12,6 +12,9 @@ use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, Plan};
 use crate::partitions::partition::PartitionLog;
+use crate::{partitions::Partition, support::with_causes};
+use ottla_storage::{ChangedFiles, Evidence, Fault, StorageError, fs::File};
+use std::io;
 
 /// An opened log with its high watermark.
 pub(crate) struct OpenedLog {
@@ -115,8 +118,14 @@ impl Directories {
                 Origin::Found(assigned) if self.needs_segments(id, assigned) => true,
                 Origin::Found(_) | Origin::Kept(..) => directory.listed.contains(id),
             };
+            let mut evidence = Evidence::default();
+            evidence.is_by_name = true;
+            evidence.has_end = !is_new && directory.checkpoints.lock().name(name);
+            evidence.outlasts_segments = matches!(origin, Origin::Found(assigned)
+                if !is_replicated && !replica.is_tiered && self.outlasts_segments(directory, name, assigned));
             // A small log has no recovery point after a crash, and no log has one on a new disk.
             if start.recovery_point == Offset(0)
+                && !evidence.outlasts_segments
                 && needs_segments()
                 && !directory.handle.has_segments(&found)?
             {
@@ -127,10 +136,16 @@ impl Directories {
                     committed: high_watermark,
                     ..replica
                 };
-                match is_replicated && !is_new {
-                    true => Log::open_replica(&self.fs, &found.path, config, start, replica),
-                    false => Log::open_sole(&self.fs, &found.path, config, start, replica),
-                }
+                let has_others = is_replicated && !is_new;
+                Log::open_hosted(
+                    &self.fs,
+                    &found.path,
+                    config,
+                    start,
+                    replica,
+                    has_others,
+                    evidence,
+                )
             };
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();
@@ -168,6 +183,9 @@ impl Directories {
                 findings
                     .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
                     .for_each(|(_, base)| log.suspect(*base));
+                if !is_replicated {
+                    bridge_holes(&log);
+                }
             }
             Ok::<_, DirectoryError>(Some((log, recovered, unstored_cut)))
         };
@@ -204,6 +222,115 @@ impl Directories {
                 Err(error)
             }
         }
+    }
+
+    /// Whether the only replica of a partition keeps its end if all its segments are gone: that end is known, and no disk is absent.
+    pub(super) fn outlasts_segments(
+        &self,
+        directory: &Directory,
+        name: &TopicPartition,
+        assigned: Uuid,
+    ) -> bool {
+        let (start, committed) = directory.open_state(name, false, Now::default());
+        start.log_start_offset < start.recovery_point.max(committed)
+            && !self.was_in_lost_directory(assigned)
+            && !self.history.lacks_directory()
+            && !self.has_offline()
+            && !self.all.iter().any(Directory::is_unconfirmed)
+    }
+
+    /// Creates the directory of an open log again if it is gone, and calls [`Log::leave_changed_files`].
+    pub(crate) fn leave_changed_files(
+        &self,
+        now: Now,
+        partition: &Partition,
+        log: &Log,
+        changed: &ChangedFiles,
+        deleted: &mut Vec<Arc<dyn File>>,
+    ) -> Result<(), DirectoryError> {
+        let directory = self
+            .log_dir_of(partition)
+            .ok_or(DirectoryError::NoneOnline)?;
+        let restored = directory
+            .handle
+            .restore_partition(log.dir(), partition.topic_id());
+        self.report_error(directory, restored)?;
+        match log.leave_changed_files(now, changed, deleted) {
+            Err(StorageError::Closed) => Ok(()),
+            left => self.report_error(directory, left),
+        }
+    }
+
+    /// Closes the log of a partition, and opens it again with the same end. It can be repeated after an error.
+    pub(crate) fn reopen(
+        &self,
+        now: Now,
+        partition: &Partition,
+        old: &Log,
+    ) -> Result<PartitionLog, DirectoryError> {
+        let directory = self
+            .log_dir_of(partition)
+            .ok_or(DirectoryError::NoneOnline)?;
+        let (end, config, is_replicated) = (
+            old.log_end_offset(),
+            partition.config(),
+            old.is_replicated(),
+        );
+        let start = OpenState {
+            clean: true,
+            recovery_point: end,
+            log_start_offset: old.log_start_offset(),
+            now,
+        };
+        let replica = ReplicaState {
+            is_tiered: old.is_tiered(),
+            committed: if is_replicated {
+                partition.high_watermark()
+            } else {
+                end
+            },
+            leader_epoch: partition.leader_epoch(),
+            syncs: config.acks_all_sync,
+            has_gaps: true,
+        };
+        let mut evidence = Evidence::default();
+        (evidence.has_end, evidence.outlasts_segments) = (true, true);
+        let open = || {
+            match old.withdraw_from_journal().and_then(|()| old.close_clean()) {
+                Ok(_) | Err(StorageError::Closed) => {}
+                Err(error) => return Err(error),
+            }
+            let (log, _) = Log::open_hosted(
+                &self.fs,
+                old.dir(),
+                &old.config(),
+                start,
+                replica,
+                is_replicated,
+                evidence,
+            )?;
+            if log.log_end_offset() != end {
+                let cause = format!(
+                    "its files end at offset {}, not at {end}. Restart the broker",
+                    log.log_end_offset()
+                );
+                return Err(Fault::new(
+                    "open",
+                    old.dir(),
+                    io::Error::new(io::ErrorKind::NotFound, cause),
+                )
+                .into());
+            }
+            log.checkpoint()?;
+            Ok(log)
+        };
+        let log = self.report_error(directory, open())?;
+        if !is_replicated {
+            bridge_holes(&log);
+        }
+        Ok(directory
+            .partition_log(log)
+            .with_cut(partition.unstored_cut()))
     }
 
     /// Renames the directory of a log whose segments were removed, so that the replica counts as lost.
@@ -247,6 +374,20 @@ impl Directory {
             }
         }
         Ok(first)
+    }
+}
+
+/// Lets readers pass the missing records of an only replica at once, unless the bucket may have them.
+fn bridge_holes(log: &Log) {
+    if !log.is_tiered()
+        && let Err(error) = log.bridge_all()
+    {
+        // The repair of the holes tries again.
+        warn!(
+            "Readers cannot pass the missing records in {} yet: {}",
+            log.dir().display(),
+            with_causes(&error)
+        );
     }
 }
 

@@ -15,6 +15,7 @@ use tracing::debug;
 
 use super::{Directories, Directory, DirectoryError};
 use crate::{partitions::partition::Partition, support::with_causes};
+use ottla_types::Now;
 
 /// The most partitions that share their syncs.
 const BATCH: usize = 512;
@@ -134,7 +135,20 @@ impl Directories {
     ) -> Vec<Closed<'a>> {
         let mut all = Vec::from_iter(batch.iter().map(|it| {
             let note = self.reason_to_keep(it.id()).filter(|_| log_dir.is_online());
-            (*it, it.retired_log(), note)
+            let log = it.retired_log();
+            // A log whose files were deleted is kept with its holes.
+            if log_dir.is_online()
+                && let Ok(Some(changed)) = log.changed_files(false)
+            {
+                progress.check(self.leave_changed_files(
+                    Now::default(),
+                    it,
+                    &log,
+                    &changed,
+                    &mut Vec::new(),
+                ));
+            }
+            (*it, log, note)
         }));
         let kept = all.iter().filter(|(.., note)| note.is_some());
         let kept: Vec<&Log> = kept.map(|(_, log, _)| &**log).collect();

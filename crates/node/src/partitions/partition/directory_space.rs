@@ -155,6 +155,9 @@ impl Partition {
         if !log.has_grown.load(Ordering::Relaxed) && !log.has_grown.swap(true, Ordering::Relaxed) {
             log.space.volume.note_growth(&log);
         }
+        if !log.is_written.load(Ordering::Relaxed) {
+            log.is_written.store(true, Ordering::Relaxed);
+        }
         let admitted = log.space.admit(bytes, || {
             (
                 claim.in_topic(self.topic()),
@@ -170,6 +173,12 @@ impl Partition {
         let log = self.log.load();
         log.space.refuses(Claim::Replica.in_topic(self.topic()))
             && self.high_watermark() >= log.log.log_end_offset()
+    }
+
+    /// Whether an append was attempted since the last call.
+    pub(crate) fn take_written(&self) -> bool {
+        let log = self.log.load();
+        log.is_written.load(Ordering::Relaxed) && log.is_written.swap(false, Ordering::Relaxed)
     }
 
     /// The space of the log directory.

@@ -39,6 +39,8 @@ pub(super) struct Progress {
     pub(super) may_lack_deletions: bool,
     /// The offsets that no replica has.
     pub(super) lost: Box<[Range<Offset>]>,
+    /// Whether the loss of other offsets is acknowledged, so that they are about to become a gap.
+    pub(super) is_giving_up: bool,
     /// The end of the last pause of the process, and the log end at the first `acks=1` write after it.
     pub(super) after_pause: (Mono, Offset),
     /// The end offsets of the uncommitted appends that have to be synced. Empty in release builds.
@@ -76,6 +78,7 @@ impl Progress {
             condition: LogCondition::Intact,
             may_lack_deletions: false,
             lost: Box::default(),
+            is_giving_up: false,
             after_pause: (Mono(0), Offset::NONE),
             awaiting_sync: VecDeque::new(),
         }

@@ -3,9 +3,7 @@
 use std::{ops::Range, sync::atomic::Ordering};
 
 use ottla_replication::FollowerFetch;
-use ottla_storage::{
-    AbortedTransaction, DamagedSegment, FetchRead, Log, Patch, ReadError, StorageError,
-};
+use ottla_storage::{AbortedTransaction, FetchRead, Log, Patch, ReadError, StorageError};
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset, WallMs};
 use ottla_wire::Chunk;
 
@@ -285,9 +283,10 @@ impl Partition {
             .ok_or(ErrorCode::CORRUPT_MESSAGE)
     }
 
-    /// Sets the offsets that no replica has.
-    pub(crate) fn set_lost(&self, lost: Box<[Range<Offset>]>) {
-        self.progress.lock().lost = lost;
+    /// Sets the offsets that no replica has and whose loss is not acknowledged, and whether others are about to become a gap.
+    pub(crate) fn set_lost(&self, lost: Box<[Range<Offset>]>, is_giving_up: bool) {
+        let mut progress = self.progress.lock();
+        (progress.lost, progress.is_giving_up) = (lost, is_giving_up);
     }
 
     /// The error code for a failed read at `offset`.
@@ -349,7 +348,7 @@ impl Partition {
             );
         }
         // Unlike `CORRUPT_MESSAGE`, this code leaves open that a repair brings the records back.
-        if may_become_readable(&log) {
+        if self.may_become_readable(&log) {
             ErrorCode::KAFKA_STORAGE_ERROR
         } else {
             code
@@ -360,7 +359,14 @@ impl Partition {
     /// the records.
     pub(crate) fn may_recover_from(&self, code: ErrorCode) -> bool {
         let log = self.log();
-        code == ErrorCode::KAFKA_STORAGE_ERROR && log.fault().is_none() && may_become_readable(&log)
+        code == ErrorCode::KAFKA_STORAGE_ERROR
+            && log.fault().is_none()
+            && self.may_become_readable(&log)
+    }
+
+    /// Whether damage of the log may end by itself: another copy may have the records, or their loss is acknowledged.
+    fn may_become_readable(&self, log: &Log) -> bool {
+        log.is_replicated() || log.is_tiered() || self.progress.lock().is_giving_up
     }
 
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be
@@ -429,20 +435,6 @@ impl Partition {
             .end_offset_for_epoch(epoch)
             .unwrap_or((LeaderEpoch(-1), Offset(-1))))
     }
-}
-
-/// Whether damage of the log may end by itself: another copy may have the records, or the log start is about to pass them.
-fn may_become_readable(log: &Log) -> bool {
-    let lacks_start = |it: &DamagedSegment| {
-        it.is_missing()
-            && it
-                .holes
-                .first()
-                .is_some_and(|it| it.start == log.log_start_offset())
-    };
-    log.is_replicated()
-        || log.is_tiered()
-        || log.damaged_segments().first().is_some_and(lacks_start)
 }
 
 /// The result of a read before the local start. A follower does not copy remote records, but starts after them.

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tracing::{info, warn};
 
 use super::{CurrentLog, Partition};
+use ottla_storage::fs::Reason;
 
 /// The spare files of a log directory. Its lock is never held during a call to the disk.
 #[derive(Debug, Default)]
@@ -73,7 +74,7 @@ impl SetAsideFiles {
                 break;
             };
             let path = file.path.display();
-            match fs.remove_file(&file.path) {
+            match Reason::HeldElsewhere.remove(fs, &file.path) {
                 Ok(()) => {
                     info!("Removed the set-aside records in {path} to free space.");
                     (amount, has_removed) = (amount - file.size, true);

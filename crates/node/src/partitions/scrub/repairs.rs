@@ -3,18 +3,17 @@
 use std::{collections::BTreeSet, ops::Range, sync::Arc, time::Duration};
 
 use ottla_storage::{
-    AbortedTransaction, CleanError, DamagedSegment, Patch, directory::inventory::ReplicaId,
+    AbortedTransaction, DamagedSegment, Patch, SegmentRepair, directory::inventory::ReplicaId,
 };
 use ottla_types::{
     Mono, Now, Offset, Saturate, Uuid,
     loss::{Loss, cause},
 };
-use tracing::{debug, error, info, warn};
+use tracing::{error, warn};
 
+use super::rewrite;
 use crate::{
-    partitions::{
-        CleaningFault, DirectoryError, HostedPartitions, Output, Partition, output::DiskTask,
-    },
+    partitions::{DirectoryError, HostedPartitions, Output, Partition, output::DiskTask},
     support::{Summary, with_causes},
 };
 
@@ -45,6 +44,12 @@ pub(super) struct Repair {
     next_reread: Mono,
     /// The log end after the last salvage.
     salvaged_to: Option<Offset>,
+    /// The attempt that has written a part of the segment, and continues next.
+    pub(super) paused: Option<Box<Fetchings>>,
+    /// The usable bytes that the repair waits for.
+    pub(super) needs: Option<u64>,
+    /// Whether another copy has sent records for the segment.
+    pub(super) has_source: bool,
 }
 
 /// The result of asking the other copies for the missing offsets of a segment.
@@ -62,9 +67,30 @@ pub(crate) struct Fetchings {
     /// Whether a replica has the same batch where the local leader epochs expect another one.
     pub(crate) are_epochs_wrong: bool,
     pub(crate) has_all_answers: bool,
+    /// The offset up to which all copies were asked, if the attempt pauses there to write what it has.
+    pub(crate) limit: Option<Offset>,
+    /// The new segment, the number of patches that are in it, and their bytes. Those patches no longer have their records.
+    pub(super) repair: Option<SegmentRepair>,
+    pub(super) written: usize,
+    pub(super) written_bytes: u64,
 }
 
 impl Fetchings {
+    pub(crate) const fn new(segment: DamagedSegment) -> Self {
+        Self {
+            segment,
+            patches: Vec::new(),
+            aborted: Vec::new(),
+            sources: BTreeSet::new(),
+            is_gap_shared: false,
+            are_epochs_wrong: false,
+            has_all_answers: true,
+            limit: None,
+            repair: None,
+            written: 0,
+            written_bytes: 0,
+        }
+    }
     /// The parts of `ranges` without a patch.
     pub(crate) fn missing(&self, ranges: &[Range<Offset>]) -> Vec<Range<Offset>> {
         without(
@@ -73,6 +99,7 @@ impl Fetchings {
         )
     }
 
+    /// The bytes of the patches that are not written yet.
     pub(crate) fn bytes(&self) -> u64 {
         self.patches
             .iter()
@@ -103,7 +130,7 @@ pub(in crate::partitions) fn without(
     rest
 }
 
-fn describe(ranges: &[Range<Offset>]) -> Summary {
+pub(super) fn describe(ranges: &[Range<Offset>]) -> Summary {
     ranges
         .iter()
         .map(|it| format!("{} to {}", it.start, it.end.plus(-1)))
@@ -112,14 +139,18 @@ fn describe(ranges: &[Range<Offset>]) -> Summary {
 
 impl HostedPartitions {
     /// Brings the repairs of a replica up to date with the damage that its log knows.
-    pub(super) fn note_damage(&self, now: Mono, partition: &Partition, out: &mut Vec<Output>) {
-        // Consumers wait for the log start to pass these offsets.
-        let skipped_to = self.end_of_lost_from(partition, partition.log().log_start_offset());
+    pub(in crate::partitions) fn note_damage(
+        &self,
+        now: Mono,
+        partition: &Partition,
+        out: &mut Vec<Output>,
+    ) {
+        let given_up = self.given_up(partition);
         let (id, mut state) = (partition.id(), self.scrubber.state.lock());
         let segments = partition.log().damaged_segments();
         let own = (id, Offset(0))..=(id, Offset(i64::MAX));
         let is_over = |(_, base): &RepairId, it: &mut Repair| {
-            !it.is_running && segments.iter().all(|it| it.base() != *base)
+            !it.is_running && it.paused.is_none() && segments.iter().all(|it| it.base() != *base)
         };
         let mut has_changed = state.repairs.extract_if(own, is_over).count() > 0;
         for segment in &segments {
@@ -156,14 +187,41 @@ impl HostedPartitions {
         let lost = state
             .repairs
             .range((id, Offset(0))..=(id, Offset(i64::MAX)));
-        let lost = lost.flat_map(|(_, it)| &it.lost);
-        partition.set_lost(lost.filter(|it| it.end > skipped_to).cloned().collect());
+        let lost = Vec::from_iter(lost.flat_map(|(_, it)| it.lost.clone()));
+        let open = without(&lost, &given_up);
+        partition.set_lost(open.clone().into(), open != lost);
         drop(state);
         if has_changed {
             self.scrub_soon(partition);
             self.report_logs(now, out);
             self.review_directory(partition, out);
         }
+    }
+
+    /// The offsets of the holes whose loss is acknowledged.
+    fn given_up(&self, partition: &Partition) -> Vec<Range<Offset>> {
+        let recorded = self.recorded_holes(partition).into_iter();
+        recorded
+            .filter(|it| !it.is_open())
+            .map(|it| it.offsets())
+            .collect()
+    }
+
+    /// Whether each missing record of a replica is with another replica that serves it, or its loss is on record.
+    pub(in crate::partitions) fn is_accounted_for(&self, now: Mono, partition: &Partition) -> bool {
+        let recorded = self.recorded_holes(partition);
+        let recorded = Vec::from_iter(recorded.iter().map(Loss::offsets));
+        let is_stored = !self.awaits_record(now, partition.id());
+        let (segments, state) = (
+            partition.log().damaged_segments(),
+            self.scrubber.state.lock(),
+        );
+        segments.iter().filter(|it| it.is_missing()).all(|segment| {
+            // A leader that nobody can replace needs the space of the deleted file for its repair.
+            let repair = state.repairs.get(&(partition.id(), segment.base()));
+            repair.is_some_and(|it| it.has_source && (!partition.is_led() || it.needs.is_some()))
+                || is_stored && without(&segment.holes, &recorded).is_empty()
+        })
     }
 
     /// Drops the repairs that are no longer needed, adds those of short logs, and starts those that are due.
@@ -196,7 +254,7 @@ impl HostedPartitions {
         &self,
         now: Mono,
         directory: Uuid,
-    ) -> Option<(RepairId, Arc<Partition>)> {
+    ) -> Option<(RepairId, Arc<Partition>, Option<Box<Fetchings>>)> {
         let inside = |id| self.in_service(id).filter(|it| it.directory() == directory);
         let mut state = self.scrubber.state.lock();
         let mut running = state.repairs.iter().filter(|(_, it)| it.is_running);
@@ -210,11 +268,12 @@ impl HostedPartitions {
             .iter_mut()
             .filter(|(_, it)| !it.is_running && now >= it.not_before)
             .filter_map(|(key, it)| Some((key, it, inside(key.0)?)))
+            .filter(|(_, repair, it)| repair.needs.is_none_or(|bytes| rewrite::may_fit(it, bytes)))
             // A short log is completed only after its fetcher has given it up, which may still truncate it.
             .filter(|((_, base), _, it)| *base != Offset::NONE || self.route_of(it).is_none());
         let (key, repair, partition) = due.min_by_key(|(_, it, _)| it.not_before)?;
         repair.is_running = true;
-        Some((*key, partition))
+        Some((*key, partition, repair.paused.take()))
     }
 
     /// Orders the part of an attempt that waits for the disk.
@@ -228,9 +287,16 @@ impl HostedPartitions {
             partition,
             move |hosted, partition, now, out| {
                 let is_urgent = match fetched {
+                    Some(fetched) if fetched.limit.is_some() => {
+                        hosted.write_part(now, partition, fetched, out)
+                    }
                     Some(mut fetched) => {
                         hosted.add_gaps(now.mono, partition, &mut fetched);
-                        hosted.repair_segment(now, partition, &fetched, out)
+                        let has_progress = hosted.repair_segment(now, partition, &mut fetched, out);
+                        if let Some(repair) = &fetched.repair {
+                            partition.log().abandon_repair(repair);
+                        }
+                        has_progress
                     }
                     None => {
                         hosted.salvage(now, key, partition, out);
@@ -244,13 +310,13 @@ impl HostedPartitions {
                         (it.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
                     };
                     (it.is_running, it.not_before) = (false, now.mono + it.pause);
-                    if std::mem::take(&mut it.is_due_again) {
+                    if std::mem::take(&mut it.is_due_again) || it.paused.is_some() {
                         it.not_before = now.mono;
                     }
                 });
                 hosted.record_holes(now, partition, out);
-                hosted.skip_lost_start(now.mono, partition, out);
                 hosted.note_damage(now.mono, partition, out);
+                hosted.close_deleted_files(now.mono, partition.directory());
                 hosted.check_suspects(now.mono, partition, out);
                 hosted.wake_repairs(partition.directory(), out);
             },
@@ -261,6 +327,7 @@ impl HostedPartitions {
     pub(in crate::partitions) fn retry_repairs(&self, out: &mut Vec<Output>) {
         for ((id, _), repair) in &mut self.scrubber.state.lock().repairs {
             (repair.not_before, repair.is_due_again) = (Mono(0), repair.is_running);
+            repair.needs = repair.needs.map(|_| 0);
             if let Some(partition) = self.in_service(*id) {
                 self.wake_repairs(partition.directory(), out);
             }
@@ -275,10 +342,16 @@ impl HostedPartitions {
         out: &mut Vec<Output>,
     ) -> Vec<Range<Offset>> {
         let (id, mut all) = (partition.id(), Vec::new());
-        if !partition.is_led() {
+        let segments = partition.log().damaged_segments();
+        // Adjacent holes are one loss, so each gets its first attempt before any is recorded.
+        let is_new = |it: &DamagedSegment| {
+            !it.holes.is_empty() && self.with_repair((id, it.base()), |it| it.pause.is_zero())
+        };
+        if !partition.is_led() || segments.iter().any(is_new) {
             return all;
         }
-        for segment in partition.log().damaged_segments() {
+        let mut losses = Vec::<Loss>::new();
+        for segment in &segments {
             let cause = if segment.is_missing() {
                 cause::MISSING
             } else {
@@ -288,10 +361,19 @@ impl HostedPartitions {
                 self.with_repair((id, segment.base()), |it| without(&segment.holes, &it.lost));
             for offsets in without(&segment.holes, &waiting) {
                 let loss = Loss::new(id, offsets, partition.leader_epoch(), cause, now.wall);
-                self.record_loss(now.mono, partition, &loss, out);
-                self.record_transactions(now, (partition, &segment), &loss, out);
+                self.record_transactions(now, (partition, segment), &loss, out);
                 all.push(loss.offsets());
+                match losses
+                    .last_mut()
+                    .filter(|it| it.end == loss.start && it.cause == cause)
+                {
+                    Some(last) => last.end = loss.end,
+                    None => losses.push(loss),
+                }
             }
+        }
+        for loss in &losses {
+            self.record_loss(now.mono, partition, loss, out);
         }
         all
     }
@@ -327,16 +409,10 @@ impl HostedPartitions {
 
     /// Adds a patch without records for each hole whose loss is acknowledged, unless the attempt has found records.
     fn add_gaps(&self, now: Mono, partition: &Partition, fetched: &mut Fetchings) {
-        if fetched.bytes() > 0 || self.awaits_record(now, partition.id()) {
+        if fetched.bytes() + fetched.written_bytes > 0 || self.awaits_record(now, partition.id()) {
             return;
         }
-        let (holes, recorded) = (&fetched.segment.holes, self.recorded_holes(partition));
-        let given_up = Vec::from_iter(
-            recorded
-                .iter()
-                .filter(|it| !it.is_open())
-                .map(Loss::offsets),
-        );
+        let (holes, given_up) = (&fetched.segment.holes, self.given_up(partition));
         let gaps = fetched.missing(&without(holes, &without(holes, &given_up)));
         if !gaps.is_empty() {
             warn!(
@@ -374,7 +450,7 @@ impl HostedPartitions {
         true
     }
 
-    fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {
+    pub(super) fn with_repair<T>(&self, key: RepairId, change: impl FnOnce(&mut Repair) -> T) -> T {
         change(self.scrubber.state.lock().repairs.entry(key).or_default())
     }
 
@@ -415,10 +491,10 @@ impl HostedPartitions {
         &self,
         now: Now,
         partition: &Arc<Partition>,
-        fetched: &Fetchings,
+        fetched: &mut Fetchings,
         out: &mut Vec<Output>,
     ) -> bool {
-        let (segment, name, log) = (&fetched.segment, partition.name(), partition.log());
+        let (segment, name, log) = (&fetched.segment.clone(), partition.name(), partition.log());
         let (base, missing) = (segment.base(), fetched.missing(&segment.holes));
         let key = (partition.id(), base);
         if fetched.are_epochs_wrong {
@@ -449,12 +525,19 @@ impl HostedPartitions {
         if fetched.has_all_answers {
             let before =
                 self.with_repair(key, |it| std::mem::replace(&mut it.lost, missing.clone()));
-            // The log start passes these, which is reported then.
-            let is_lost_start = segment.is_missing()
-                && matches!(&missing[..], [it] if it.start == log.log_start_offset());
-            if !(without(&missing, &before).is_empty() || is_lost_start && partition.is_led()) {
+            if let Err(error) = log.bridge(segment, &missing) {
+                warn!(
+                    "Readers cannot pass the missing records of {name} yet: {}",
+                    with_causes(&error)
+                );
+            }
+            if !without(&missing, &before).is_empty() {
+                let outcome = match without(&missing, &segment.bridged()).is_empty() {
+                    true => "readers skip them. See 'Missing segment files'",
+                    false => "reads there fail. See 'Damaged records'",
+                };
                 error!(
-                    "No replica has offsets {} of {name}, so reads there fail. See 'Damaged records' in operate/disks.md.",
+                    "No replica has offsets {} of {name}, so {outcome} in operate/disks.md.",
                     describe(&missing)
                 );
                 self.review_directory(partition, out);
@@ -473,51 +556,6 @@ impl HostedPartitions {
             }
             return false;
         }
-        let outcome = self.rewrite_segment(partition, base, || {
-            log.patch_segment_with(now, segment, &fetched.patches, &fetched.aborted)
-        });
-        match &outcome {
-            Ok(_)
-                if fetched.bytes() == 0 && !segment.has_bad_index()
-                    || !fetched.patches.is_empty() && fetched.sources.is_empty() =>
-            {
-                info!(
-                    "Removed the damaged bytes of deleted records from segment {base} of {name}."
-                );
-            }
-            Ok(is_whole) => {
-                let mut state = self.scrubber.state.lock();
-                state.repaired_segments += u64::from(*is_whole);
-                state.repaired_bytes += fetched.bytes();
-                let all = [&segment.holes[..], &segment.doubts].concat();
-                let repaired: Vec<_> = all
-                    .chunks(1)
-                    .flat_map(|it| without(it, &fetched.missing(it)))
-                    .collect();
-                if repaired.is_empty() {
-                    warn!(
-                        "Rewrote segment {base} of {name}, whose indexes were damaged. Check the disk."
-                    );
-                } else {
-                    let sources: Summary = fetched.sources.iter().collect();
-                    info!(
-                        "Repaired offsets {} of {name} from {sources}.",
-                        describe(&repaired)
-                    );
-                }
-                if !segment.doubts.is_empty() {
-                    log.suspect(base);
-                }
-            }
-            Err(CleaningFault::Log(CleanError::Interrupted)) => {
-                debug!("The repair of {name} starts again, since its log has changed.")
-            }
-            Err(error) => warn!(
-                "Cannot repair segment {base} of {name} yet: {}",
-                with_causes(error)
-            ),
-        }
-        partition.report_log_failure(out);
-        outcome.is_ok()
+        self.write_rest(now, partition, fetched, out)
     }
 }

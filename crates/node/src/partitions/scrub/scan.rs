@@ -158,6 +158,8 @@ impl HostedPartitions {
             left = left.saturating_sub(OPENING_BYTES);
             if let Some(partition) = self.in_service(next) {
                 match partition.log().suspect_segment() {
+                    // A check would take a deleted file for a damaged one.
+                    Some(_) if !self.follow_files(now, &partition, false, out) => {}
                     Some(base) => scan.urgent = begin_check(partition, base),
                     None => self.count_set_aside(now, &partition),
                 }
@@ -195,7 +197,10 @@ impl HostedPartitions {
                 (None, Some(partition)) if partition.size_bytes() == 0 => None,
                 (None, Some(partition)) => {
                     left = left.saturating_sub(OPENING_BYTES);
-                    scan.periodic = begin_check(Arc::clone(partition), Offset(scan.base));
+                    let is_ready = scan.base > 0 || self.follow_files(now, partition, false, out);
+                    scan.periodic = is_ready
+                        .then(|| begin_check(Arc::clone(partition), Offset(scan.base)))
+                        .flatten();
                     if scan.periodic.is_some() {
                         continue;
                     }

@@ -1,12 +1,6 @@
 //! Fetches the batches that a damaged or short replica lacks: from each other replica in turn, and then from the bucket.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-    sync::Arc,
-    task::Poll,
-    time::Duration,
-};
+use std::{collections::BTreeMap, ops::Range, sync::Arc, task::Poll, time::Duration};
 
 use ottla_links::{OutgoingRequest, RequestResult};
 use ottla_protocol::messages::{
@@ -32,7 +26,7 @@ use crate::{
 
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(5);
 const FETCH_BYTES: i32 = 1 << 20;
-/// The most bytes that one attempt keeps in memory. A larger hole takes several.
+/// The most bytes that an attempt keeps in memory. It then pauses until they are written.
 const ATTEMPT_BYTES: u64 = 32 << 20;
 const BUCKET_POLL: Duration = Duration::from_millis(50);
 
@@ -56,10 +50,10 @@ struct Attempt {
     partition: Arc<Partition>,
     /// `None` if the end of the log is missing. Batches are then appended as they arrive.
     fetched: Option<Fetchings>,
-    /// The copies that are left to ask, the current one last. `NONE` is the bucket.
-    sources: Vec<BrokerId>,
-    /// The offset up to which the current copy was asked.
-    asked_to: Offset,
+    /// The copies, the best one first, each with the offset up to which it was asked. `NONE` is the bucket.
+    sources: Vec<(BrokerId, Offset)>,
+    /// The index of the copy that was asked last.
+    current: usize,
     /// The offsets of the unanswered request.
     awaited: Option<Range<Offset>>,
 }
@@ -118,9 +112,9 @@ impl Repairs {
                     Question::CleanedOffsets(broker),
                 ));
             }
-            while let Some((key, partition)) = hosted.take_repair(now.mono, directory) {
+            while let Some((key, partition, paused)) = hosted.take_repair(now.mono, directory) {
                 self.attempts
-                    .insert(key, Attempt::new(node, key, partition));
+                    .insert(key, Attempt::new(node, key, partition, paused));
             }
         }
         self.next_poll = None;
@@ -273,7 +267,12 @@ impl Offer {
 }
 
 impl Attempt {
-    fn new(node: &Node, (id, base): RepairId, partition: Arc<Partition>) -> Self {
+    fn new(
+        node: &Node,
+        (id, base): RepairId,
+        partition: Arc<Partition>,
+        paused: Option<Box<Fetchings>>,
+    ) -> Self {
         let mut sources = Vec::new();
         if let Some(record) = node.image().topics().partition(id.0, id.1) {
             sources.extend(record.replicas.iter().filter(|it| **it != node.node_id()));
@@ -290,54 +289,55 @@ impl Attempt {
         if segment.is_some() && partition.log().is_tiered() {
             sources.insert(0, BrokerId::NONE);
         }
-        let fetched = segment.map(|segment| Fetchings {
-            segment,
-            patches: Vec::new(),
-            aborted: Vec::new(),
-            sources: BTreeSet::new(),
-            is_gap_shared: false,
-            are_epochs_wrong: false,
-            has_all_answers: true,
-        });
+        let fetched = paused.map(|it| *it).or_else(|| segment.map(Fetchings::new));
+        let from = fetched
+            .as_ref()
+            .and_then(|it| it.limit)
+            .unwrap_or(Offset(0));
         Self {
             partition,
             fetched,
-            sources,
-            asked_to: Offset(0),
+            sources: sources.into_iter().rev().map(|it| (it, from)).collect(),
+            current: 0,
             awaited: None,
         }
     }
 
-    /// The copy to ask next, and the offsets to ask for.
+    /// The copy to ask next, and the offsets to ask for. The lowest offsets come first, so that they can be written in order.
     fn next(&mut self) -> Option<(BrokerId, Range<Offset>)> {
-        loop {
-            let source = *self.sources.last()?;
-            let wanted = match &mut self.fetched {
-                Some(fetched) if fetched.bytes() >= ATTEMPT_BYTES => {
-                    fetched.has_all_answers = false;
-                    return None;
-                }
-                Some(fetched) => {
-                    let missing = fetched
-                        .missing(&[&fetched.segment.holes[..], &fetched.segment.doubts].concat());
-                    let later = missing.into_iter().filter(|it| it.end > self.asked_to);
-                    later
-                        .min_by_key(|it| it.start)
-                        .map(|it| it.start.max(self.asked_to)..it.end)
-                }
-                None => {
-                    let log = self.partition.log();
-                    self.partition.salvage_epoch()?;
-                    Some(log.log_end_offset()..log.incomplete()?.end?)
-                        .filter(|it| !it.is_empty() && it.start >= self.asked_to)
-                }
-            };
-            if let Some(wanted) = wanted {
-                return Some((source, wanted));
+        let missing = match &self.fetched {
+            Some(it) => it.missing(&[&it.segment.holes[..], &it.segment.doubts].concat()),
+            None => {
+                let log = self.partition.log();
+                self.partition.salvage_epoch()?;
+                Vec::from([log.log_end_offset()..log.incomplete()?.end?])
             }
-            self.sources.pop();
-            self.asked_to = Offset(0);
+        };
+        let is_salvage = self.fetched.is_none();
+        let questions = self
+            .sources
+            .iter()
+            .enumerate()
+            .flat_map(|(index, &(_, asked_to))| {
+                let open = missing
+                    .iter()
+                    .filter(move |it| !is_salvage || it.start >= asked_to);
+                open.map(move |it| (index, it.start.max(asked_to)..it.end))
+            });
+        let next = questions
+            .filter(|it| !it.1.is_empty())
+            .min_by_key(|it| it.1.start);
+        if let Some(fetched) = &mut self.fetched {
+            let from = fetched.limit.unwrap_or(Offset(0));
+            let limit = next.as_ref().map(|it| it.1.start);
+            if limit.is_none_or(|it| it > from && fetched.bytes() >= ATTEMPT_BYTES) {
+                fetched.limit = limit;
+                return None;
+            }
         }
+        let (index, wanted) = next?;
+        self.current = index;
+        Some((self.sources[index].0, wanted))
     }
 
     /// Processes the current copy's answer to the question for `wanted`.
@@ -349,7 +349,7 @@ impl Attempt {
         offer: Result<Offer, ErrorCode>,
         out: &mut Vec<Output>,
     ) {
-        let source = self.sources.last().copied().unwrap_or(BrokerId::NONE);
+        let (source, _) = self.sources[self.current];
         let name = match source {
             BrokerId::NONE => "the bucket".to_owned(),
             id => format!("broker {id}"),
@@ -358,7 +358,7 @@ impl Attempt {
             Some(fetched) => add_patch(&self.partition, fetched, wanted, &offer, &name),
             None => self.append(node, now, (source, wanted), &offer, out),
         });
-        self.asked_to = reached
+        self.sources[self.current].1 = reached
             .ok()
             .filter(|it| *it > wanted.start)
             .unwrap_or(Offset(i64::MAX));
