@@ -82,6 +82,10 @@ twin() {
   interop/twin.py --binary "${CARGO_TARGET_DIR:-target}/crash/ottla" --seed "$SEED" --nodes "$1"
 }
 
+mixed_copies() {
+  interop/mixed_copies.py --binary "${CARGO_TARGET_DIR:-target}/crash/ottla" --life "$SEED" --cases 100 --jobs 8
+}
+
 soak() {
   debian_install iproute2 nftables xfsprogs
   cargo xtask soak --seed "$SEED" "$@"
@@ -191,6 +195,7 @@ when=rotating
 for part in {1..8}; do
   step "apache-tests-$part" 30 apache_tests "$part" 8
 done
+step mixed-copies 30 mixed_copies
 step soak-faults 30 soak --minutes 22
 for violation in loss duplicate aborted-read; do
   step "soak-$violation" 10 soak_finds "$violation"

@@ -58,6 +58,10 @@ class Node:
     def pid(self):
         return self._process.pid
 
+    @property
+    def is_running(self):
+        return self._process is not None and self._process.poll() is None
+
     def start(self, timeout_s=60):
         if not (self.data / "meta.properties").exists():
             self.format()
