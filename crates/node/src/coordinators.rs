@@ -637,13 +637,12 @@ impl<M: Machine> PartitionCoordinator<M> {
                     continue;
                 }
                 MachineOutput::DeleteRecords(before) => {
-                    if let Err(code) = self.partition.delete_records(Some(before)) {
+                    if let Err(code) = self.partition.delete_records(now, Some(before), out) {
                         let name = self.partition.name();
                         warn!(
                             "Obsolete records of {name} cannot be deleted: {code}. Check the disk, and that cleanup.policy includes delete."
                         );
                     }
-                    self.partition.finish_role_change(now, out);
                     self.partition.report_log_failure(out);
                     continue;
                 }

@@ -151,8 +151,7 @@ fn delete(call: &mut Call<'_>, topic: &str, index: i32, offset: i64) -> Outcome 
         return Err(ErrorCode::POLICY_VIOLATION);
     }
     let partition = not_internal(partition)?;
-    let deleted = partition.delete_records(before);
-    partition.finish_role_change(call.now, call.out);
+    let deleted = partition.delete_records(call.now, before, call.out);
     partition.report_log_failure(call.out);
     partition.store_start(call.out);
     Ok((partition, deleted?))

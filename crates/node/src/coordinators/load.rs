@@ -96,9 +96,8 @@ impl<M: Machine> Coordinators<M> {
         let end = if is_view {
             partition.high_watermark()
         } else {
-            partition.log_end_after_appends()
+            partition.log_end_after_appends(now, out)
         };
-        partition.finish_role_change(now, out);
         let place = CoordinatorPlace {
             index: partition.index(),
             leader_epoch: coordinator.leader_epoch,

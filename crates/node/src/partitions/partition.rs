@@ -20,6 +20,7 @@
 //!     the epoch of its append: a high watermark of a later epoch does not acknowledge it
 //! P6  reads take no lock: log end, high watermark and leader epoch are atomics
 
+mod append_lock;
 mod arrivals;
 mod condition;
 mod directory_requests;
@@ -93,7 +94,10 @@ use tracing::{debug, warn};
 pub(crate) use unstored_cut::UnstoredCut;
 pub(crate) use volume_space::{Claim, SEGMENT_FILES, VolumeSpace};
 
-use self::{progress::Progress, role::Role, sync_turn::SyncTurn, writeback::WritebackMark};
+use self::{
+    append_lock::AppendLock, progress::Progress, role::Role, sync_turn::SyncTurn,
+    writeback::WritebackMark,
+};
 use super::{counters::TopicCounters, fetch_wait::FetchWait, output::Output};
 use crate::support::with_causes;
 
@@ -155,7 +159,7 @@ pub struct Partition {
     identity: PartitionIdentity,
     log: ArcSwap<PartitionLog>,
     config: ArcSwap<TopicConfig>,
-    append_lock: Mutex<()>,
+    append_lock: AppendLock,
     progress: Mutex<Progress>,
     /// Copies of values in `progress`, for threads without the lock.
     high_watermark: AtomicI64,
@@ -163,8 +167,6 @@ pub struct Partition {
     commit_watch: stalls::CommitWatch,
     leader_epoch: AtomicI32,
     leader: AtomicI32,
-    /// Whether a change of the role waits for the end of an append.
-    has_next_role: AtomicBool,
     sync_turn: SyncTurn,
     /// Whether a sync has failed for lack of file descriptors or space, and no retry is scheduled yet.
     has_sync_shortage: AtomicBool,
@@ -216,13 +218,12 @@ impl Partition {
             holds_remote_start: Mutex::new(false),
             log: ArcSwap::from_pointee(log),
             config: ArcSwap::new(config),
-            append_lock: Mutex::new(()),
+            append_lock: AppendLock::default(),
             high_watermark: AtomicI64::new(role.high_watermark().0),
             commit_watch: stalls::CommitWatch::default(),
             log_end: AtomicI64::new(role.log_end().0),
             leader_epoch: AtomicI32::new(role.leader_epoch().0),
             leader: AtomicI32::new(leader_and_isr.leader.0),
-            has_next_role: AtomicBool::new(false),
             progress: Mutex::new(Progress::new(now.mono, role)),
             sync_turn: SyncTurn::default(),
             has_sync_shortage: AtomicBool::new(false),
@@ -421,11 +422,19 @@ impl Partition {
     /// Calls `make` with the current log and a function that installs another one. `make` returns whether it
     /// has installed one. Appends wait meanwhile.
     pub(crate) fn replace_log<E>(
+        self: &Arc<Self>,
+        now: Now,
+        out: &mut Vec<Output>,
+        make: impl FnOnce(&Log, Box<dyn FnOnce(PartitionLog) + '_>) -> Result<bool, E>,
+    ) -> Result<bool, E> {
+        self.with_append_lock(now, out, |out| self.replace_log_locked(out, make))
+    }
+
+    fn replace_log_locked<E>(
         &self,
         out: &mut Vec<Output>,
         make: impl FnOnce(&Log, Box<dyn FnOnce(PartitionLog) + '_>) -> Result<bool, E>,
     ) -> Result<bool, E> {
-        let _appending = self.append_lock.lock();
         let old = self.log.load_full();
         let install = Box::new(|new: PartitionLog| {
             // The leader and its epoch change under this lock.
@@ -452,9 +461,12 @@ impl Partition {
     }
 
     /// The end of the log. Waits for an append that is under way.
-    pub(crate) fn log_end_after_appends(&self) -> Offset {
-        let _appending = self.append_lock.lock();
-        self.log().log_end_offset()
+    pub(crate) fn log_end_after_appends(
+        self: &Arc<Self>,
+        now: Now,
+        out: &mut Vec<Output>,
+    ) -> Offset {
+        self.with_append_lock(now, out, |_| self.log().log_end_offset())
     }
 
     /// Whether the topic is deleted, or the replica removed.
@@ -573,12 +585,6 @@ impl Partition {
         self.wake_all(out);
     }
 
-    /// The log of a retired partition, after its last append. Waits for the disk.
-    pub(crate) fn retired_log(&self) -> CurrentLog {
-        let _appending = self.append_lock.lock();
-        self.log()
-    }
-
     /// Wakes all requests that wait for the partition, since its log takes no more appends.
     pub(crate) fn wake_all(&self, out: &mut Vec<Output>) {
         let mut progress = self.progress.lock();
@@ -628,33 +634,41 @@ impl Partition {
 
     /// Deletes the records before `before`, or all before the high watermark. Returns the new start of the
     /// log.
-    pub(crate) fn delete_records(&self, before: Option<Offset>) -> Result<Offset, ErrorCode> {
+    pub(crate) fn delete_records(
+        self: &Arc<Self>,
+        now: Now,
+        before: Option<Offset>,
+        out: &mut Vec<Output>,
+    ) -> Result<Offset, ErrorCode> {
         let cleanup = self.config.load().cleanup;
         match cleanup.delete || !cleanup.compact {
-            true => self.raise_start(Writer::DeleteRecords, before),
+            true => self.raise_start(now, Writer::DeleteRecords, before, out),
             false => Err(ErrorCode::POLICY_VIOLATION),
         }
     }
 
     pub(super) fn raise_start(
-        &self,
+        self: &Arc<Self>,
+        now: Now,
         writer: Writer,
         before: Option<Offset>,
+        out: &mut Vec<Output>,
     ) -> Result<Offset, ErrorCode> {
         let watermark = self.high_watermark();
         // A move to another log directory must not copy the old start of the log.
-        let _appending = self.append_lock.lock();
-        self.admit(writer).map_err(|refusal| refusal.code)?;
-        self.check_in_service()?;
-        let before = before.unwrap_or(watermark);
-        if before.0 < 0 || before > watermark {
-            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
-        }
-        self.log()
-            .delete_records_before(before)
-            .inspect_err(|error| self.note_storage_error(error))
-            .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
-        Ok(self.log().log_start_offset())
+        self.with_append_lock(now, out, |_| {
+            self.admit(writer).map_err(|refusal| refusal.code)?;
+            self.check_in_service()?;
+            let before = before.unwrap_or(watermark);
+            if before.0 < 0 || before > watermark {
+                return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+            }
+            self.log()
+                .delete_records_before(before)
+                .inspect_err(|error| self.note_storage_error(error))
+                .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
+            Ok(self.log().log_start_offset())
+        })
     }
 
     /// Deletes segments by the retention settings, and lists the new ones.

@@ -125,6 +125,26 @@ fn a_leader_whose_append_hangs_stops_serving_when_it_is_replaced() {
 }
 
 #[test]
+fn a_role_that_has_waited_for_an_append_is_taken_after_it() {
+    let (disk, mut node) = node();
+    node.create_topic("orders", 1, &[]);
+    let records = batch(node.now().wall, &["a"], None);
+    let stall = disk.stall(Call::Write, "/data/orders-0");
+    let batches = [(0, records.clone())];
+    let hanging = put(&node, 12, &produce_request(1, "orders", &batches));
+    stall.wait_for_a_call();
+    node.elect("orders", 0, 2);
+    node.elect("orders", 0, 1);
+    stall.end();
+    produce_error(hanging);
+    let answer = node.produce("orders", 0, records);
+    assert_eq!(
+        (answer.error_code, answer.base_offset),
+        (ErrorCode::NONE, 1)
+    );
+}
+
+#[test]
 fn requests_to_a_coordinator_whose_append_hangs_block_no_thread() {
     let (disk, mut node) = node();
     node.create_topic("orders", 1, &[]);

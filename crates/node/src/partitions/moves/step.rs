@@ -188,33 +188,33 @@ impl HostedPartitions {
         let path = partition.log().dir().to_owned();
         let config = self.directories.log_config(&partition.config());
         let is_renamed = AtomicBool::new(false);
-        let outcome: Result<bool, MoveFault> = partition.replace_log(out, |current, install| {
-            let is_equal =
-                copy.log_end_offset() == current.log_end_offset() && !has_diverged(current, copy);
-            if partition.is_retired() || !is_equal || lacks_history(current, copy) {
-                return Ok(false);
-            }
-            if let Some(epoch) = current.latest_epoch() {
-                copy.assign_epoch(epoch)?;
-            }
-            // The partition may be moved back to this directory later. Then the journal must not write old
-            // records into it.
-            current.withdraw_from_journal()?;
-            // The copy is closed here, and opened again under its new name.
-            *moving.copy.lock() = None;
-            let caught_up = CaughtUpCopy {
-                directory: &moving.directory,
-                log_start: current.log_start_offset().max(copy.log_start_offset()),
-                is_tiered: current.is_tiered(),
-                end: copy.close_clean()?,
-                high_watermark: partition.high_watermark(),
-                is_renamed: &is_renamed,
-            };
-            self.directories
-                .promote(now, moving.dir_index, &caught_up, config, install)?;
-            Ok(true)
-        });
-        partition.finish_role_change(now, out);
+        let outcome: Result<bool, MoveFault> =
+            partition.replace_log(now, out, |current, install| {
+                let is_equal = copy.log_end_offset() == current.log_end_offset()
+                    && !has_diverged(current, copy);
+                if partition.is_retired() || !is_equal || lacks_history(current, copy) {
+                    return Ok(false);
+                }
+                if let Some(epoch) = current.latest_epoch() {
+                    copy.assign_epoch(epoch)?;
+                }
+                // The partition may be moved back to this directory later. Then the journal must not write old
+                // records into it.
+                current.withdraw_from_journal()?;
+                // The copy is closed here, and opened again under its new name.
+                *moving.copy.lock() = None;
+                let caught_up = CaughtUpCopy {
+                    directory: &moving.directory,
+                    log_start: current.log_start_offset().max(copy.log_start_offset()),
+                    is_tiered: current.is_tiered(),
+                    end: copy.close_clean()?,
+                    high_watermark: partition.high_watermark(),
+                    is_renamed: &is_renamed,
+                };
+                self.directories
+                    .promote(now, moving.dir_index, &caught_up, config, install)?;
+                Ok(true)
+            });
         match outcome {
             Ok(false) => Ok(false),
             Ok(true) => {

@@ -121,10 +121,9 @@ impl Partition {
     ) -> Result<(), CopyError> {
         let log = self.log();
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
-        let appending = self.append_lock.lock();
-        let outcome = self.append_fetched_locked(now, fetched, out);
-        drop(appending);
-        self.finish_role_change(now, out);
+        let outcome = self.with_append_lock(now, out, |out| {
+            self.append_fetched_locked(now, fetched, out)
+        });
         if outcome.is_err() {
             self.report_log_failure(out);
         }
@@ -283,11 +282,11 @@ impl Partition {
     ) -> Result<(), CopyError> {
         let log = self.log();
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
-        let appending = self.append_lock.lock();
-        let log = self.log();
-        let outcome = if self.is_led() {
-            Ok(())
-        } else {
+        let outcome = self.with_append_lock(now, out, |out| {
+            if self.is_led() {
+                return Ok(());
+            }
+            let log = self.log();
             let truncated = match truncation {
                 Truncation::To(end) | Truncation::ToLeader { end, .. } => match kind {
                     Some(kind) => log.truncate_keeping(now, end, kind),
@@ -325,9 +324,7 @@ impl Partition {
                 self.publish(&mut progress, out);
                 Ok(())
             })
-        };
-        drop(appending);
-        self.finish_role_change(now, out);
+        });
         if outcome.is_err() {
             if let Some(follower) = self.progress.lock().role.follower() {
                 follower.not_truncated();

@@ -31,7 +31,7 @@ impl Partition {
     #[must_use]
     pub fn mirror_position(&self) -> Option<MirrorPosition> {
         let (epoch, state) = (self.leader_epoch(), self.config.load().mirror_state());
-        let (is_appending, log) = (self.append_lock.is_locked(), self.log());
+        let (is_appending, log) = (self.is_appending(), self.log());
         let committed = self.high_watermark();
         let offsets = [
             log.log_start_offset(),
@@ -81,8 +81,7 @@ impl Partition {
         if !self.is_led() {
             return Err(ErrorCode::POLICY_VIOLATION);
         }
-        let raised = self.raise_start(Writer::SourceRetention, Some(offset));
-        self.finish_role_change(now, out);
+        let raised = self.raise_start(now, Writer::SourceRetention, Some(offset), out);
         self.report_log_failure(out);
         self.store_start(out);
         raised.map(drop)

@@ -342,39 +342,40 @@ impl Partition {
             Ok(request) => request,
             Err(code) => return appends.map(|_| Err(ProduceRefusal::bare(code))).collect(),
         };
-        let appending = self.append_lock.lock();
-        let terms = self.progress.lock().append_terms();
-        let is_expected = |terms: &AppendTerms| expected.is_none_or(|it| it == terms.leader_epoch);
-        let terms = match terms {
-            Ok(terms) if is_expected(&terms) => terms,
-            _ => {
-                drop(appending);
-                self.finish_role_change(now, out);
-                let refusal = ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER);
-                return appends.map(|_| Err(refusal.clone())).collect();
-            }
-        };
-        let was_good = self.log().fault().is_none();
-        self.watch_commit(now.mono);
-        let admitted = self.admit(writer).and_then(|()| {
-            let claim = match writer {
-                Writer::Marker(_) | Writer::UndeleteMarker(_) | Writer::Broker => {
-                    Claim::Coordinator
-                }
-                _ => Claim::Producer,
+        let mut was_good = true;
+        let appended = self.with_append_lock(now, out, |out| {
+            let is_expected =
+                |terms: &AppendTerms| expected.is_none_or(|it| it == terms.leader_epoch);
+            let terms = self
+                .progress
+                .lock()
+                .append_terms()
+                .ok()
+                .filter(is_expected)?;
+            was_good = self.log().fault().is_none();
+            self.watch_commit(now.mono);
+            let admitted = self.admit(writer).and_then(|()| {
+                let claim = match writer {
+                    Writer::Marker(_) | Writer::UndeleteMarker(_) | Writer::Broker => {
+                        Claim::Coordinator
+                    }
+                    _ => Claim::Producer,
+                };
+                let bytes: i64 = appends.clone().map(|it| it.bytes).sum();
+                self.claim_space(now, claim, bytes.saturate())
+                    .map_err(|error| ProduceRefusal::by_log(error.code(), log.log_start_offset()))
+            });
+            let written = match admitted {
+                Ok(()) => write(terms),
+                Err(refusal) => appends.clone().map(|_| Err(refusal.clone())).collect(),
             };
-            let bytes: i64 = appends.clone().map(|it| it.bytes).sum();
-            self.claim_space(now, claim, bytes.saturate())
-                .map_err(|error| ProduceRefusal::by_log(error.code(), log.log_start_offset()))
+            self.count_appends(appends.clone(), &written);
+            Some(self.record_each(now, terms, appends.clone(), written, out))
         });
-        let written = match admitted {
-            Ok(()) => write(terms),
-            Err(refusal) => appends.clone().map(|_| Err(refusal.clone())).collect(),
+        let Some((outcomes, wants_sync)) = appended else {
+            let refusal = ProduceRefusal::bare(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            return appends.map(|_| Err(refusal.clone())).collect();
         };
-        self.count_appends(appends.clone(), &written);
-        let (outcomes, wants_sync) = self.record_each(now, terms, appends, written, out);
-        drop(appending);
-        self.finish_role_change(now, out);
         if was_good {
             self.report_log_failure(out);
         }

@@ -2,16 +2,13 @@
 //!
 //! A change of the role waits for the end of an append that is under way: a new leader has to begin with the
 //! final log end, and records fetched from the former leader must not be appended after the start of the new
-//! epoch. So each thread that has appended then calls `change_role`.
+//! epoch. The holder of the [append lock](super::append_lock) carries the change out.
 //!
 //! R1  the role changes under `append_lock`
 //! R2  requests that waited in the former role are answered with an error
 //! R3  a former leader stops serving at once, even if its change has to wait: the append may hang with its disk
 
-use std::sync::{
-    Arc,
-    atomic::{Ordering, fence},
-};
+use std::sync::{Arc, atomic::Ordering};
 
 use ottla_replication::{Follower, FollowerStart, Leader, LeaderStart, LeaderUpdate};
 use ottla_storage::Log;
@@ -163,8 +160,7 @@ impl Partition {
         }
         progress.next_role = Some(Box::new(leader_and_isr));
         drop(progress);
-        self.has_next_role.store(true, Ordering::SeqCst);
-        self.change_role(now, out);
+        self.request_role_change(now, out);
         true
     }
 
@@ -185,30 +181,14 @@ impl Partition {
         progress.wake_completed_appends(out);
     }
 
-    /// Carries out a pending change of the role, unless an append is under way. To be called after every
-    /// append. `true` if the role has changed.
-    pub(super) fn change_role(&self, now: Now, out: &mut Vec<Output>) -> bool {
-        fence(Ordering::SeqCst);
-        let mut is_changed = false;
-        while self.has_next_role.load(Ordering::SeqCst) {
-            let Some(_appending) = self.append_lock.try_lock() else {
-                return false;
-            };
-            self.has_next_role.store(false, Ordering::SeqCst);
-            let mut progress = self.progress.lock();
-            if let Some(leader_and_isr) = progress.next_role.take() {
-                self.take_role(now, &leader_and_isr, &mut progress, out);
-                is_changed = true;
-            }
-        }
-        is_changed
-    }
-
-    /// Carries out a change of the role that has waited for the append lock. To be called after releasing it.
-    pub(crate) fn finish_role_change(self: &Arc<Self>, now: Now, out: &mut Vec<Output>) {
-        if self.change_role(now, out) {
-            out.push(Output::RoleChanged(Arc::clone(self)));
-        }
+    /// Takes the role that is due, and returns whether there was one. Called with the append lock (R1).
+    pub(super) fn take_next_role(&self, now: Now, out: &mut Vec<Output>) -> bool {
+        let mut progress = self.progress.lock();
+        let Some(leader_and_isr) = progress.next_role.take() else {
+            return false;
+        };
+        self.take_role(now, &leader_and_isr, &mut progress, out);
+        true
     }
 
     fn keep_role(

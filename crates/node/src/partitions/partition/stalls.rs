@@ -92,11 +92,6 @@ impl Partition {
         })
     }
 
-    /// Whether a thread is changing the log.
-    pub(crate) fn is_appending(&self) -> bool {
-        self.append_lock.is_locked()
-    }
-
     /// Whether a sync is ordered or running.
     pub(crate) fn is_syncing(&self) -> bool {
         self.sync_turn.is_pending()

@@ -146,25 +146,30 @@ impl Partition {
         if self.lacks_tiered_entry() {
             self.store_start(out);
         }
-        let outcome = self.maintain_log(now, work);
-        self.finish_role_change(now, out);
+        let outcome = self.maintain_log(now, work, out);
         self.note_failure(outcome, out)
     }
 
     fn maintain_log(
-        &self,
+        self: &Arc<Self>,
         now: Now,
         work: &Maintenance,
+        out: &mut Vec<Output>,
     ) -> Result<Vec<SegmentSummary>, StorageError> {
         if let Some((start, epoch)) = work.log_start {
             // A move to another log directory must not copy the old start of the log.
-            let _appending = self.append_lock.lock();
-            if self.is_led() && self.leader_epoch() == epoch {
-                let start = start.min(self.high_watermark());
-                self.log().delete_records_before(start)?;
-            }
+            self.with_append_lock(now, out, |_| {
+                if self.is_led() && self.leader_epoch() == epoch {
+                    let start = start.min(self.high_watermark());
+                    self.log().delete_records_before(start)?;
+                }
+                Ok::<_, StorageError>(())
+            })?;
         }
-        self.skip_offsets_without_epoch()?;
+        let start = self.log().log_start_offset();
+        if start >= self.log().local_start_offset() && self.log().epoch_at(start).is_none() {
+            self.with_append_lock(now, out, |_| self.skip_offsets_without_epoch(start))?;
+        }
         let (log, high_watermark) = (self.log(), self.high_watermark());
         if self
             .config()
@@ -191,13 +196,7 @@ impl Partition {
 
     /// Raises the log start to the first leader epoch if no record lies before it, as in the copy of a compacted log.
     /// Offsets without an epoch can be neither uploaded nor matched with remote segments.
-    fn skip_offsets_without_epoch(&self) -> Result<(), StorageError> {
-        let log = self.log();
-        let start = log.log_start_offset();
-        if start < log.local_start_offset() || log.epoch_at(start).is_some() {
-            return Ok(());
-        }
-        let _appending = self.append_lock.lock();
+    fn skip_offsets_without_epoch(&self, start: Offset) -> Result<(), StorageError> {
         let (log, committed) = (self.log(), start..=self.high_watermark());
         let first = log.epochs().first().map(|(_, offset)| *offset);
         let Some(first) = first.filter(|it| committed.contains(it)) else {
@@ -255,10 +254,7 @@ impl Partition {
     ) -> Result<bool, CopyError> {
         let log = self.log();
         let _request = log.begin_request().map_err(CopyError::Unavailable)?;
-        let appending = self.append_lock.lock();
-        let outcome = self.restart_locked(now, state, out);
-        drop(appending);
-        self.finish_role_change(now, out);
+        let outcome = self.with_append_lock(now, out, |out| self.restart_locked(now, state, out));
         if outcome.is_err() {
             self.report_log_failure(out);
         }
