@@ -82,12 +82,12 @@ impl Published {
             readers: Readers::default(),
             view: Mutex::new(view),
         };
-        published.debug_assert_order();
+        published.assert_order();
         published
     }
 
     /// Asserts L1 in debug builds. The caller holds the view's lock or `flushing`, so that the offsets can only rise.
-    pub(super) fn debug_assert_order(&self) {
+    pub(super) fn assert_order(&self) {
         if !cfg!(debug_assertions) {
             return;
         }
@@ -121,7 +121,7 @@ impl Published {
         // In this order, so that the durable end is never behind.
         self.durable_end.fetch_max(end.0, Ordering::AcqRel);
         self.synced_end.fetch_max(end.0, Ordering::AcqRel);
-        self.debug_assert_order();
+        self.assert_order();
     }
 
     /// Shows the log with its end moved up.
@@ -129,7 +129,7 @@ impl Published {
         view.position = position;
         view.end = end;
         self.log_end.store(end.0, Ordering::Release);
-        self.debug_assert_order();
+        self.assert_order();
     }
 
     /// Announces that the end of the log is about to be cut off. A reader that meets any of the changes made
@@ -158,7 +158,7 @@ impl Published {
         self.checkpointed.fetch_min(end, Ordering::AcqRel);
         self.log_start.fetch_min(end, Ordering::AcqRel);
         self.first_base.fetch_min(end, Ordering::AcqRel);
-        self.debug_assert_order();
+        self.assert_order();
         old
     }
 
@@ -181,7 +181,7 @@ impl Published {
             end.store(at, Ordering::Release);
         }
         self.log_start.store(log_start.0, Ordering::Release);
-        self.debug_assert_order();
+        self.assert_order();
         old
     }
 }

@@ -324,7 +324,7 @@ impl Log {
                 .first_base
                 .fetch_max(first.base(), Ordering::AcqRel);
             view.segments = Arc::clone(&kept);
-            self.published.debug_assert_order();
+            self.published.assert_order();
         }
         let bytes = gone.iter().map(|segment| segment.size()).sum();
         self.published.size.fetch_sub(bytes, Ordering::AcqRel);

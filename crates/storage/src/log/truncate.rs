@@ -185,7 +185,7 @@ impl Log {
         {
             return;
         }
-        self.published.debug_assert_order();
+        self.published.assert_order();
         self.drop_epochs_before(offset);
     }
 

@@ -144,7 +144,7 @@ impl Log {
         self.published
             .durable_end
             .fetch_max(end.0, Ordering::AcqRel);
-        self.published.debug_assert_order();
+        self.published.assert_order();
         drop(view);
         Some(end)
     }
