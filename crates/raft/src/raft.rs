@@ -242,6 +242,12 @@ impl Raft {
             if let Output::PersistElection(state) = output {
                 self.persisting = Some(state);
             }
+            if let Output::Truncate { to } = output {
+                assert!(
+                    self.high_watermark <= Some(to),
+                    "a truncation to {to} removes committed records"
+                );
+            }
             // A snapshot may have replaced the records while the response was queued. The next fetch gets that snapshot.
             if let Output::Respond {
                 response: Response::Fetch(fetch),

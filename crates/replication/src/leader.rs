@@ -312,6 +312,7 @@ impl Leader {
             return None;
         }
         self.synced_end = end;
+        self.check_invariants();
         self.unsynced.synced(end);
         self.advance()
     }
@@ -585,12 +586,18 @@ impl Leader {
         if !self.is_under_min_isr() {
             let candidate = self.candidate();
             if candidate > self.high_watermark {
-                self.high_watermark = candidate;
+                self.set_high_watermark(candidate);
                 moved = Some(candidate);
             }
         }
         self.answer_waits();
         moved
+    }
+
+    fn set_high_watermark(&mut self, offset: Offset) {
+        assert!(offset >= self.high_watermark, "I2");
+        self.high_watermark = offset;
+        self.check_invariants();
     }
 
     /// The lowest log end of the replicas that the high watermark waits for.

@@ -438,7 +438,9 @@ impl Partition {
         let old = self.log.load_full();
         let install = Box::new(|new: PartitionLog| {
             // The leader and its epoch change under this lock.
-            let _progress = self.progress.lock();
+            let mut progress = self.progress.lock();
+            // A disk can have lost records that were durable in the former log.
+            progress.awaiting_sync.clear();
             if self.is_led() {
                 // A copy lacks an epoch without records. This fails only if the log is out of service.
                 new.log
@@ -487,9 +489,7 @@ impl Partition {
     /// for them. To be called after every change of the state machine: only this function moves the published
     /// high watermark.
     fn publish(&self, progress: &mut Progress, out: &mut Vec<Output>) {
-        if cfg!(debug_assertions) {
-            progress.assert_commits_are_durable(self.log().durable_end_offset());
-        }
+        progress.assert_commits_are_durable(|| self.log().durable_end_offset());
         let log_end = progress.role.log_end();
         let former_end = Offset(self.log_end.swap(log_end.0, Ordering::AcqRel));
         // A read covers one segment, so a fetch gains nothing by waiting once a new one has begun.

@@ -143,6 +143,14 @@ impl Raft {
     }
 
     pub(super) fn on_truncated(&mut self, end: Offset) {
+        // A log is cut between batches, and the leader may have named an offset inside one.
+        if let Some(high_watermark) = self.high_watermark.filter(|committed| end < *committed) {
+            self.halt(Fault::TruncationBelowHighWatermark {
+                to: end,
+                high_watermark,
+            });
+            return;
+        }
         self.log.truncated(end);
         self.voters.truncated(end);
         self.on_voters_changed();

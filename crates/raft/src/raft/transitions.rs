@@ -14,7 +14,12 @@ use crate::{
 impl Raft {
     pub(super) fn set_election(&mut self, election: ElectionState) {
         if election != self.election {
-            debug_assert!(election.epoch >= self.election.epoch);
+            assert!(
+                election.epoch >= self.election.epoch,
+                "the election epoch falls from {} to {}",
+                self.election.epoch,
+                election.epoch
+            );
             self.election = election;
             self.output(Output::PersistElection(election));
         }

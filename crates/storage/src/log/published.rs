@@ -86,11 +86,8 @@ impl Published {
         published
     }
 
-    /// Asserts L1 in debug builds. The caller holds the view's lock or `flushing`, so that the offsets can only rise.
+    /// Asserts L1. The caller holds the view's lock or `flushing`, so that the offsets can only rise.
     pub(super) fn assert_order(&self) {
-        if !cfg!(debug_assertions) {
-            return;
-        }
         // Each offset is read before its upper bound.
         let [start, first_base, synced, durable, end] = [
             &self.log_start,

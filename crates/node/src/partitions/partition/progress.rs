@@ -14,6 +14,9 @@ use super::{
 };
 use crate::partitions::{fetch_wait::FetchWait, output::Output};
 
+/// The most uncommitted appends of a partition for which P3 is asserted. It bounds the memory while a follower stalls.
+const MAX_CHECKED_APPENDS: usize = 256;
+
 /// A waiting fetch, and the offset up to which it reads.
 type Waiter = (Arc<FetchWait>, ReadBound);
 
@@ -43,8 +46,8 @@ pub(super) struct Progress {
     pub(super) is_giving_up: bool,
     /// The end of the last pause of the process, and the log end at the first `acks=1` write after it.
     pub(super) after_pause: (Mono, Offset),
-    /// The end offsets of the uncommitted appends that have to be synced. Empty in release builds.
-    awaiting_sync: VecDeque<Offset>,
+    /// The end offsets of the uncommitted appends that have to be synced, for the assertion of P3.
+    pub(super) awaiting_sync: VecDeque<Offset>,
 }
 
 /// The conditions that the leader state machine sets for an append.
@@ -107,19 +110,20 @@ impl Progress {
         if let Some(leader) = self.role.leader() {
             leader.appended(end, waits_for_sync);
         }
-        if cfg!(debug_assertions) && waits_for_sync {
+        if waits_for_sync && self.awaiting_sync.len() < MAX_CHECKED_APPENDS {
             self.awaiting_sync.push_back(end);
         }
         wake_satisfied(&mut self.followers, bytes, out);
     }
 
     /// Asserts that the high watermark acknowledges no append that has to be synced and ends after `durable_end` (P3).
-    pub(super) fn assert_commits_are_durable(&mut self, durable_end: Offset) {
+    pub(super) fn assert_commits_are_durable(&mut self, durable_end: impl Fn() -> Offset) {
         if !matches!(&self.role, Role::Leader(leader) if leader.settings().sync_for_ack) {
             return self.awaiting_sync.clear();
         }
         let watermark = self.role.high_watermark();
         while let Some(end) = self.awaiting_sync.pop_front_if(|end| *end <= watermark) {
+            let durable_end = durable_end();
             assert!(
                 end <= durable_end,
                 "P3: an append up to {end} is acknowledged, but the log is durable only up to {durable_end}"

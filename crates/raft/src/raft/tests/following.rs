@@ -219,3 +219,27 @@ fn a_high_watermark_from_before_the_epoch_of_the_leader_is_not_caught_up_with() 
     node.answer_fetch(current);
     assert!(node.raft.is_caught_up());
 }
+
+#[test]
+fn a_truncation_inside_a_committed_batch_is_a_fault() {
+    let mut node = Node::follower();
+    let committed = FetchResponse {
+        high_watermark: Offset(8),
+        ..node.empty_answer()
+    };
+    node.answer_fetch(committed);
+    let diverging = FetchResponse {
+        diverging: Some(EpochEnd {
+            epoch: LeaderEpoch(3),
+            end: Offset(8),
+        }),
+        ..node.empty_answer()
+    };
+    node.answer_fetch(diverging);
+    node.give(Input::Truncated { end: Offset(7) });
+    let fault = Fault::TruncationBelowHighWatermark {
+        to: Offset(7),
+        high_watermark: Offset(8),
+    };
+    assert!(node.take().contains(&Output::Fault(fault)));
+}
