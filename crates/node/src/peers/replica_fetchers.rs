@@ -12,6 +12,7 @@
 
 mod all_groups;
 mod fetcher;
+mod gap_check;
 mod paused;
 mod repairs;
 mod restarts;

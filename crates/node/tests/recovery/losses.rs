@@ -7,7 +7,7 @@ use ottla_protocol::messages::{
     alter_configs_request::{AlterConfigsResource, AlterableConfig},
 };
 use ottla_storage::fs::{Access, FileSystem};
-use ottla_testkit::{fetch_request, records_of, world::Cluster};
+use ottla_testkit::{batch, fetch_request, produce_request, records_of, world::Cluster};
 use ottla_types::ErrorCode;
 
 use crate::{OK, capture};
@@ -205,7 +205,51 @@ fn an_only_replica_starts_empty_after_its_loss_is_recorded() {
 }
 
 #[test]
+fn a_leader_with_older_records_at_committed_offsets_has_lost_them() {
+    let _capture = capture();
+    for policy in ["delete", "compact"] {
+        let settings = [
+            ("unclean.leader.election.enable", "true"),
+            ("min.insync.replicas", "1"),
+        ];
+        let cluster = &mut filled(&[1, 2], &settings);
+        cluster.stall_fetchers(2);
+        let batches = [(0, batch(cluster.node(1).now().wall, &["x", "y", "z"], None))];
+        cluster.ask(1, 12, &produce_request(1, "t", &batches));
+        cluster.kill(1);
+        cluster.heal();
+        cluster.wait_until("broker 2 leads", |it| it.leader("t") == Some(2));
+        assert_eq!(cluster.produce("t", &["e"]), OK);
+        cluster.configure(
+            Some("t"),
+            &[
+                ("cleanup.policy", policy),
+                ("min.compaction.lag.ms", "3600000"),
+            ],
+        );
+        cluster.stop(2);
+        cluster.start(1);
+        cluster.wait_until("broker 1 leads", |it| it.leader("t") == Some(1));
+        // After a change of the ISR, the partition's record no longer shows the unclean election.
+        cluster.reassign("t", &[1, 2, 3]);
+        cluster.wait_until("broker 3 is in sync", |it| it.isr("t") == [1, 3]);
+        cluster.run_for(A_WHILE);
+        assert_eq!(cluster.values(1, "t"), ["a", "b", "c", "d", "x", "y", "z"]);
+        cluster.start(2);
+        assert_eq!(open(cluster), ["election 4..5"], "{policy}");
+        assert_eq!(cluster.values(2, "t"), cluster.values(1, "t"));
+    }
+}
+
+#[test]
 fn an_epoch_that_compaction_has_removed_is_no_loss() {
+    for policy in ["compact", "delete"] {
+        return_after_compaction(policy);
+    }
+}
+
+/// A replica returns to a leader that has never had its last epoch, when the topic has this `cleanup.policy`.
+fn return_after_compaction(policy: &str) {
     let (lines, _guard) = capture();
     let cluster = &mut filled(&[1, 2], &[("min.insync.replicas", "1")]);
     cluster.stop(1);
@@ -238,6 +282,7 @@ fn an_epoch_that_compaction_has_removed_is_no_loss() {
     cluster.run_for(Duration::from_secs(5));
     cluster.reassign("t", &[3, 1]);
     cluster.wait_until("the move ends", |it| it.isr("t") == [3]);
+    cluster.configure(Some("t"), &[("cleanup.policy", policy)]);
     cluster.start(1);
     assert!(open(cluster).is_empty());
     lines.check(&["the log end offset changes from 5 to 4"]);

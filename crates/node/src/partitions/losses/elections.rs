@@ -53,15 +53,23 @@ impl HostedPartitions {
         partition: &Partition,
         cut: Truncation,
     ) -> Option<Loss> {
-        let Truncation::ToLeader { end, leader_end } = cut else {
+        let Truncation::ToLeader {
+            end,
+            leader_end,
+            leader_batch,
+        } = cut
+        else {
             return None;
         };
         let (id, log, image) = (partition.id(), partition.log(), self.context.image());
-        let offsets = end.max(log.log_start_offset())..partition.high_watermark();
+        let offsets = partition.committed_from(end);
         // A leader that has copied a compacted log does not know the epochs whose batches were all removed. Its next epoch
-        // still begins after their offsets.
+        // still begins after their offsets, and it has no other batch in their place.
         let is_proven = leader_end < offsets.end
-            || !partition.config().cleanup.compact
+            || leader_batch.map_or_else(
+                || !partition.config().cleanup.compact,
+                |it| it < offsets.end,
+            )
             || image.topics().partition(id.0, id.1).is_some_and(is_unclean);
         let epoch = log
             .epoch_at(offsets.end.plus(-1))

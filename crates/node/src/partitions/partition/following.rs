@@ -1,7 +1,7 @@
 //! The log of a follower: appends fetched records, and truncates the log where it differs from that of the
 //! leader.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use ottla_records::batches;
 use ottla_replication::{EpochEnd, FetchPosition, OutOfRange, Reaction};
@@ -29,7 +29,12 @@ pub(crate) enum Truncation {
     /// Removes the records from this offset on.
     To(Offset),
     /// Removes the records from `end` on, because the leader's log, or the last epoch that it shares, ends at `leader_end`.
-    ToLeader { end: Offset, leader_end: Offset },
+    ToLeader {
+        end: Offset,
+        leader_end: Offset,
+        /// The base offset of the leader's first batch that ends after `end`, if the leader has sent it.
+        leader_batch: Option<Offset>,
+    },
     /// Removes all records. The log then starts at this offset.
     FullyAndStartAt(Offset),
 }
@@ -237,6 +242,7 @@ impl Partition {
         is_current.then(|| Truncation::ToLeader {
             end: follower.diverged(leader, local),
             leader_end: leader.end,
+            leader_batch: None,
         })
     }
 
@@ -249,6 +255,7 @@ impl Partition {
             OutOfRange::TruncateTo(end) => Some(Truncation::ToLeader {
                 end,
                 leader_end: end,
+                leader_batch: None,
             }),
             OutOfRange::RestartAt(start) => Some(Truncation::FullyAndStartAt(start)),
             // An epoch that the leader cannot know comes from a damaged batch header.
@@ -259,6 +266,11 @@ impl Partition {
                     .map(|(_, start)| Truncation::To(start))
             }
         }
+    }
+
+    /// The offsets of the committed records that a truncation to `end` removes.
+    pub(crate) fn committed_from(&self, end: Offset) -> Range<Offset> {
+        end.max(self.log().log_start_offset())..self.high_watermark()
     }
 
     /// Repeats the fetch, because the leader's log start and end are unknown, or the truncation has to wait.

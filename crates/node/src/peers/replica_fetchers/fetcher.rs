@@ -20,6 +20,7 @@ use ottla_types::{LeaderEpoch, Mono, Offset, PartitionIndex, Saturate as _, Topi
 
 use super::{
     FetchSettings, Id,
+    gap_check::GapCheck,
     restarts::Outcome,
     stalls::{Cause, Stalls},
     start_check,
@@ -63,6 +64,7 @@ struct SessionPartition {
     reported_start: Offset,
     /// The leader epoch in which the log start offset needs no further [check](start_check).
     start_checked_in: LeaderEpoch,
+    gap_check: GapCheck,
     /// Earliest time of the next request, and the pause after the last error.
     not_before: Mono,
     pause: Duration,
@@ -99,7 +101,9 @@ impl SessionPartition {
 
     /// Notes that a request is sent for `next`, and returns the position to send.
     fn request(&mut self, node: &Node, mut next: FetchPosition) -> FetchPosition {
-        if self.start_checked_in != next.leader_epoch {
+        if let Some(question) = self.gap_check.question(next) {
+            next = question;
+        } else if self.start_checked_in != next.leader_epoch {
             match start_check::question(node, &self.partition, next) {
                 Some(question) => next = question,
                 // This fetch may put the follower into the ISR, so a later check would come too late.
@@ -157,6 +161,7 @@ impl Fetcher {
             requested_offset: Offset::NONE,
             reported_start: Offset::NONE,
             start_checked_in: LeaderEpoch::NONE,
+            gap_check: GapCheck::default(),
             not_before: Mono(0),
             pause: Duration::ZERO,
             skipped_since: None,

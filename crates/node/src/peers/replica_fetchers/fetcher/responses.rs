@@ -96,6 +96,12 @@ impl Fetcher {
     ) -> Option<Reaction> {
         let member = self.members.get_mut(&id)?;
         let leader_epoch = member.requested_epoch?;
+        if member
+            .gap_check
+            .take_answer(leader_epoch, member.requested_offset, data)
+        {
+            return Some(Reaction::Retry);
+        }
         let partition = &member.partition;
         if data.error_code == ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE
             && partition.log().is_tiered()
@@ -131,6 +137,10 @@ impl Fetcher {
             let cut = match diverging.epoch {
                 0.. => partition.diverged(leader_epoch, theirs)?,
                 _ => Truncation::FullyAndStartAt(leader_start),
+            };
+            let Some(cut) = member.gap_check.complete(partition, leader_epoch, cut) else {
+                partition.bounds_unknown();
+                return None;
             };
             let error = node
                 .partitions()
