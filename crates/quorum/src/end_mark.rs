@@ -5,6 +5,8 @@
 //! K1  the mark covers a record before any message that acknowledges it leaves this node
 //! K2  the mark is lowered before a truncation, so a log that ends before its mark has lost records
 //! K3  the file has two slots, of which the higher counts, so a torn write leaves the previous mark
+//! K4  as an exception to K1, the mark of the only voter stays behind trailing no-ops and leader changes. An idle node writes
+//!     those all the time, so a copy of its files has a mark that its log reaches
 
 use std::{
     io::{self, IoSlice},

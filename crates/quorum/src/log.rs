@@ -15,9 +15,9 @@ use std::{
 use ottla_config::MetadataLog as MetadataLogConfig;
 use ottla_metadata::{FinalizedFeatures, VersionedRecord};
 use ottla_raft::{EpochStart, LogState};
-use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft};
+use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft, batches};
 use ottla_storage::{
-    Cut, Log, LogConfig, OpenState, SetAside,
+    Cut, Log, LogConfig, LogSlice, OpenState, SetAside,
     fs::{FileSystem, Footprint},
     snapshot::{self, SnapshotId},
 };
@@ -26,8 +26,9 @@ use tracing::{info, warn};
 
 pub use self::error::MetadataLogError;
 pub(crate) use self::voter_sets::LoggedVoters;
-use super::{LogCut, Removals};
+use super::{LogCut, Removals, end_mark::LogEnd};
 
+mod changes;
 pub(crate) mod damage;
 mod error;
 mod replay;
@@ -76,6 +77,7 @@ pub(crate) struct MetadataLog {
     allocated: (Offset, u64),
     /// The end that was truncated when the log was opened, until it is reported.
     cut: Option<Cut>,
+    last_change: Option<LogEnd>,
     /// The removals that a replay finds, while the start of the broker needs them.
     pub(crate) removals: Option<Removals>,
 }
@@ -121,6 +123,10 @@ impl MetadataLog {
             Log::open_unlisted(Arc::clone(&fs), directory.to_owned(), config, start)
                 .map_err(MetadataLogError::of_storage)?;
         if let Some(newest) = snapshots.last()
+            && begins_after_gap(&log, newest.end_offset)
+        {
+            log.delete_records_before(newest.end_offset)?;
+        } else if let Some(newest) = snapshots.last()
             && !continues(&log, newest)
         {
             if log.log_end_offset() > newest.end_offset {
@@ -153,6 +159,7 @@ impl MetadataLog {
             voters: Vec::new(),
             allocated: (Offset::NONE, 0),
             cut: recovered.cut,
+            last_change: None,
             removals: None,
         })
     }
@@ -224,6 +231,7 @@ impl MetadataLog {
             .map_err(MetadataLogError::of_storage)?;
         info!(target: LOGGER, "Truncated the metadata log to match its leader: the log end offset changes from {former_end} to {end}.");
         self.forget_removals_from(end);
+        self.last_change = self.last_change.min(Some(self.end()));
         self.voters.retain(|voters| voters.offset < end);
         self.allocated = (Offset::NONE, 0);
         Ok(end)
@@ -259,6 +267,9 @@ impl MetadataLog {
         batch: &[u8],
     ) -> Result<Offset, MetadataLogError> {
         self.log.append_as_follower(now, batch, epoch)?;
+        batches(batch)
+            .map_while(Result::ok)
+            .for_each(|it| self.note_change(&it));
         self.allocate_ahead();
         let size: i64 = batch.len().saturate();
         self.bytes_since_snapshot = self.bytes_since_snapshot.saturating_add(size);
@@ -289,6 +300,20 @@ impl MetadataLog {
     pub(crate) fn sync(&self) -> Result<Offset, MetadataLogError> {
         Ok(self.log.flush()?)
     }
+}
+
+/// Whether a segment begins at `offset`, and the records before it are missing. Earlier segments are then left over from an older
+/// copy of the directory, and their epochs say nothing about this one.
+fn begins_after_gap(log: &Log, offset: Offset) -> bool {
+    let last = offset.plus(-1);
+    let lacks_last = |slice: LogSlice| {
+        let first = batches(&slice.data).next();
+        first.is_none_or(|it| it.is_ok_and(|it| it.header().base_offset() > last))
+    };
+    offset > log.log_start_offset()
+        && log.segments().iter().any(|(base, _)| *base == offset)
+        // After an error, the comparison of the epochs decides.
+        && log.read(last, 1, log.log_end_offset(), true).is_ok_and(lacks_last)
 }
 
 /// Whether the records in the log after a snapshot belong to the same history. Offsets alone do not tell: a node

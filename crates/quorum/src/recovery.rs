@@ -1,7 +1,8 @@
 //! Reads the stored metadata at the start, and sets aside what is damaged.
 //!
 //! D1  a loss is in the end mark before any file is set aside, so that every later start knows of it
-//! D2  the only voter does not start without all records that it has synced
+//! D2  the only voter does not start without all changes that it has synced. It does without no-ops and leader changes (K4),
+//!     and with files from different moments, as in a copy of a running node
 
 use std::{path::PathBuf, sync::Arc};
 
@@ -104,12 +105,29 @@ impl<'a> Recovery<'a> {
         self.logged_voters = self
             .logged_voters
             .max(log.voters().map(|it| it.record.voters.len()));
+        if let Err(MetadataLogError::Damaged(reason)) = &outcome {
+            let position = replayed.position();
+            let reached = (position.epoch, position.offset.next());
+            let has_all_changes = self
+                .current_mark()
+                .is_some_and(|it| it.voters == 1 && it.end <= reached);
+            if has_all_changes && log.set_idle_segments_aside(reached.1)? {
+                warn!(
+                    "The metadata log in {} has a gap: {reason}. The segments after it have no change of the metadata, and \
+                     are set aside.",
+                    self.directory.display()
+                );
+                return self.read(now, is_in_snapshot);
+            }
+            return Err(MetadataLogError::Damaged(reason.clone()));
+        }
         outcome?;
         // No later batch contradicts a wrong epoch in the last one.
         let is_contradicted = self
             .current_mark()
             .is_some_and(|it| it.end.1 == end && it.end.0 < epoch)
-            || self.vote.copy.is_some_and(|it| it.epoch < epoch);
+            // The vote of the only voter may be from an earlier moment. No other node relies on it.
+            || !self.may_be_alone() && self.vote.copy.is_some_and(|it| it.epoch < epoch);
         if is_contradicted && end > committed.position().offset.plus(1) {
             return Err(MetadataLogError::Damaged(format!(
                 "its last batch cannot have the epoch {epoch}"

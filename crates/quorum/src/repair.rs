@@ -45,6 +45,13 @@ impl Quorum {
         } else {
             0
         };
+        let end = match voters {
+            // Without a change since the snapshot, only the former mark shows where the last one was (K4).
+            1 => (self.log.last_change())
+                .or_else(|| former.filter(|it| it.voters == 1).map(|it| it.end))
+                .map_or(end, |it| it.min(end)),
+            _ => end,
+        };
         let kept = former.filter(|it| self.raft.lacks_records() && it.end > end);
         let mark = kept.unwrap_or(Mark { end, voters });
         with_reserve(&mut self.reserve, now, || Ok(end_mark.set(mark)?))

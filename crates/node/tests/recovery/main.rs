@@ -12,6 +12,7 @@ mod handover;
 mod lines;
 mod log_lines;
 mod losses;
+mod metadata_copies;
 mod metadata_damage;
 mod missing_data;
 mod outages;

@@ -48,7 +48,7 @@ impl MetadataLogError {
         Self::of_storage(Fault::new("read", path, error).into())
     }
 
-    fn of_read(error: ReadError) -> Self {
+    pub(super) fn of_read(error: ReadError) -> Self {
         match error {
             ReadError::Storage(error) => Self::of_storage(error),
             ReadError::Corrupt { .. } => Self::damage(&error),

@@ -59,6 +59,7 @@ impl MetadataLog {
                 if last < next {
                     continue;
                 }
+                self.note_change(&batch);
                 let timestamp = WallMs(header.max_timestamp());
                 let epoch = header.partition_leader_epoch();
                 if header.is_control() {
