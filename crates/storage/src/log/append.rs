@@ -358,6 +358,11 @@ impl Log {
         let file = segment
             .log()
             .map_err(|error| no_space(self.failed("open", &segment.path(Kind::Log), error)))?;
+        // A shorter write would leave refused batches behind it, which a recovery could take for a part of the log.
+        if segment.has_failed_append() {
+            let failed = |error| self.failed("cut back", &segment.path(Kind::Log), error);
+            segment.trim().map_err(|error| no_space(failed(error)))?;
+        }
         let Err(error) = file.write_at(parts, position) else {
             return Ok(file);
         };
@@ -368,9 +373,12 @@ impl Log {
         }
         // The failed write may have left a part of a batch.
         if let Err(error) = file.set_len(position) {
-            let fault = Fault::new("cut back", &path, error);
-            self.status.latch(&fault);
-            return Err(StorageError::Io(fault).into());
+            // At its quota, Btrfs refuses even to shorten a file.
+            let fault = self.failed("cut back", &path, error);
+            if !fault.is_shortage() {
+                return Err(StorageError::Io(fault).into());
+            }
+            segment.note_failed_append();
         }
         Err(AppendError::NoSpace(fault))
     }

@@ -50,6 +50,8 @@ pub(crate) struct Segment {
     sealed: AtomicBool,
     /// Whether the file was preallocated, and is longer than its batches.
     has_tail: AtomicBool,
+    /// Whether the bytes of a failed append follow its batches.
+    has_failed_append: AtomicBool,
     /// Whether compaction has replaced the segment.
     pub(super) is_replaced: AtomicBool,
     pub(super) health: Health,
@@ -139,6 +141,7 @@ impl Segment {
             checkpointed: AtomicU64::new(synced),
             sealed: AtomicBool::new(parts.sealed),
             has_tail: AtomicBool::new(false),
+            has_failed_append: AtomicBool::new(false),
             is_replaced: AtomicBool::new(false),
             health: Health::default(),
             marks: Marks::new(parts.size),
@@ -179,12 +182,13 @@ impl Segment {
         Ok(file)
     }
 
-    /// Cuts the preallocated part off the file. The next sync of the segment makes that durable.
+    /// Cuts the preallocated part, or a failed append, off the file. The next sync of the segment makes that durable.
     pub(crate) fn trim(&self) -> io::Result<()> {
-        if self.has_tail.load(Ordering::Acquire) {
+        if self.has_tail.load(Ordering::Acquire) || self.has_failed_append() {
             self.log()?.set_len(self.size())?;
             self.set_synced(0);
             self.has_tail.store(false, Ordering::Release);
+            self.has_failed_append.store(false, Ordering::Release);
         }
         Ok(())
     }
@@ -195,6 +199,16 @@ impl Segment {
         self.forget_unread_timestamp();
         self.set_synced(self.size());
         self.set_sealed(true);
+    }
+
+    /// Whether the file must be [trimmed](Self::trim) before the next append.
+    pub(super) fn has_failed_append(&self) -> bool {
+        self.has_failed_append.load(Ordering::Acquire)
+    }
+
+    /// Notes that the bytes of a failed append could not be cut off.
+    pub(super) fn note_failed_append(&self) {
+        self.has_failed_append.store(true, Ordering::Release);
     }
 
     pub(crate) const fn base(&self) -> i64 {

@@ -85,6 +85,34 @@ fn a_write_without_space_is_cut_back_and_may_be_tried_again() {
 }
 
 #[test]
+fn a_cut_back_without_space_is_repeated_before_the_file_is_used_again() {
+    let uses: [fn(&Log); 3] = [
+        |log| _ = append(log, &["c"]),
+        |log| log.roll(at(0)).unwrap(),
+        |log| _ = log.close_clean().unwrap(),
+    ];
+    for use_file in uses {
+        let fs = disk();
+        let log = open_small(&fs);
+        append(&log, &["a"]);
+        fs.limit_space(Some(fs.space_used() + 150));
+        for step in [1, 0] {
+            // The first append fails to write and to cut, and the second one to cut.
+            fs.fail_at(fs.steps() + step, ErrorKind::QuotaExceeded);
+            let error = try_append(&log, &batch(&[&"b".repeat(150)], 0), EPOCH).unwrap_err();
+            assert!(matches!(error, AppendError::NoSpace(_)), "{error}");
+        }
+        let len = || file(&fs, "00000000000000000000.log").len() as u64;
+        assert_eq!(len(), log.size() + 150);
+        assert_eq!(contents(&log), [(0, "a".to_owned())]);
+        fs.limit_space(None);
+        use_file(&log);
+        assert_eq!(len(), log.size());
+        assert!(log.fault().is_none());
+    }
+}
+
+#[test]
 fn a_log_is_not_cut_while_there_is_no_space_to_write_its_epochs() {
     let fs = disk();
     let log = open_small(&fs);
