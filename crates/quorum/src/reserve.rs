@@ -47,10 +47,13 @@ pub(crate) fn with_reserve<T>(
     now: Now,
     mut work: impl FnMut() -> Result<T, MetadataLogError>,
 ) -> Result<T, MetadataLogError> {
+    let mut is_first = true;
     loop {
         match work() {
             // The rest is taken back in this turn, before other writers get it.
-            Err(error) if error.is_no_space() && reserve.file.release() => {
+            Err(error) if error.is_no_space() && (reserve.file.release() || is_first) => {
+                // A refusal by a quota has removed the file already, so one more attempt is made without a release.
+                is_first = false;
                 reserve.restore_at = Some(now.mono);
             }
             outcome => return outcome,

@@ -62,6 +62,7 @@ impl HostedPartitions {
     pub(super) fn look_for_space(&self, now: Now, directory: &Directory, out: &mut Vec<Output>) {
         let (space, volume) = (directory.space(), directory.space().volume());
         volume.advance(now.mono);
+        volume.review_quota();
         let account = volume.measure();
         if let Some(reserve) = self.directories.reserve_file(directory) {
             reserve.restore();

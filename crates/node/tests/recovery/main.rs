@@ -16,6 +16,7 @@ mod metadata_copies;
 mod metadata_damage;
 mod missing_data;
 mod outages;
+mod quotas;
 mod silence;
 mod space;
 mod strays;

@@ -10,6 +10,7 @@
 mod erasing;
 mod file;
 mod list;
+mod quota;
 mod reclaiming;
 #[cfg(test)]
 mod tests;
@@ -20,7 +21,7 @@ use std::{
     path::PathBuf,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -79,6 +80,8 @@ pub struct KeptReplicas {
     pins: Mutex<BTreeMap<TopicId, Mono>>,
     /// The number of times that replicas were erased.
     erased: AtomicU64,
+    /// Held while the room in a quota is probed, or its reserve is released.
+    quota_lock: Mutex<()>,
 }
 
 /// A log directory, or the directory of the metadata log.
@@ -93,6 +96,9 @@ struct Root {
     leaving: Mutex<()>,
     /// The number of replicas that were erased to free space.
     reclaimed: AtomicU64,
+    /// Whether the node checks when the directory's quota has room again.
+    is_watched: AtomicBool,
+    is_at_quota: AtomicBool,
 }
 
 impl KeptReplica {
@@ -117,6 +123,7 @@ impl KeptReplicas {
             roots: roots.collect(),
             pins: Mutex::default(),
             erased: AtomicU64::new(0),
+            quota_lock: Mutex::default(),
         })
     }
 

@@ -104,7 +104,13 @@ impl ReserveFile {
             Some(0) if floor == 0 => self.fs.remove_file(&self.path())?,
             Some(len) if len > floor => {
                 let file = self.fs.open(&self.path(), Access::Write)?;
-                file.set_len(len.saturating_sub(RELEASE_BYTES).max(floor))?;
+                match file.set_len(len.saturating_sub(RELEASE_BYTES).max(floor)) {
+                    // At its quota, Btrfs can remove a file, but not shorten it.
+                    Err(error) if floor == 0 && error.kind() == io::ErrorKind::QuotaExceeded => {
+                        self.fs.remove_file(&self.path())?
+                    }
+                    shortened => shortened?,
+                }
             }
             _ => return Ok(false),
         }

@@ -3,6 +3,7 @@
 //! V1  a write is admitted only if it leaves the part of the reserve that its [`Claim`] may not use
 //! V2  safety copies are removed before a write is refused
 //! V3  a volume that cannot be measured admits every write, and the file system refuses those that do not fit
+//! V4  a volume whose quota has refused a write is full until a probe finds room. Only coordinators may write meanwhile
 
 use std::{
     path::PathBuf,
@@ -19,7 +20,7 @@ use ottla_storage::{
 };
 use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;
-use tracing::warn;
+use tracing::{debug, warn};
 
 use super::{
     PartitionLog, SetAsideFiles, preallocated::Preallocated, synced_traffic::SyncedTraffic,
@@ -33,6 +34,11 @@ const BYTES_PER_INODE: u64 = WRITE_BYTES / SEGMENT_FILES;
 const UNMEASURED_CREDIT: u64 = 64 << 20;
 /// The time within which Linux writes dirty pages back.
 const WRITEBACK: Duration = Duration::from_secs(60);
+
+/// The room that a quota needs before all writers return: that of the reserve file, and twice as much for them.
+const QUOTA_MARGIN: u64 = 12 << 20;
+/// The last room in a quota, which coordinators leave to the metadata log.
+const QUOTA_FLOOR: u64 = 2 << 20;
 
 /// The purpose of a write. Each may use more of the reserve than the one before. Writes without a claim, such as those of the
 /// metadata log, the journal, checkpoints and retention, may use all of it.
@@ -83,6 +89,8 @@ pub(crate) struct VolumeSpace {
     settling: Mutex<()>,
     preallocated: Preallocated,
     has_failed: AtomicBool,
+    /// Whether the last probe of a quota has found less than [`QUOTA_FLOOR`].
+    is_quota_spent: AtomicBool,
     pub(super) synced_traffic: SyncedTraffic,
 }
 
@@ -104,7 +112,10 @@ impl VolumeSpace {
         path: PathBuf,
         directories: impl Iterator<Item = (usize, Arc<SetAsideFiles>)>,
     ) -> Self {
-        let (roots, set_aside) = directories.unzip();
+        let (roots, set_aside): (Vec<_>, _) = directories.unzip();
+        for root in &roots {
+            kept.watch_quota(*root);
+        }
         Self {
             fs: kept.file_system(),
             path,
@@ -116,6 +127,7 @@ impl VolumeSpace {
             settling: Mutex::default(),
             preallocated: Preallocated::default(),
             has_failed: AtomicBool::new(false),
+            is_quota_spent: AtomicBool::new(false),
             synced_traffic: SyncedTraffic::default(),
         }
     }
@@ -139,8 +151,13 @@ impl VolumeSpace {
     /// The current account; `None` if the volume cannot be measured. Waits for the disk.
     pub(crate) fn measure(&self) -> Option<Account> {
         let latest = self.volume().map(|mut volume| {
-            if volume.counting == Counting::Early {
-                let reported = volume.account(Footprint::default()).bytes;
+            let reported = volume.account(Footprint::default()).bytes;
+            if self.is_at_quota() {
+                if !self.is_quota_spent.load(Ordering::Relaxed) {
+                    // Just too little for the cleaner, and enough for coordinators (V4).
+                    volume.free.bytes = reported.reserved / 8 * 3 + WRITE_BYTES;
+                }
+            } else if volume.counting == Counting::Early {
                 volume.free.bytes += self.preallocated.bytes(reported, self.claimed());
             }
             let kept = self.roots.iter().map(|it| self.kept.footprint(*it));
@@ -160,6 +177,34 @@ impl VolumeSpace {
             .saturate();
         self.credit.fetch_add(state.granted, Ordering::Relaxed);
         latest.map(|(account, _)| account)
+    }
+
+    fn is_at_quota(&self) -> bool {
+        self.roots.iter().any(|it| self.kept.is_at_quota(*it))
+    }
+
+    /// Finds out how much room a quota has that has refused a write (V4). Waits for the disk.
+    pub(crate) fn review_quota(&self) {
+        let Some(&root) = self.roots.iter().find(|it| self.kept.is_at_quota(**it)) else {
+            return;
+        };
+        let has_room = |bytes| {
+            let probed = self.kept.probe_quota(root, bytes);
+            let path = self.path.display();
+            probed
+                .inspect_err(|error| debug!("{path} has no room for {bytes} bytes: {error}"))
+                .is_ok()
+        };
+        let _settling = self.settling.lock();
+        while !has_room(QUOTA_MARGIN) {
+            if !self.release(Footprint::new(QUOTA_MARGIN, 0)) {
+                return self
+                    .is_quota_spent
+                    .store(!has_room(QUOTA_FLOOR), Ordering::Relaxed);
+            }
+        }
+        self.is_quota_spent.store(false, Ordering::Relaxed);
+        self.kept.leave_quota(root);
     }
 
     /// The bytes that were claimed since the start.
@@ -189,7 +234,7 @@ impl VolumeSpace {
         purpose: impl FnOnce() -> (Claim, bool),
     ) -> Result<(), Claim> {
         let cost: i64 = bytes.saturating_add(WRITE_BYTES).saturate();
-        if self.credit.fetch_sub(cost, Ordering::Relaxed) < cost {
+        if self.credit.fetch_sub(cost, Ordering::Relaxed) < cost || self.is_at_quota() {
             self.credit.fetch_add(cost, Ordering::Relaxed);
             let (claim, rolls) = purpose();
             if !self.has_room(

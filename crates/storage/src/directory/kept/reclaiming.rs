@@ -14,6 +14,9 @@ use crate::fs::{
     Access, DirEntry, File, FileSystem, Footprint, Lock, Metadata, OpenFiles, Volume, release,
 };
 
+/// The largest write that may use the space of the reserve files at once. Larger ones are mostly those of producers.
+const SMALL_WRITE: usize = 64 << 10;
+
 pub(super) fn is_no_space(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -30,15 +33,18 @@ impl KeptReplicas {
 
     /// Erases the most dispensable replica on the volume of a directory. Returns whether any space was freed.
     fn reclaim(&self, full: usize) -> bool {
+        let holders = (0..self.roots.len()).filter(|it| !self.footprint(*it).is_zero());
+        let roots = holders.filter(|it| self.share_volume(*it, full));
+        self.release(&Vec::from_iter(roots), Footprint::new(0, 1))
+    }
+
+    pub(super) fn share_volume(&self, one: usize, other: usize) -> bool {
         // The size tells project quotas on one device apart.
         let device = |index: usize| {
             let volume = self.fs.volume(&self.roots.get(index)?.path).ok()?;
             Some(volume.map(|it| (it.device, it.total.bytes)))
         };
-        let holders = (0..self.roots.len()).filter(|it| !self.footprint(*it).is_zero());
-        let roots = holders
-            .filter(|it| *it == full || device(*it).is_some_and(|it| Some(it) == device(full)));
-        self.release(&Vec::from_iter(roots), Footprint::new(0, 1))
+        one == other || device(one).is_some_and(|it| Some(it) == device(other))
     }
 
     fn root_of(&self, path: &Path) -> Option<usize> {
@@ -54,8 +60,28 @@ impl KeptReplicas {
             .map(|(index, _)| index)
     }
 
-    /// Repeats `write` for as long as it lacks space, and this thread or another one frees some.
+    /// Runs `write`, which adds `bytes` to a file, with all the space that can be freed for it.
     fn with_space<T>(
+        &self,
+        root: Option<usize>,
+        bytes: usize,
+        write: impl Fn() -> io::Result<T>,
+    ) -> io::Result<T> {
+        match (self.with_reclaimed(root, &write), root) {
+            (Err(error), Some(root)) if error.kind() == io::ErrorKind::QuotaExceeded => {
+                self.note_quota(root);
+                if bytes <= SMALL_WRITE {
+                    write()
+                } else {
+                    Err(error)
+                }
+            }
+            (outcome, _) => outcome,
+        }
+    }
+
+    /// Repeats `write` for as long as it lacks space, and this thread or another one frees some.
+    fn with_reclaimed<T>(
         &self,
         root: Option<usize>,
         write: impl Fn() -> io::Result<T>,
@@ -94,7 +120,7 @@ impl Reclaiming {
         write: impl Fn(&dyn FileSystem) -> io::Result<T>,
     ) -> io::Result<T> {
         self.0
-            .with_space(self.0.root_of(path), || write(&*self.0.fs))
+            .with_space(self.0.root_of(path), 0, || write(&*self.0.fs))
     }
 }
 
@@ -104,7 +130,7 @@ impl FileSystem for Reclaiming {
             return self.0.fs.open(path, access);
         }
         let (kept, root) = (Arc::clone(&self.0), self.0.root_of(path));
-        let file = kept.with_space(root, || kept.fs.open(path, access))?;
+        let file = kept.with_space(root, 0, || kept.fs.open(path, access))?;
         Ok(Arc::new(ReclaimingFile { file, kept, root }))
     }
 
@@ -163,7 +189,16 @@ impl FileSystem for Reclaiming {
     }
 
     fn volume(&self, path: &Path) -> io::Result<Option<Volume>> {
-        self.0.fs.volume(path)
+        let mut volume = self.0.fs.volume(path)?;
+        if let Some(volume) = &mut volume
+            && self
+                .0
+                .root_of(path)
+                .is_some_and(|it| self.0.is_at_quota(it))
+        {
+            volume.free.bytes = 0;
+        }
+        Ok(volume)
     }
 
     fn sync_volumes(&self, paths: &[&Path]) -> io::Result<bool> {
@@ -184,22 +219,28 @@ struct ReclaimingFile {
 
 impl File for ReclaimingFile {
     fn write_at(&self, parts: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
+        let bytes = parts.iter().map(|it| it.len()).sum();
         self.kept
-            .with_space(self.root, || self.file.write_at(parts, offset))
+            .with_space(self.root, bytes, || self.file.write_at(parts, offset))
     }
 
     fn write_durably(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.kept
-            .with_space(self.root, || self.file.write_durably(bytes, offset))
+        self.kept.with_space(self.root, bytes.len(), || {
+            self.file.write_durably(bytes, offset)
+        })
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.kept.with_space(self.root, || self.file.set_len(len))
+        self.kept
+            .with_space(self.root, 0, || self.file.set_len(len))
     }
 
     fn allocate(&self, offset: u64, len: u64) -> io::Result<()> {
+        if self.root.is_some_and(|it| self.kept.is_at_quota(it)) {
+            return Err(io::ErrorKind::QuotaExceeded.into());
+        }
         self.kept
-            .with_space(self.root, || self.file.allocate(offset, len))
+            .with_reclaimed(self.root, || self.file.allocate(offset, len))
     }
 
     fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
