@@ -194,6 +194,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
         Run::Failover(kind) => failover::run(seed, kind, options.fault),
         Run::Damage => damage::run(seed, options.defect),
         Run::SingleDamage => damage::single::run(seed),
+        Run::MixedFiles => damage::mixed::run(seed),
         Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {

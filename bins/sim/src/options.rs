@@ -13,7 +13,7 @@ usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--ke
                  [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults; some bugs select damage runs
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
-KIND:  random, tiered, damage, single-damage, failover (a mix of the following), {}
+KIND:  random, tiered, damage, single-damage, mixed-files, failover (a mix of the following), {}
 FAULT: {}",
         names(KINDS),
         names(FAULTS)
@@ -38,6 +38,7 @@ pub(crate) enum Run {
     Tiered,
     Damage,
     SingleDamage,
+    MixedFiles,
 }
 
 /// The runs of each seed.
@@ -128,6 +129,7 @@ impl Options {
                     "tiered" => Selection::Only(Run::Tiered),
                     "damage" => Selection::Only(Run::Damage),
                     "single-damage" => Selection::Only(Run::SingleDamage),
+                    "mixed-files" => Selection::Only(Run::MixedFiles),
                     "failover" => Selection::Failover,
                     _ => Selection::Only(Run::Failover(find(KINDS, value)?)),
                 };
@@ -160,6 +162,7 @@ impl Options {
             Run::Tiered => "tiered",
             Run::Damage => "damage",
             Run::SingleDamage => "single-damage",
+            Run::MixedFiles => "mixed-files",
             Run::Failover(kind) => kind.name(),
         };
         format!("--seed {seed} --kind {kind}{}", self.shape)

@@ -62,6 +62,7 @@ use ottla_storage::fs::FileSystem;
 pub use disk::Disk;
 pub(crate) use disk::planted;
 pub use faults::{FaultId, FaultIdError, FaultKind};
+pub(crate) use plant::ERASES_CONFLICTS;
 pub use plant::{BUGS, Bug};
 pub use progress::{FAILURES_KEPT, Failure, FailurePoint, Progress};
 pub use promises::{DiskFailed, Promises};

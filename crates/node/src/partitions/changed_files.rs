@@ -169,7 +169,7 @@ impl HostedPartitions {
             left
         };
         let claim = is_settled.then(|| self.claim_log(partition)).flatten();
-        let outcome = partition.replace_log(out, |log, install| {
+        partition.replace_log(now, out, |log, install| {
             if partition.is_retired() {
                 return Ok(false);
             }
@@ -178,9 +178,7 @@ impl HostedPartitions {
                 install(self.directories.reopen(now, partition, log)?);
             }
             Ok(claim.is_some())
-        });
-        partition.finish_role_change(now, out);
-        outcome
+        })
     }
 
     /// Closes the deleted files of a log directory that are no longer needed (F3), which frees their space.

@@ -27,6 +27,7 @@ use super::{Access, DirEntry, File, FileSystem, Lock, Metadata, OpenFiles};
 pub struct MemoryFileSystem {
     state: Arc<Mutex<State>>,
     open_files: Arc<OpenFiles>,
+    needs_reasons: bool,
 }
 
 /// Selects the unsynced changes that survive a power cut.
@@ -119,10 +120,7 @@ impl MemoryFileSystem {
     /// is unchanged.
     #[must_use]
     pub fn crash(&self, choice: Crash) -> Self {
-        let state = self.state();
-        let mut crashed = state.crash(choice);
-        crashed.needs_reasons = state.needs_reasons;
-        crashed.into()
+        self.state().crash(choice).into()
     }
 
     /// The power cuts to test on the present state. These are all choices of unsynced changes if there
@@ -223,11 +221,15 @@ impl MemoryFileSystem {
         self.state().space_used()
     }
 
-    /// From now on, an operation panics if it destroys a valid batch in a segment or a set-aside file without a
-    /// [`Reason`](super::Reason). Copies of this file system inherit the check.
+    /// A clone whose operations panic if they destroy a valid batch in a segment or a set-aside file without a
+    /// [`Reason`](super::Reason). A test gives it to the code under test, and damages files through the original.
     #[doc(hidden)]
-    pub fn require_reasons(&self) {
-        self.state().needs_reasons = true;
+    #[must_use]
+    pub fn requiring_reasons(&self) -> Self {
+        Self {
+            needs_reasons: true,
+            ..self.clone()
+        }
     }
 
     /// Sets the time that changed files and directories get, milliseconds since 1970. It is 0 at first.
@@ -236,7 +238,9 @@ impl MemoryFileSystem {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.needs_reasons = self.needs_reasons;
+        state
     }
 }
 
@@ -245,6 +249,7 @@ impl From<State> for MemoryFileSystem {
         Self {
             state: Arc::new(Mutex::new(state)),
             open_files: Arc::default(),
+            needs_reasons: false,
         }
     }
 }

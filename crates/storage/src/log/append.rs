@@ -26,6 +26,7 @@ use super::{
     scan::ScanError,
     segment::Segment,
 };
+use crate::fs::Reason;
 use crate::{fault::Fault, file_names::Kind, fs::File};
 
 /// Where an append put its records.
@@ -371,8 +372,8 @@ impl Log {
         if !fault.is_shortage() {
             return Err(StorageError::Io(fault).into());
         }
-        // The failed write may have left a part of a batch.
-        if let Err(error) = file.set_len(position) {
+        // The failed write may have left a part of the batches, which their sender still has.
+        if let Err(error) = Reason::HeldElsewhere.cut(&*file, position) {
             // At its quota, Btrfs refuses even to shorten a file.
             let fault = self.failed("cut back", &path, error);
             if !fault.is_shortage() {

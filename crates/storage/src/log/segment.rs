@@ -23,6 +23,7 @@ use super::{
     scan::{Scan, ScanError, ScannedBatch},
     segment_list::{Mark, Marks},
 };
+use crate::fs::Reason;
 use crate::{
     file_names::{self, Kind},
     fs::{Access, File, FileSystem, Slots},
@@ -185,7 +186,8 @@ impl Segment {
     /// Cuts the preallocated part, or a failed append, off the file. The next sync of the segment makes that durable.
     pub(crate) fn trim(&self) -> io::Result<()> {
         if self.has_tail.load(Ordering::Acquire) || self.has_failed_append() {
-            self.log()?.set_len(self.size())?;
+            // The sender still has the batches of a failed append.
+            Reason::HeldElsewhere.cut(&*self.log()?, self.size())?;
             self.set_synced(0);
             self.has_tail.store(false, Ordering::Release);
             self.has_failed_append.store(false, Ordering::Release);
@@ -196,6 +198,7 @@ impl Segment {
     /// Notes that the file has lost its batches, so that nothing is written or synced for them any more.
     pub(super) fn write_off(&self) {
         self.has_tail.store(false, Ordering::Release);
+        self.has_failed_append.store(false, Ordering::Release);
         self.forget_unread_timestamp();
         self.set_synced(self.size());
         self.set_sealed(true);

@@ -59,7 +59,7 @@ fn disk() -> MemoryFileSystem {
 }
 
 fn open_with(fs: &MemoryFileSystem, config: LogConfig, start: OpenState) -> (Log, Recovered) {
-    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.requiring_reasons());
     Log::open(fs, PathBuf::from(DIR), config, start).unwrap()
 }
 

@@ -29,7 +29,7 @@ impl Disk {
     /// The file system for the tested code, with the injected bug.
     #[must_use]
     pub fn file_system(&self) -> Arc<dyn FileSystem> {
-        planted(Arc::new(self.memory.clone()), self.bug)
+        planted(Arc::new(self.memory.requiring_reasons()), self.bug)
     }
 
     /// A copy of the disk.

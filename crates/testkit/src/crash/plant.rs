@@ -25,6 +25,12 @@ pub struct Bug {
     rule: Rule,
 }
 
+/// A bug that only a directory with files from several moments reveals.
+pub(crate) const ERASES_CONFLICTS: Bug = Bug {
+    name: "conflicting-file-erased",
+    rule: Rule::RemoveInstead(&[".quarantined"]),
+};
+
 /// The effect of a bug. Files are selected by the ends of their names.
 #[derive(Clone, Copy, Debug)]
 enum Rule {
@@ -38,6 +44,8 @@ enum Rule {
     SkipDirectorySync(Naming, &'static [&'static str]),
     /// A rename that replaces such a file removes it first.
     RemoveFirst(&'static [&'static str]),
+    /// A rename to such a name removes the file instead.
+    RemoveInstead(&'static [&'static str]),
     /// A sync of the volume does nothing.
     SkipVolumeSync,
     /// A rename to such a name is delayed until the next other operation.
@@ -428,6 +436,9 @@ impl FileSystem for Planted {
                 if has_ending(to, ends) && shared.inner.metadata(to).is_ok_and(|to| !to.is_dir) =>
             {
                 shared.inner.remove_file(to)?;
+            }
+            Rule::RemoveInstead(ends) if has_ending(to, ends) => {
+                return shared.inner.remove_file(from);
             }
             Rule::RenameLate(ends) if has_ending(to, ends) => {
                 let late = (from.to_owned(), to.to_owned());

@@ -31,7 +31,7 @@ pub(super) struct Recorder<P> {
 impl<P: Clone> Recorder<P> {
     pub(super) fn new(disk: MemoryFileSystem, promises: Arc<Promises<P>>) -> Arc<Self> {
         Arc::new(Self {
-            disk,
+            disk: disk.requiring_reasons(),
             promises,
             points: Mutex::default(),
         })

@@ -16,6 +16,8 @@ mod checks;
 mod expected;
 mod files;
 mod harm;
+#[doc(hidden)]
+pub mod mixed;
 mod offsets;
 mod plots;
 #[doc(hidden)]

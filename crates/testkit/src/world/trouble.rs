@@ -35,10 +35,14 @@ impl World {
         };
         let disk = match &machine.mounts {
             Some(mounts) => mounts.over(&machine.disk),
-            None => Arc::new(machine.disk.clone()),
+            None => Arc::new(machine.disk.requiring_reasons()),
         };
         let disk_bug = match self.bug {
-            Some(Bug::Disk(name)) => crash::BUGS.iter().find(|bug| bug.name == name).copied(),
+            Some(Bug::Disk(name)) => crash::BUGS
+                .iter()
+                .chain(&[crash::ERASES_CONFLICTS])
+                .find(|bug| bug.name == name)
+                .copied(),
             _ => None,
         };
         let disk = planted(disk, disk_bug);

@@ -69,3 +69,16 @@ fn rare_single_damage_is_confined() {
         assert_eq!(damage::single::run(seed).counts["cases"], 20);
     }
 }
+
+#[test]
+fn files_from_several_moments_lose_no_intact_record() {
+    let counts = damage::mixed::run(4).counts;
+    assert!(counts.contains_key("cases with a file that was set aside"));
+    assert!(counts.contains_key("cases with a recorded loss"));
+}
+
+#[test]
+#[should_panic(expected = "is destroyed without a reason")]
+fn a_broker_that_erases_a_conflicting_file_is_caught() {
+    drop(damage::mixed::run_with_bug(4));
+}

@@ -37,6 +37,7 @@ pub(super) struct State {
     pub(super) now_ms: i64,
     pub(super) steps: u64,
     pub(super) cut: bool,
+    /// Whether the current call comes through a handle that requires reasons.
     pub(super) needs_reasons: bool,
     pub(super) faults: Faults,
 }
@@ -488,7 +489,7 @@ impl State {
             pending: self.pending.clone(),
             next_change: self.next_change,
             now_ms: self.now_ms,
-            needs_reasons: self.needs_reasons,
+
             ..Self::of(self.nodes.clone())
         }
     }

@@ -8,6 +8,7 @@ pub(super) struct Record {
     /// Unique in the run, or empty for a tombstone.
     pub(super) value: String,
     pub(super) timestamp: i64,
+    pub(super) is_transactional: bool,
     /// `None` while its transaction is open.
     pub(super) is_committed: Option<bool>,
 }
@@ -73,6 +74,12 @@ impl Expected {
             Some((offset, _)) => Err(format!("the record at offset {offset} is missing")),
             None => Ok(()),
         }
+    }
+
+    /// Whether a record was acknowledged at this offset, and has not been deleted or superseded.
+    pub(super) fn is_wanted(&self, offset: i64) -> bool {
+        let record = self.records.get(&offset);
+        offset >= self.start && record.is_some_and(|it| !self.may_be_cleaned(offset, it))
     }
 
     fn may_be_cleaned(&self, offset: i64, record: &Record) -> bool {

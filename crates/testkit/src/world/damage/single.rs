@@ -29,11 +29,11 @@ const CASES: usize = 20;
 const VICTIM: i32 = 1;
 
 #[derive(Debug, Default)]
-struct Consumer {
-    position: i64,
-    records: Vec<(i64, String)>,
+pub(super) struct Consumer {
+    pub(super) position: i64,
+    pub(super) records: Vec<(i64, String)>,
     /// Whether the only replica may stay offline, since it cannot tell what a file is.
-    may_be_refused: bool,
+    pub(super) may_be_refused: bool,
 }
 
 /// Runs the cases of one seed. 18 consecutive seeds cover each combination of log, replicas and state of the node.
@@ -187,7 +187,7 @@ impl Stage {
     }
 
     /// Fetches once, mostly from the damaged replica, and checks no checksum. Fails if the position stays.
-    fn poll(&mut self, index: usize, consumer: &mut Consumer) -> Result<(), ErrorCode> {
+    pub(super) fn poll(&mut self, index: usize, consumer: &mut Consumer) -> Result<(), ErrorCode> {
         let id = self
             .leader(index)
             .filter(|_| self.one_in(8))
@@ -217,7 +217,7 @@ impl Stage {
         Ok(())
     }
 
-    fn lost_offsets(&self, index: usize) -> Vec<Range<i64>> {
+    pub(super) fn lost_offsets(&self, index: usize) -> Vec<Range<i64>> {
         let all = self.cluster.losses(TOPIC).into_iter();
         let own = all.filter(|it| usize::try_from(it.id.1.0) == Ok(index));
         own.map(|it| it.start.0..it.end.0).collect()

@@ -215,6 +215,7 @@ impl Writer {
                 key,
                 value: value.unwrap_or_default(),
                 timestamp: now.0,
+                is_transactional,
                 is_committed: (!is_transactional).then_some(true),
             });
         }

@@ -31,7 +31,7 @@ impl Mounts {
     /// The view of a process on `disk`.
     pub(in crate::world) fn over(&self, disk: &MemoryFileSystem) -> Arc<dyn FileSystem> {
         Arc::new(Mounted {
-            disk: disk.clone(),
+            disk: disk.requiring_reasons(),
             mounts: self.clone(),
         })
     }
