@@ -56,8 +56,8 @@ struct State {
     waiting: Vec<(ReplicaId, Output)>,
     /// The lost replicas that were created again, and have not been in sync since.
     emptied: BTreeMap<ReplicaId, elections::Emptied>,
-    /// The offsets of each record in which returned records were last searched for.
-    searched: BTreeMap<Loss, Vec<Range<Offset>>>,
+    /// The offsets of each record in which returned records were last searched for, and whether as the leader.
+    searched: BTreeMap<Loss, (Vec<Range<Offset>>, bool)>,
 }
 
 impl State {

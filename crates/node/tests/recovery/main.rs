@@ -2,6 +2,7 @@
 
 mod audit;
 mod coordinators;
+mod deleted_files;
 mod deleted_topics;
 mod disks;
 mod dropped_writes;

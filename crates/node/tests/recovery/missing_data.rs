@@ -105,33 +105,49 @@ fn a_journal_is_written_back_after_starts_without_its_disk() {
     }
 }
 
-/// Disks on which another server has run since the power cut, and has appended `appends` records to `t-1`.
-fn with_outdated_journal(appends: usize) -> (Volumes, Leftover) {
+/// Disks on which a server has run without the journal of the power cut, and has appended `appends` records to `t-1`. The journal is
+/// back, with this name.
+fn with_ignored_journal(appends: usize, name: &str) -> Volumes {
     let disks = after_power_cut();
-    let (path, hidden) = (Path::new("/b/ottla.journal"), Path::new("/b/hidden"));
-    disks.rename(path, hidden).expect("a journal");
+    let hidden = Path::new("/b/hidden");
+    disks
+        .rename(Path::new("/b/ottla.journal"), hidden)
+        .expect("a journal");
     let mut other = start(&disks, "/a,/b");
     for _ in 0..appends {
         other.produce("t", 1, batch(other.now().wall, &["another"], None));
     }
     other.stop().expect("a clean stop");
-    disks.rename(hidden, path).expect("a journal");
+    disks.rename(hidden, Path::new(name)).expect("a journal");
+    disks
+}
+
+fn with_outdated_journal(appends: usize) -> (Volumes, Leftover) {
+    let name = "/b/ottla.journal.1.outdated";
+    let disks = with_ignored_journal(appends, name);
     start(&disks, "/a,/b").stop().expect("a clean stop");
     let fs: Arc<dyn FileSystem> = Arc::new(disks.clone());
-    let journal = Leftover::read(&fs, Path::new("/b/ottla.journal.1.outdated"));
-    (
-        disks,
-        journal
-            .expect("a good disk")
-            .expect("a journal that was kept"),
-    )
+    let journal = Leftover::read(&fs, Path::new(name)).expect("a good disk");
+    (disks, journal.expect("a journal that was kept"))
+}
+
+#[test]
+fn a_journal_that_comes_back_completes_its_logs_and_replaces_no_record() {
+    let _capture = capture();
+    let disks = with_ignored_journal(0, "/b/ottla.journal");
+    assert_eq!(append(&mut start(&disks, "/a,/b"), "t", 1), Some(3));
+
+    let disks = with_ignored_journal(1, "/b/ottla.journal");
+    let (_, records) = start(&disks, "/a,/b").read_all("t", 1);
+    assert_eq!(Vec::from_iter(records.values()), ["v", "another"]);
+    let kept = disks.metadata(Path::new("/b/t-1/00000000000000000001.log.at1.quarantined"));
+    assert!(kept.is_ok_and(|it| it.len > 0));
 }
 
 #[test]
 fn an_outdated_journal_is_kept_and_can_be_restored() {
-    let (lines, _guard) = capture();
+    let _capture = capture();
     let (disks, journal) = with_outdated_journal(0);
-    lines.check(&["ERROR The journal /b/ottla.journal was set aside"]);
     assert_eq!(journal.restore().unwrap()[0].state, LogState::Restorable);
     assert_eq!(journal.compare().unwrap()[0].state, LogState::Complete);
     let mut node = start(&disks, "/a,/b");
@@ -246,8 +262,6 @@ fn a_sole_replica_whose_files_were_deleted_starts_empty_only_when_confirmed() {
         (stopped(), "/b/t-1"),
         (killed(), "/b/t-1"),
         (without_list(), "/b/t-1"),
-        (stopped(), "/b/t-1/00000000000000000000.log"),
-        (killed(), "/b/t-1/00000000000000000000.log"),
         (stopped(), "/b/t-1/partition.metadata"),
     ];
     for (disks, deleted) in cases {

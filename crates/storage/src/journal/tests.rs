@@ -9,6 +9,7 @@ use crate::{
     fs::{Call, Crash, MemoryFileSystem, StallingFileSystem},
 };
 
+mod stale;
 mod unreadable;
 mod wipe;
 mod write_behind;
@@ -72,7 +73,7 @@ impl Home {
 }
 
 fn write_back(fs: &MemoryFileSystem) -> Option<WrittenBack> {
-    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.requiring_reasons());
     let found = Leftover::find(&fs, Path::new("/data")).unwrap()?;
     assert!(found.is_of(NODE));
     Some(found.write_back().unwrap())

@@ -22,6 +22,8 @@ use std::{
     ops::Range,
 };
 
+use ottla_types::LeaderEpoch;
+
 use super::segment_list::file::ListEntry;
 use crate::fs::Reason;
 
@@ -59,6 +61,8 @@ pub(crate) struct Run {
     /// The checksum of the last batch.
     last_crc: Option<u32>,
     newest_ms: i64,
+    /// The leader epoch of the last batch.
+    last_epoch: Option<LeaderEpoch>,
     tail: Tail,
     /// Whether an index has an entry at or after `end`.
     is_indexed_beyond: bool,
@@ -230,6 +234,3 @@ impl<'a> Case<'a> {
         (claims.has_end || end > 0).then_some(end)
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -12,6 +12,7 @@ use crate::fs::{FileSystem, MemoryFileSystem};
 
 mod cleaning;
 mod closing;
+mod copies;
 mod crash;
 mod damage;
 mod descriptors;

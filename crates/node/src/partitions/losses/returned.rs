@@ -1,47 +1,53 @@
 //! Withdraws the recorded holes whose records are back, as after a temporary read error or a restored file.
+//!
+//! A follower that has copied a log with such a hole has a plain gap there. It makes that a hole too, so that it gets the records
+//! if they come back.
 
 use std::{collections::BTreeMap, ops::Range};
 
-use ottla_records::any_batches;
-use ottla_storage::{Log, StorageError};
+use ottla_records::{AnyBatch, any_batches};
+use ottla_storage::{CleanError, Log, StorageError};
 use ottla_types::{
-    Mono, Offset,
+    Mono, Now, Offset,
     loss::{Loss, cause},
 };
 use tracing::{debug, info};
 
 use crate::{
-    partitions::{HostedPartitions, Output, Partition, output::DiskTask, scrub::without},
+    partitions::{
+        CleaningFault, HostedPartitions, Output, Partition, output::DiskTask, scrub::without,
+    },
     support::with_causes,
 };
 
 const READ_BYTES: usize = 1 << 20;
 
 impl HostedPartitions {
-    /// Has each leader read the lost offsets at which it knows no damage, unless it has read the same ones before.
+    /// Has each replica read the lost offsets at which it knows no damage, unless it has read the same ones before.
     pub(super) fn search_returned(&self, out: &mut Vec<Output>) {
         let ids = self.losses.0.lock().partitions();
         let hosted = ids.into_iter().filter_map(|id| self.in_service(id));
         let mut found = Vec::new();
-        for partition in hosted.filter(|it| it.is_led() && it.log().suspect_segment().is_none()) {
+        for partition in hosted.filter(|it| it.log().suspect_segment().is_none()) {
             for loss in self
                 .recorded_holes(&partition)
                 .into_iter()
                 .filter(Loss::is_open)
             {
-                found.push((undamaged(&partition, &loss), loss, partition.clone()));
+                let state = (undamaged(&partition, &loss), partition.is_led());
+                found.push((state, loss, partition.clone()));
             }
         }
         let mut state = self.losses.0.lock();
         let before: BTreeMap<_, _> = std::mem::take(&mut state.searched);
         for (ranges, loss, partition) in found {
-            let is_new = !ranges.is_empty() && before.get(&loss) != Some(&ranges);
+            let is_new = !ranges.0.is_empty() && before.get(&loss) != Some(&ranges);
             state.searched.insert(loss.clone(), ranges);
             if is_new {
                 out.push(DiskTask::background(
                     &partition,
                     move |hosted, partition, now, out| {
-                        if let Err(error) = hosted.withdraw(now.mono, partition, &loss, out) {
+                        if let Err(error) = hosted.review_loss(now, partition, &loss, out) {
                             debug!(
                                 "Cannot look for the lost records of {} yet: {}",
                                 partition.name(),
@@ -56,21 +62,44 @@ impl HostedPartitions {
         }
     }
 
-    /// Replaces a record by those for its offsets that are still lost. Waits for the disk.
+    /// Reads the offsets of a loss at which the log knows no damage. Waits for the disk.
+    fn review_loss(
+        &self,
+        now: Now,
+        partition: &Partition,
+        loss: &Loss,
+        out: &mut Vec<Output>,
+    ) -> Result<(), CleaningFault> {
+        let (log, mut returned) = (partition.log(), Vec::new());
+        for range in undamaged(partition, loss) {
+            let parts = readable(&log, &range).map_err(CleanError::from)?;
+            let is_copied =
+                parts.is_empty() && log.is_replicated() && loss.end <= log.log_end_offset();
+            if is_copied && loss.cause == cause::MISSING {
+                let base = log.segment_base_at(range.start);
+                self.rewrite_segment(partition, base, || log.make_hole(now, range))?;
+                self.note_damage(now.mono, partition, out);
+            }
+            returned.extend(parts);
+        }
+        if partition.is_led() {
+            self.withdraw(now.mono, partition, loss, &returned, out);
+        }
+        Ok(())
+    }
+
+    /// Replaces a record by those for its offsets that have not `returned`.
     fn withdraw(
         &self,
         now: Mono,
         partition: &Partition,
         loss: &Loss,
+        returned: &[Range<Offset>],
         out: &mut Vec<Output>,
-    ) -> Result<(), StorageError> {
-        let mut returned = Vec::new();
-        for range in undamaged(partition, loss) {
-            returned.extend(readable(&partition.log(), &range)?);
-        }
+    ) {
         let mut state = self.losses.0.lock();
         if !returned.is_empty() && state.of(loss.id).contains(loss) {
-            let rest = without(&[loss.offsets()], &returned);
+            let rest = without(&[loss.offsets()], returned);
             let part = if rest.is_empty() { "all" } else { "some" };
             info!(
                 "{} can read {part} of its lost {loss} again.",
@@ -90,7 +119,6 @@ impl HostedPartitions {
             }
             state.advance(now, out);
         }
-        Ok(())
     }
 }
 
@@ -111,7 +139,11 @@ fn readable(log: &Log, range: &Range<Offset>) -> Result<Vec<Range<Offset>>, Stor
             break;
         }
         let mut batches = any_batches(&patch.records).map_while(Result::ok);
-        has_batch |= batches.any(|it| range.contains(&it.header().last_offset()));
+        // A follower may have markers that its leader has sent in the place of the lost records.
+        has_batch |= batches.any(|it| {
+            let is_marker = matches!(&it, AnyBatch::V2(it) if it.is_control());
+            range.contains(&it.header().last_offset()) && !(is_marker && log.is_replicated())
+        });
         next = patch.offsets.end;
         parts.push(patch.offsets.start..next.min(range.end));
     }

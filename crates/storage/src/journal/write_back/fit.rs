@@ -5,14 +5,14 @@
 
 use std::{collections::BTreeMap, io, path::Path};
 
-use ottla_records::AnyHeader;
+use ottla_records::{AnyHeader, HEADER_LEN};
 use ottla_types::{Offset, Saturate};
 
 use super::Piece;
 use crate::{
     file_names::{Kind, SegmentFileName, segment_path},
     fs::{Access, File, FileSystem},
-    log::{StoredSegments, end_of_segment},
+    log::{StoredSegments, end_of_segment, epoch_of},
 };
 
 /// The relation of adjacent pieces to their segment.
@@ -181,11 +181,14 @@ impl Target<'_> {
         offset: i64,
     ) -> io::Result<bool> {
         let (start, end) = (run[0].position, run[run.len() - 1].end());
+        let first = AnyHeader::parse(&self.bytes_at(run, start, HEADER_LEN)?);
+        let epoch = first.ok().and_then(|it| epoch_of(&it));
         let mut outcome = Ok(true);
         StoredSegments::visit(file, from, |position, header: &AnyHeader, bytes| {
             let is_before = position.saturating_add(bytes.len().saturate()) <= start;
             outcome = match is_before {
-                true => Ok(header.last_offset() < Offset(offset)),
+                // A log that was created again can have the same length by chance, but has a later leader epoch.
+                true => Ok(header.last_offset() < Offset(offset) && epoch_of(header) <= epoch),
                 false if position >= end => Ok(header.last_offset() > Offset(offset)),
                 false => self
                     .bytes_at(run, position, bytes.len())

@@ -95,6 +95,8 @@ impl Log {
         for segment in short {
             self.begin_check(Offset(segment.base()), true)?
                 .step(self, u64::MAX);
+            // The broker learns of the holes by its own check.
+            segment.health.order_check();
         }
         let damaged = self.damaged_segments();
         damaged.iter().try_for_each(|it| self.bridge(it, &it.holes))

@@ -1,6 +1,6 @@
 //! The last step of a repair: a damaged segment is written again, once, from its intact batches and those of other replicas.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use ottla_records::{AnyBatch, any_batches};
 use ottla_types::{Now, Offset};
@@ -31,6 +31,8 @@ pub struct SegmentRepair {
     output: Paused,
     progress: Progress,
     modified_ms: i64,
+    /// Whether the holes that remain have no bytes anywhere.
+    is_short: bool,
 }
 
 #[derive(Debug)]
@@ -41,6 +43,8 @@ struct Progress {
     end: Offset,
     /// The end of the hole that the walk has passed, while it is not filled yet.
     hole_end: Option<Offset>,
+    /// Offsets without records that are to become a hole.
+    gap: Option<Range<Offset>>,
     log_start: Offset,
     /// The holes that remain.
     holes: Vec<Hole>,
@@ -129,10 +133,12 @@ impl Log {
                 aborts: check.aborts,
                 end: damaged.base(),
                 hole_end: None,
+                gap: None,
                 log_start: self.local_start_offset(),
                 holes: Vec::new(),
             },
             damaged: damaged.clone(),
+            is_short: damaged.is_missing(),
         })
     }
 
@@ -184,7 +190,7 @@ impl Log {
             .and_then(|it| Ok((it, self.has_unreplaced_bytes(damaged, holes.is_empty())?)))
             .inspect_err(|_| self.undo_repair(damaged))?;
         let (is_whole, marks) = (holes.is_empty(), &new.segment.marks);
-        marks.set_if(Mark::Short, damaged.is_missing() && !is_whole);
+        marks.set_if(Mark::Short, repair.is_short && !is_whole);
         marks.set_if(
             Mark::Compacted,
             self.config().compact || damaged.segment.marks.has(Mark::Compacted),
@@ -206,6 +212,28 @@ impl Log {
             self.sync_dir(&self.dir)?;
         }
         Ok(is_whole)
+    }
+
+    /// Turns the first part of `gap` into a hole. A follower has copied it from a leader whose readers pass these offsets, and must
+    /// get their records if they are put back there. The markers that the leader has sent in their place are removed.
+    ///
+    /// # Errors
+    /// The errors of [`Self::patch_segment`].
+    pub fn make_hole(&self, now: Now, gap: Range<Offset>) -> Result<(), CleanError> {
+        let truncations = self.published.truncation_count();
+        let view = self.view();
+        let segment = Arc::clone(&view.segments[view.floor(gap.start)]);
+        let damaged = DamagedSegment {
+            findings: segment.health.findings().unwrap_or_default(),
+            holes: Vec::new(),
+            doubts: Vec::new(),
+            segment,
+            truncations,
+        };
+        let mut repair = self.begin_repair_with(now, &damaged, false)?;
+        repair.progress.gap = Some(gap.start..gap.end.min(repair.progress.walk.offsets.end));
+        repair.is_short = true;
+        self.finish_repair(now, repair, &[], &[]).map(drop)
     }
 
     /// Removes the file of a repair that will not be finished.
@@ -303,6 +331,9 @@ impl Rewrite<'_> {
                 Some(Item::Batch(_, batch)) => {
                     let (offsets, bytes) = (offsets_of(&batch.header()), batch.bytes().to_vec());
                     self.fill(offsets.end, false)?;
+                    if let Some(gap) = self.progress.gap.take_if(|it| it.start < offsets.end) {
+                        self.leave_hole(gap.end)?;
+                    }
                     if offsets.start >= self.progress.end {
                         self.add_all(&bytes)?;
                     }
@@ -315,7 +346,11 @@ impl Rewrite<'_> {
                     self.progress.walk.offsets.start = rest.end;
                     self.progress.hole_end = Some(rest.end);
                 }
-                None => return self.fill(rest.end, false),
+                None => {
+                    self.fill(rest.end, false)?;
+                    let gap = self.progress.gap.take();
+                    return gap.map_or(Ok(()), |it| self.leave_hole(it.end));
+                }
             }
         }
     }

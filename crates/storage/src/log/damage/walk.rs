@@ -102,7 +102,7 @@ pub(in crate::log) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
     }
 }
 
-pub(in crate::log) fn epoch_of(header: &AnyHeader) -> Option<LeaderEpoch> {
+pub(crate) fn epoch_of(header: &AnyHeader) -> Option<LeaderEpoch> {
     match header {
         AnyHeader::V2(header) => Some(header.partition_leader_epoch()),
         AnyHeader::Legacy(_) => None,

@@ -89,6 +89,12 @@ impl Case<'_> {
             return Ok(match is_merged {
                 true => Verdict::Covered,
                 false if self.is_left_behind(last, next)? => Verdict::Foreign,
+                false
+                    if later.source == Source::Loose
+                        && self.run(next)?.last_epoch < self.run(last)?.last_epoch =>
+                {
+                    Verdict::Foreign
+                }
                 false => Verdict::Follows,
             });
         }
@@ -166,7 +172,7 @@ impl Case<'_> {
         }
     }
 
-    /// Makes a loose file the segment after `last`. Its batches were durable, so the only replica keeps them behind a hole.
+    /// Makes a loose file the segment after `last`. Its batches were durable, so a gap before them is a hole.
     fn install_loose(
         self,
         mut plan: Plan,
@@ -175,7 +181,7 @@ impl Case<'_> {
     ) -> Result<Plan, Unread> {
         let base = self.files[index].base;
         if let Some(last) = last.filter(|it| self.listed(*it).is_none())
-            && self.claims.owner == Owner::Sole
+            && self.claims.owner != Owner::Caller
             && self.run(last)?.end < base
         {
             let line = ListEntry {

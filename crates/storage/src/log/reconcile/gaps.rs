@@ -174,15 +174,16 @@ impl Case<'_> {
         }
     }
 
+    /// The line whose offsets include `offset`.
+    fn line_around(self, offset: i64) -> Option<ListEntry> {
+        let (_, line) = self.claims.list?.range(..=offset).next_back()?;
+        Some(*line).filter(|it| offset < it.next)
+    }
+
     /// Notes a segment that has come back, or has been replaced by a longer one.
     fn note_changed(self, plan: &mut Plan, index: usize) {
         let file = &self.files[index];
-        let lines = self.claims.list.iter();
-        let line = lines
-            .filter_map(|it| it.range(..=file.base).next_back())
-            .next();
-        let line = line.map(|it| it.1).filter(|it| file.base < it.next);
-        let has_returned = match line {
+        let has_returned = match self.line_around(file.base) {
             Some(line) if line.is_replacing => false,
             Some(line) if line.base == file.base => line.is_short && file.len > line.size,
             Some(line) => line.is_short && file.len > 0,
@@ -233,7 +234,7 @@ impl Case<'_> {
         let is_trusted = claims.is_clean || gap.start < claims.recovery_point;
         let is_sealed = is_trusted || claims.snapshots.contains(&gap.end);
         let was_synced = is_sealed || claims.owner == Owner::Sole && gap.start < synced_end;
-        let is_uncleaned = self.is_closed_since_list(index, &gap, is_trusted);
+        let is_uncleaned = self.is_closed_since_list(index, is_trusted);
         Ok(if is_cut && was_synced {
             Gap::Missing
         } else if is_sealed {
@@ -251,17 +252,14 @@ impl Case<'_> {
         })
     }
 
-    /// Whether a segment was closed after the list was written, so that compaction cannot have caused the `gap` after it.
-    fn is_closed_since_list(self, index: usize, gap: &Range<i64>, is_trusted: bool) -> bool {
+    /// Whether a segment was closed after the list was written, so that compaction cannot have changed it.
+    fn is_closed_since_list(self, index: usize, is_trusted: bool) -> bool {
         let claims = self.claims;
         let last = claims.list.and_then(|it| it.values().next_back());
         // A log that was compacted before it had a list gets one only as far as it is trusted.
         let follows_list = last
             .is_some_and(|it| it.next <= self.files[index].base && (is_trusted || !it.is_start()));
-        // The list may be older than the last compaction, but a segment with the recovery point was active at that time.
-        follows_list
-            && !claims.has_damaged_line
-            && (!claims.is_compacted || gap.contains(&claims.recovery_point) && is_trusted)
+        follows_list && !claims.has_damaged_line
     }
 
     fn shows_compaction(self, index: usize) -> Result<bool, Unread> {
@@ -297,16 +295,15 @@ impl Case<'_> {
         if claims.owner != Owner::Replica || !is_recovered || gap.is_empty() {
             return Ok(None);
         }
-        let is_lost = if has_placeholder {
+        let is_lost = if has_placeholder || cause == Gap::Missing {
             let is_leading = self.files[..=index].iter().all(|it| it.len == 0);
             !is_leading && !claims.snapshots.contains(&gap.end)
         } else {
-            let is_unexplained = !claims.is_compacted
+            !claims.is_compacted
                 && self.line(self.files[index].base).is_none()
                 && gap.end - gap.start < FAR_GAP
                 && self.deleted_before() < gap.end
-                && self.run(index)?.tail != Tail::Damaged;
-            cause == Gap::Missing || is_unexplained
+                && self.run(index)?.tail != Tail::Damaged
         };
         Ok(is_lost.then_some(true))
     }
@@ -314,7 +311,11 @@ impl Case<'_> {
     /// Gives a segment that has a line or a hole the line that describes its file, which is followed by the segment at `next`.
     fn relist(self, lines: &mut Lines, index: usize, next: i64, gap: Gap) {
         let file = &self.files[index];
-        let old = self.line(file.base);
+        // The line of a replacement that was undone stands for all its segments.
+        let old = self
+            .line(file.base)
+            .copied()
+            .or_else(|| self.line_around(file.base).filter(|it| it.is_replacing));
         let line = match (self.listed(index), old) {
             (Some(listed), _) => ListEntry { next, ..*listed },
             (None, None) if gap != Gap::Missing => return,

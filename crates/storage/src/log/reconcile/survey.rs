@@ -15,7 +15,7 @@ use crate::{
     file_names::{self, Kind, Suffix},
     fs::{Access, FileSystem},
     log::{
-        damage::walk::{Absence, Item, Walk, offsets_of},
+        damage::walk::{Absence, Item, Walk, epoch_of, offsets_of},
         index::{Entry, OffsetEntry, TimeEntry},
     },
 };
@@ -125,7 +125,7 @@ fn survey(
         };
         (run.end, run.tail) = (end.0, Tail::None);
         run.newest_ms = run.newest_ms.max(header.max_timestamp());
-        run.last_crc = None;
+        (run.last_crc, run.last_epoch) = (None, epoch_of(&header));
         if let AnyHeader::V2(header) = header {
             run.is_sparse |= run.is_whole && i64::from(header.records_count()) < end.0 - start.0;
             run.last_crc = Some(header.crc());

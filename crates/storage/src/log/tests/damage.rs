@@ -5,6 +5,7 @@ use std::{io::IoSlice, ops::Range};
 use super::*;
 use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
 
+mod gaps;
 mod missing;
 mod serving;
 
@@ -55,7 +56,7 @@ const STATE: ReplicaState = ReplicaState {
 
 /// Opens the only replica, which was synced up to [`END`]. `stop` says whether the stop was clean, and has the recovery point.
 fn sole(fs: &MemoryFileSystem, stop: Option<(bool, Offset)>) -> Log {
-    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.requiring_reasons());
     let (clean, recovery_point) = stop.unwrap_or((false, Offset(0)));
     let start = OpenState {
         clean,
@@ -72,7 +73,7 @@ fn sole(fs: &MemoryFileSystem, stop: Option<(bool, Offset)>) -> Log {
 }
 
 fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
-    let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
+    let fs: Arc<dyn FileSystem> = Arc::new(fs.requiring_reasons());
     let start = OpenState {
         clean,
         recovery_point: if clean { END } else { Offset(0) },

@@ -81,6 +81,7 @@ fn run_with(seed: u64, bug: Option<Bug>) -> Report {
     let recipes = Vec::from_iter((0..CASES).map(|it| stage.mix_partition(it, &moments)));
     let before =
         Vec::from_iter((0..CASES).map(|it| stage.stored_offsets(it, |it| it.ends_with(".log"))));
+    let mixture = stage.cluster.disk(VICTIM).fork();
     stage.cluster.world.bug = bug;
     stage.start(&[VICTIM]);
     stage.wait_for_start(&[VICTIM]);
@@ -103,8 +104,10 @@ fn run_with(seed: u64, bug: Option<Bug>) -> Report {
     for (index, consumer) in consumers.iter().enumerate() {
         let is_whole = replicas > 1 || recipes[index] == Recipe::TwoPasses;
         if let Err(failure) = stage.judge_mixture(index, consumer, &before[index], is_whole) {
-            let recipe = recipes[index];
-            stage.fail(&format!("{failure}, in {TOPIC}-{index} after {recipe:?}"));
+            let (recipe, files) = (recipes[index], describe(&mixture, index));
+            stage.fail(&format!(
+                "{failure}, in {TOPIC}-{index} after {recipe:?}:\n{files}"
+            ));
         }
     }
     stage.into_report()
@@ -115,6 +118,26 @@ fn names(disk: &MemoryFileSystem, directory: &Path) -> BTreeSet<OsString> {
     entries
         .filter(|it| !it.metadata.is_dir)
         .map(|it| it.name)
+        .collect()
+}
+
+/// The segments of a partition with their offsets, its snapshots and its segment list.
+fn describe(disk: &MemoryFileSystem, index: usize) -> String {
+    let directory = files::directory(index);
+    let line = |name: OsString| {
+        let bytes = disk.read(&directory.join(&name)).ok()?;
+        let offsets = files::intact_batches(&bytes).map(|it| files::offsets_of(&it));
+        let content = match Path::new(&name).extension()?.to_str()? {
+            "log" => format!("{} bytes {:?}", bytes.len(), Vec::from_iter(offsets)),
+            "cleaned" => String::from_utf8_lossy(&bytes).into_owned(),
+            "snapshot" => String::new(),
+            _ => return None,
+        };
+        Some(format!("{} {content}\n", name.display()))
+    };
+    names(disk, &directory)
+        .into_iter()
+        .filter_map(line)
         .collect()
 }
 

@@ -339,21 +339,60 @@ fn a_missing_segment_of_the_last_leader_is_copied_from_the_other_replicas() {
 }
 
 #[test]
-fn the_log_start_passes_first_segments_that_no_replica_has() {
+fn readers_pass_first_segments_that_no_replica_has_until_one_gets_them_back() {
     let mut stage = filled(Setup {
         segment_bytes: 1024,
         ..SEPARATE
     });
     stage.write(12);
     stage.end(&[3, 2, 1], Exit::Stop);
+    let first = files::list(stage.cluster.disk(3), &files::directory(0), "log").remove(0);
+    let saved = stage.cluster.disk(3).read(&first).unwrap();
     // Broker 1 also lacks the second segment, which the others can give it.
     remove_segment(&stage, 1, 1);
     let starts = BROKERS.map(|id| remove_segment(&stage, id, 0));
-    stage.partitions[0].expected.start = starts.into_iter().min().unwrap();
+    let lost = 0..starts.into_iter().min().unwrap();
+    stage.partitions[0].expected.lost = vec![lost.clone()];
     stage.start(&BROKERS);
-    stage.check_recovery();
     stage.write(2);
-    assert!(!stage.cluster.losses(TOPIC).is_empty());
+    for id in BROKERS {
+        stage.retry(|it| match it.read(id, 0, 0, 4096)? {
+            true => Ok(()),
+            false => Err(format!("the reader of broker {id} waits")),
+        });
+    }
+    stage.wait_until("no loss is recorded", |it| {
+        !it.cluster.losses(TOPIC).is_empty()
+    });
+    assert_eq!(stage.lost_offsets(0), [lost]);
+
+    stage.cluster.disk(3).replace(&first, &saved).unwrap();
+    stage.wait_until("the loss stays", |it| it.cluster.losses(TOPIC).is_empty());
+    stage.partitions[0].expected.lost.clear();
+    stage.check_recovery();
+}
+
+#[test]
+fn a_leader_whose_files_are_deleted_hands_over_and_copies_them_again() {
+    for is_whole_directory in [false, true] {
+        let mut stage = filled(Setup {
+            has_transactions: true,
+            segment_bytes: 1024,
+            ..SEPARATE
+        });
+        stage.write(12);
+        let (disk, directory) = (stage.cluster.disk(1), files::directory(0));
+        if is_whole_directory {
+            disk.remove_dir_all(&directory).unwrap();
+        }
+        for path in files::list(disk, &directory, "log") {
+            disk.remove_file(&path).unwrap();
+        }
+        stage.keeps_writing = true;
+        stage.run_for(6_000);
+        stage.check_recovery();
+        assert_eq!(stage.cluster.losses(TOPIC), []);
+    }
 }
 
 #[test]
