@@ -13,6 +13,7 @@ mod scan;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::Arc,
     time::Duration,
 };
@@ -174,7 +175,16 @@ impl HostedPartitions {
         for ((id, _), repair) in &state.repairs {
             let Some(topic) = topic_of(id) else { continue };
             let waiting = without(&repair.holes, &repair.lost);
-            for (ranges, is_lost) in [(without(&repair.holes, &waiting), true), (waiting, false)] {
+            let mut lost = without(&repair.holes, &waiting);
+            // A hole that readers pass is reported by the record of its loss alone.
+            let recorded = report.losses.iter().filter(|it| it.loss.id == *id);
+            let recorded = Vec::from_iter(recorded.map(|it| it.loss.offsets()));
+            lost.retain(|it| {
+                let is_within =
+                    |outer: &Range<Offset>| outer.start <= it.start && it.end <= outer.end;
+                !(repair.bridged.iter().any(is_within) && recorded.iter().any(is_within))
+            });
+            for (ranges, is_lost) in [(lost, true), (waiting, false)] {
                 let ranges = ranges.into_iter();
                 report.damaged.extend(ranges.map(|it| {
                     DamagedRange::new(Arc::clone(&topic), id.1, it.start, it.end.plus(-1), is_lost)

@@ -32,6 +32,8 @@ pub(super) struct Repair {
     pub(super) holes: Vec<Range<Offset>>,
     /// The offsets that no copy had in the last attempt that reached all (S3).
     pub(super) lost: Vec<Range<Offset>>,
+    /// The holes that readers pass.
+    pub(super) bridged: Vec<Range<Offset>>,
     /// Whether the next attempt follows the running one at once.
     is_due_again: bool,
     /// The first offsets of the lost holes whose transactions are on record.
@@ -179,7 +181,7 @@ impl HostedPartitions {
                 (has_changed, repair.not_before) = (true, now);
             }
             repair.lost = without(&repair.lost, &without(&repair.lost, &holes));
-            repair.holes = holes;
+            (repair.holes, repair.bridged) = (holes, segment.bridged());
             if !repair.is_running && now >= repair.not_before {
                 self.wake_repairs(partition.directory(), out);
             }

@@ -1,6 +1,6 @@
 //! The check that no operation destroys a valid batch without a [`Reason`].
 
-use std::{ffi::OsStr, ops::Range};
+use std::ffi::OsStr;
 
 use ottla_records::AnyBatch;
 
@@ -23,18 +23,20 @@ pub(super) fn is_justified() -> bool {
     Reason::current().is_some_and(|it| it != Reason::NoValidBatch)
 }
 
-/// Panics if a valid batch in `content` has some of the `destroyed` bytes.
-pub(super) fn assert_no_batch(name: &OsStr, content: &[u8], destroyed: &Range<usize>) {
+/// Panics if a valid batch in `content` is not at the same position in `rest`, apart from the fields that no checksum covers.
+pub(super) fn assert_batches_stay(name: &OsStr, content: &[u8], rest: &[u8]) {
+    const CHECKSUM_AT: usize = 17;
     let mut at = 0;
-    while at < destroyed.end.min(content.len()) {
+    while at < content.len() {
         let parsed = AnyBatch::parse(&content[at..]).ok();
         let Some((batch, _)) = parsed.filter(|it| it.0.check_crc().is_ok()) else {
             at += 1;
             continue;
         };
-        at += batch.bytes().len();
+        let checked = at + CHECKSUM_AT..at + batch.bytes().len();
+        at = checked.end;
         assert!(
-            at <= destroyed.start,
+            content.get(checked.clone()) == rest.get(checked),
             "the valid batch that ends at offset {} in {} is destroyed without a reason",
             batch.header().last_offset(),
             name.display()

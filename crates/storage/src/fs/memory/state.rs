@@ -214,10 +214,10 @@ impl State {
         }
         if let Some(replaced) = self.directory(directory)?.live.get(&name) {
             check_replaceable(&self.nodes[&id], &self.nodes[replaced])?;
-            self.check_reason(*replaced, &(0..usize::MAX));
+            self.check_reason(*replaced, &Change::SetLen(0));
         }
         if !reasons::keeps_records(&name) {
-            self.check_reason(id, &(0..usize::MAX));
+            self.check_reason(id, &Change::SetLen(0));
         }
         self.step()?;
         self.change_names(vec![
@@ -264,7 +264,7 @@ impl State {
 
     fn unlink(&mut self, directory: Id, name: OsString) -> io::Result<()> {
         if let Some(id) = self.directory(directory)?.live.get(&name) {
-            self.check_reason(*id, &(0..usize::MAX));
+            self.check_reason(*id, &Change::SetLen(0));
         }
         self.step()?;
         self.change_names(vec![NameEntry {
@@ -373,9 +373,7 @@ impl State {
     }
 
     pub(super) fn change(&mut self, id: Id, change: Change) {
-        if self.needs_reasons {
-            self.check_reason(id, &change.destroyed(&self.file(id).live));
-        }
+        self.check_reason(id, &change);
         let now_ms = self.now_ms;
         let number = self.number();
         let file = self.file_mut(id);
@@ -439,15 +437,18 @@ impl State {
         Ok(())
     }
 
-    /// Panics if destroying these bytes of a file needs a reason, and the operation has none.
-    fn check_reason(&self, id: Id, destroyed: &Range<usize>) {
+    /// Panics if a change of a file needs a reason, and the operation has none.
+    fn check_reason(&self, id: Id, change: &Change) {
+        let (Change::Write { offset: from, .. } | Change::SetLen(from)) = change;
         if self.needs_reasons
-            && !destroyed.is_empty()
-            && !reasons::is_justified()
             && let Node::File(file) = &self.nodes[&id]
+            && *from < file.live.len()
+            && !reasons::is_justified()
             && let Some(name) = self.name_of(id).filter(|it| reasons::keeps_records(it))
         {
-            reasons::assert_no_batch(name, &file.live, destroyed);
+            let mut rest = Vec::clone(&file.live);
+            change.apply(&mut rest);
+            reasons::assert_batches_stay(name, &file.live, &rest);
         }
     }
 
@@ -677,20 +678,6 @@ impl FileNode {
 }
 
 impl Change {
-    /// The bytes of `content` from the first to the last one that this change alters or removes.
-    fn destroyed(&self, content: &[u8]) -> Range<usize> {
-        match self {
-            Self::SetLen(len) => *len..content.len(),
-            Self::Write { offset, bytes } => {
-                let pairs = || content.iter().skip(*offset).zip(bytes.iter());
-                let differs = |(old, new): (&u8, &u8)| old != new;
-                match (pairs().position(differs), pairs().rposition(differs)) {
-                    (Some(first), Some(last)) => offset + first..offset + last + 1,
-                    _ => 0..0,
-                }
-            }
-        }
-    }
     pub(super) fn apply(&self, to: &mut Vec<u8>) {
         match self {
             Self::Write { offset, bytes } => {

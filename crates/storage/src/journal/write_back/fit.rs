@@ -15,6 +15,9 @@ use crate::{
     log::{StoredSegments, end_of_segment, epoch_of},
 };
 
+/// Two batches are the same if they agree from their checksums on. The journal then corrects a damaged offset or leader epoch.
+const CHECKSUM_AT: usize = 17;
+
 /// The relation of adjacent pieces to their segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fit {
@@ -40,6 +43,7 @@ pub(super) fn fit<'a>(
         journal,
         directory,
         lengths: segment_lengths(fs, directory)?,
+        continued: None,
     };
     let (mut fits, mut has_parted) = (Vec::new(), false);
     for run in all[first..].chunk_by(|a, b| a.adjoins(b) && a.is_doubtful == b.is_doubtful) {
@@ -52,6 +56,7 @@ pub(super) fn fit<'a>(
         if fit == Fit::Continues {
             let len = log.lengths.entry(last.segment).or_default();
             *len = last.end().max(*len);
+            log.continued = Some(last.segment);
         }
         fits.push((run, fit));
     }
@@ -89,6 +94,8 @@ struct Target<'a> {
     journal: &'a dyn File,
     directory: &'a Path,
     lengths: BTreeMap<i64, u64>,
+    /// The last segment that the earlier pieces continue.
+    continued: Option<i64>,
 }
 
 impl Target<'_> {
@@ -117,7 +124,7 @@ impl Target<'_> {
             || next.is_some() && self.is_closed(first, file.is_some())?;
         let continues = !is_misplaced
             && match file {
-                None => first.position > 0 || self.previous_end(base)? <= base,
+                None => first.position > 0 || self.follows_previous(base)?,
                 // The equal pieces show that the next one begins with a batch of this segment.
                 Some(file) => {
                     let is_aligned = rest.len() < run.len();
@@ -161,15 +168,14 @@ impl Target<'_> {
         )
     }
 
-    /// The end of the batches in the segment before `base`.
-    fn previous_end(&self, base: i64) -> io::Result<i64> {
-        let Some((&previous, _)) = self.lengths.range(..base).next_back() else {
-            return Ok(0);
-        };
-        match self.fs.metadata(&segment_path(self.directory, previous)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
-            found => end_of_segment(self.fs, self.directory, previous, found?.len),
-        }
+    /// Whether the segment before `base` ends at that offset, if there is one.
+    fn follows_previous(&self, base: i64) -> io::Result<bool> {
+        Ok(match self.lengths.range(..base).next_back() {
+            Some((&previous, &len)) if self.continued != Some(previous) => {
+                end_of_segment(self.fs, self.directory, previous, len)? == base
+            }
+            _ => true,
+        })
     }
 
     /// Whether the valid batches of a file from the position `from` on leave room for `run`, which begins at `offset`.
@@ -192,7 +198,7 @@ impl Target<'_> {
                 false if position >= end => Ok(header.last_offset() > Offset(offset)),
                 false => self
                     .bytes_at(run, position, bytes.len())
-                    .map(|it| it == bytes),
+                    .map(|it| it.get(CHECKSUM_AT..) == bytes.get(CHECKSUM_AT..)),
             };
             position < end && matches!(outcome, Ok(true))
         })?;

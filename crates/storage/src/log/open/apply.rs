@@ -206,6 +206,14 @@ impl Opening {
         (self.ends_before, self.synced_end) = (plan.ends_before, Offset(plan.synced_end));
         let point = &mut self.start.recovery_point;
         *point = Offset(plan.recovers_from).max(*point);
+        if let Some((next, _)) = plan
+            .ends_before
+            .filter(|it| self.start.clean || it.0 <= point.0)
+        {
+            // Only a recovery finds the end of the segment before.
+            (self.start.clean, self.has_lost_unknown_end) = (false, true);
+            *point = Offset(next - 1).min(*point);
+        }
         for base in self.changed.clone() {
             self.forget_positions(base)?;
             // A replica has its transaction index checked instead, since a recovery could shorten its log.

@@ -12,6 +12,7 @@ use crate::log::{
     AbortedTransaction, Log, StorageError, View,
     append::{marker_of, scan_failed},
 };
+use crate::log::{damage::missing_at, segment_list::Mark};
 
 /// The most bytes that one read searches for markers. The next read continues the search.
 const SEARCH_BYTES: u64 = 64 << 20;
@@ -149,10 +150,17 @@ impl MarkerSearch {
                 }
             }
             let end = self.offsets.end;
-            if !walk.bytes.is_empty()
-                || walk.offsets.end < next
-                || end < next && log.may_lack_end(segment, end)
-            {
+            if !walk.bytes.is_empty() || walk.offsets.end < next {
+                break;
+            }
+            if end < next && log.may_lack_end(segment, end) {
+                // The index may be as incomplete as the segment. A known hole is checked where the index is read.
+                if !open.is_empty()
+                    && index + 1 < view.segments.len()
+                    && !segment.marks.has(Mark::Short)
+                {
+                    return Err(scan_failed(segment, missing_at(segment.size())));
+                }
                 break;
             }
             self.offsets.end = next.max(end);

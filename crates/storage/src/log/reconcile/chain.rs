@@ -82,7 +82,7 @@ impl Case<'_> {
             return Ok(Verdict::Replaces);
         }
         let is_after = listed.is_some_and(|it| it.next <= later.base);
-        if is_after || self.run(last)?.firm_end <= later.base {
+        if is_after || !self.overlaps(last, next)? {
             // Compaction gives its output the time of the last segment that it has merged.
             let is_merged = listed.is_some_and(|it| it.is_compacted && !is_after)
                 && (later.modified_ms <= earlier.modified_ms || later.source == Source::Loose);
@@ -114,6 +114,18 @@ impl Case<'_> {
             }
             None => Verdict::Foreign,
         })
+    }
+
+    /// Whether a file has batches from the base offset of the `next` one on. If only its last batch says so, the base offset of that
+    /// batch may be damaged, and must not displace a segment.
+    fn overlaps(self, last: usize, next: usize) -> Result<bool, Unread> {
+        let (first, later) = (self.run(last)?, &self.files[next]);
+        if first.end <= later.base || later.base < first.firm_end || later.source == Source::Loose {
+            return Ok(later.base < first.end);
+        }
+        let second = self.whole_run(next)?;
+        Ok(second.joints.iter().any(|it| it.0 == first.end)
+            || self.claims.is_compacted && later.len > 0 && second.newest_ms < first.newest_ms)
     }
 
     /// Whether the file `next` is the current one of two that contradict each other.

@@ -85,8 +85,11 @@ impl Case<'_> {
                 self.add_missing(&mut plan, &mut lines, &bases, next);
             }
             let is_missing = plan.missing.last().is_some_and(|it| it.end > file.base);
-            if let Some(was_synced) = self.ends_after(index, end..next, gap, is_missing)? {
+            let cause = if is_missing { Gap::Missing } else { gap };
+            if let Some(was_synced) = self.ends_after(index, end..next, cause)? {
                 plan.ends_before = Some((next, was_synced));
+                plan.missing.retain(|it| it.start < file.base);
+                lines.retain(|base, _| *base < file.base);
                 break;
             }
         }
@@ -230,16 +233,27 @@ impl Case<'_> {
         if run.tail == Tail::Damaged {
             return Ok(Gap::None);
         }
+        // Older or returned segments may stand in the place of a listed one.
+        if let Some(line) = self.line_around(file.base).filter(|it| !it.is_replacing)
+            && let listed = self.files.partition_point(|it| it.base < line.base)
+            && self.listed(listed).is_none()
+            && (line.is_short || !self.shows_compaction(index)?)
+        {
+            return Ok(Gap::Missing);
+        }
         // The snapshot at a segment is written after the batches before it are synced.
         let is_trusted = claims.is_clean || gap.start < claims.recovery_point;
-        let is_sealed = is_trusted || claims.snapshots.contains(&gap.end);
+        let is_sealed =
+            is_trusted || claims.snapshots.contains(&gap.end) || self.line(gap.end).is_some();
         let was_synced = is_sealed || claims.owner == Owner::Sole && gap.start < synced_end;
         let is_uncleaned = self.is_closed_since_list(index, is_trusted);
         Ok(if is_cut && was_synced {
             Gap::Missing
         } else if is_sealed {
             let is_near = gap.end - gap.start < FAR_GAP;
-            match is_uncleaned && is_near && !self.whole_run(index)?.is_sparse {
+            // Compaction removes the snapshots of the segments that it merges.
+            let has_snapshot = claims.snapshots.range(gap).next().is_some();
+            match is_uncleaned && is_near && (has_snapshot || !self.whole_run(index)?.is_sparse) {
                 true => Gap::Missing,
                 false => Gap::None,
             }
@@ -255,7 +269,10 @@ impl Case<'_> {
     /// Whether a segment was closed after the list was written, so that compaction cannot have changed it.
     fn is_closed_since_list(self, index: usize, is_trusted: bool) -> bool {
         let claims = self.claims;
-        let last = claims.list.and_then(|it| it.values().next_back());
+        let last = claims.list.and_then(|it| {
+            it.values()
+                .rfind(|it| !it.is_short || it.base <= self.files[index].base)
+        });
         // A log that was compacted before it had a list gets one only as far as it is trusted.
         let follows_list = last
             .is_some_and(|it| it.next <= self.files[index].base && (is_trusted || !it.is_start()));
@@ -279,33 +296,41 @@ impl Case<'_> {
     }
 
     /// Whether the log ends at the offsets `gap` after a segment, and then whether the later segments were durable. A replica ends
-    /// where it cannot rebuild its epochs and producers after a crash, since the other replicas have the batches.
-    fn ends_after(
-        self,
-        index: usize,
-        gap: Range<i64>,
-        cause: Gap,
-        has_placeholder: bool,
-    ) -> Result<Option<bool>, Unread> {
+    /// where it cannot rebuild its epochs and producers, since the other replicas have the batches.
+    fn ends_after(self, index: usize, gap: Range<i64>, cause: Gap) -> Result<Option<bool>, Unread> {
         let claims = self.claims;
-        let is_recovered = !claims.is_clean && claims.recovery_point < gap.end;
-        if cause == Gap::Unsynced {
-            return Ok(Some(false));
-        }
-        if claims.owner != Owner::Replica || !is_recovered || gap.is_empty() {
-            return Ok(None);
-        }
-        let is_lost = if has_placeholder || cause == Gap::Missing {
-            let is_leading = self.files[..=index].iter().all(|it| it.len == 0);
-            !is_leading && !claims.snapshots.contains(&gap.end)
-        } else {
-            !claims.is_compacted
-                && self.line(self.files[index].base).is_none()
-                && gap.end - gap.start < FAR_GAP
-                && self.deleted_before() < gap.end
-                && self.run(index)?.tail != Tail::Damaged
+        let is_lost = match cause {
+            Gap::Unsynced => return Ok(Some(false)),
+            _ if claims.owner != Owner::Replica || gap.is_empty() => false,
+            Gap::Missing => {
+                let is_leading = self.files[..=index].iter().all(|it| it.len == 0);
+                !is_leading && !self.has_snapshot_from(gap.end)?
+            }
+            Gap::None | Gap::Compacted => {
+                !claims.is_clean
+                    && claims.recovery_point < gap.end
+                    && !claims.is_compacted
+                    && self.line(self.files[index].base).is_none()
+                    && gap.end - gap.start < FAR_GAP
+                    && self.deleted_before() < gap.end
+                    && self.run(index)?.tail != Tail::Damaged
+            }
         };
         Ok(is_lost.then_some(true))
+    }
+
+    /// Whether recovery will take the state of the producers from a snapshot at or after `offset`.
+    fn has_snapshot_from(self, offset: i64) -> Result<bool, Unread> {
+        let (claims, last) = (self.claims, self.files.len() - 1);
+        let trusted = if claims.is_clean {
+            i64::MAX
+        } else {
+            claims.recovery_point.max(offset)
+        };
+        Ok(match claims.snapshots.range(offset..=trusted).next() {
+            Some(&at) => at <= self.files[last].base || at <= self.run(last)?.end,
+            None => false,
+        })
     }
 
     /// Gives a segment that has a line or a hole the line that describes its file, which is followed by the segment at `next`.

@@ -10,7 +10,7 @@
 use std::{collections::BTreeSet, ffi::OsString, io::IoSlice, path::Path};
 
 use ottla_storage::fs::{Access, FileSystem as _, MemoryFileSystem};
-use ottla_types::{ErrorCode, SplitMix64};
+use ottla_types::{ErrorCode, SplitMix64, extensions::files::SEGMENT_LIST};
 
 use super::{
     files,
@@ -78,15 +78,17 @@ fn run_with(seed: u64, bug: Option<Bug>) -> Report {
     let mut stage = Stage::new(seed, setup, None);
     let moments = stage.live();
     let has_last_checkpoints = stage.mix_top_files(&moments);
-    let recipes = Vec::from_iter((0..CASES).map(|it| stage.mix_partition(it, &moments)));
-    let before =
+    let recipes = Vec::from_iter(
+        (0..CASES).map(|it| stage.mix_partition(it, &moments, has_last_checkpoints)),
+    );
+    let mut before =
         Vec::from_iter((0..CASES).map(|it| stage.stored_offsets(it, |it| it.ends_with(".log"))));
     let mixture = stage.cluster.disk(VICTIM).fork();
     stage.cluster.world.bug = bug;
     stage.start(&[VICTIM]);
     stage.wait_for_start(&[VICTIM]);
     if replicas == 1 && !has_last_checkpoints {
-        stage.accept_rollbacks(&before);
+        stage.accept_rollbacks(&mut before);
     }
     for partition in &mut stage.partitions {
         // An older directory may end within a transaction, which its coordinator would abort.
@@ -98,17 +100,25 @@ fn run_with(seed: u64, bug: Option<Bug>) -> Report {
         partition.writer.push(Write::Plain);
     }
     stage.flush();
-    let consumers = Vec::from_iter((0..CASES).map(|it| stage.read_to_end(it)));
+    let fail = |stage: &Stage, index: usize, failure: String| -> ! {
+        let [files, now] = [&mixture, stage.cluster.disk(VICTIM)].map(|it| describe(it, index));
+        let recipe = recipes[index];
+        stage.fail(&format!(
+            "{failure}, in {TOPIC}-{index} after {recipe:?}:\n{files}and now:\n{now}"
+        ))
+    };
+    let read = |index| {
+        stage
+            .read_to_end(index)
+            .unwrap_or_else(|it| fail(&stage, index, it))
+    };
+    let consumers = Vec::from_iter((0..CASES).map(read));
     // The losses are recorded, and the repairs end.
     stage.run_for(4_000);
     for (index, consumer) in consumers.iter().enumerate() {
         let is_whole = replicas > 1 || recipes[index] == Recipe::TwoPasses;
-        if let Err(failure) = stage.judge_mixture(index, consumer, &before[index], is_whole) {
-            let (recipe, files) = (recipes[index], describe(&mixture, index));
-            stage.fail(&format!(
-                "{failure}, in {TOPIC}-{index} after {recipe:?}:\n{files}"
-            ));
-        }
+        let judged = stage.judge_mixture(index, consumer, &before[index], is_whole);
+        judged.unwrap_or_else(|it| fail(&stage, index, it));
     }
     stage.into_report()
 }
@@ -204,7 +214,12 @@ impl Stage {
         keeps_checkpoints
     }
 
-    fn mix_partition(&mut self, index: usize, moments: &[MemoryFileSystem]) -> Recipe {
+    fn mix_partition(
+        &mut self,
+        index: usize,
+        moments: &[MemoryFileSystem],
+        has_last_checkpoints: bool,
+    ) -> Recipe {
         use Recipe::{LiveCopy, Older, Shuffled, TwoPasses, UnpackedOver};
         let (disk, directory) = (self.cluster.disk(VICTIM).clone(), files::directory(index));
         let (old, last) = (self.below(MOMENTS - 1), MOMENTS - 1);
@@ -226,6 +241,8 @@ impl Stage {
                 Older => vec![old],
                 LiveCopy => vec![old + usize::from(place >= split)],
                 Shuffled if name == "partition.metadata" => vec![last],
+                // Without a current list, a missing segment looks like a gap of compaction.
+                Shuffled if name == SEGMENT_LIST && self.setup.is_compacted => vec![last],
                 Shuffled => Vec::from_iter((0..3).map(|_| self.below(MOMENTS))),
             };
             if disk.metadata(&path).is_ok() {
@@ -234,6 +251,13 @@ impl Stage {
             passes
                 .iter()
                 .for_each(|it| copy(&moments[*it], &disk, &path));
+        }
+        // Without a segment and without a stored end, the replica is lost as a whole.
+        if files::list(&disk, &directory, "log").is_empty() && !has_last_checkpoints {
+            let segments = files::list(&moments[old], &directory, "log");
+            segments
+                .iter()
+                .for_each(|it| copy(&moments[old], &disk, it));
         }
         disk.sync_all();
         self.count("cases");
@@ -257,8 +281,8 @@ impl Stage {
     }
 
     /// Forgets the records after the end of each log, and tolerates others that it lacks: older checkpoints cannot show their loss.
-    fn accept_rollbacks(&mut self, stored: &[BTreeSet<i64>]) {
-        for (index, stored) in stored.iter().enumerate() {
+    fn accept_rollbacks(&mut self, stored: &mut [BTreeSet<i64>]) {
+        for (index, stored) in stored.iter_mut().enumerate() {
             let replica = crate::world::replicas::find(
                 self.cluster.node(VICTIM),
                 TOPIC,
@@ -267,10 +291,18 @@ impl Stage {
             let Some(end) = replica.map(|it| it.log().log_end_offset().0) else {
                 self.fail(&format!("D10: {TOPIC}-{index} is not open"));
             };
+            // A gap after the checkpoints looks like a power cut, so the log ends there, and the later segments are set aside.
+            let later = stored.split_off(&end);
+            if !later.is_subset(&self.stored_offsets(index, |it| it.ends_with(".quarantined"))) {
+                self.fail(&format!(
+                    "D9: {TOPIC}-{index} has not kept its records from offset {end} on"
+                ));
+            }
+            if !later.is_empty() {
+                self.count("cases that end at a gap");
+            }
             let expected = &mut self.partitions[index].expected;
-            expected
-                .records
-                .retain(|offset, _| *offset < end || stored.contains(offset));
+            expected.records.split_off(&end);
             expected.start = expected.start.min(end);
             let doubtful = expected
                 .records
@@ -280,7 +312,7 @@ impl Stage {
         }
     }
 
-    fn read_to_end(&mut self, index: usize) -> Consumer {
+    fn read_to_end(&mut self, index: usize) -> Result<Consumer, String> {
         let deadline = self.now() + PATIENCE;
         let mut consumer = Consumer {
             position: self.partitions[index].expected.start,
@@ -290,14 +322,14 @@ impl Stage {
             if let Err(code) = self.poll(index, &mut consumer) {
                 if code == ErrorCode::CORRUPT_MESSAGE || self.now() >= deadline {
                     let position = consumer.position;
-                    self.fail(&format!(
-                        "D10: the consumer of {TOPIC}-{index} stays at offset {position}: {code}"
+                    return Err(format!(
+                        "D10: the consumer stays at offset {position}: {code}"
                     ));
                 }
                 self.run_for(300);
             }
         }
-        consumer
+        Ok(consumer)
     }
 
     /// Checks a partition whose segments had the offsets `before`. `is_whole` says that no record is missing.
