@@ -81,10 +81,9 @@ pub use self::{
     partition_metadata::PARTITION_METADATA,
     partition_name::{Role, current_name, parse_name, suffixed_name},
 };
-use crate::fs::Reason;
 use crate::{
     file_names::{UNSYNCED, segment_paths},
-    fs::{Access, DirEntry, FileSystem, Lock, rewrite},
+    fs::{Access, DirEntry, FileSystem, Lock, Reason, rewrite},
     snapshot::SnapshotId,
 };
 

@@ -301,6 +301,15 @@ fn a_copy_passes_the_ends_of_segments_with_one_fetch_for_each_connection() {
     assert_eq!(target.read(TOPIC), source.read(TOPIC));
 }
 
+fn lose_first_segment(side: &mut Side) {
+    side.kafka.stop_node(1).unwrap();
+    std::fs::remove_file(first_segment(side)).unwrap();
+    side.kafka.start_node(1).unwrap();
+    wait::until("the loss is recorded", || {
+        side.try_tool("health").1.contains("--acknowledge-losses")
+    });
+}
+
 #[test]
 fn a_recover_saves_the_first_records_that_the_source_has_lost() {
     let topic = Topic::new(TOPIC, 1)
@@ -311,12 +320,7 @@ fn a_recover_saves_the_first_records_that_the_source_has_lost() {
     target.link(&source, "config.properties.exclude=cleanup.policy");
     target.catch_up(&source, TOPIC);
     target.mirrors("--pause");
-    source.kafka.stop_node(1).unwrap();
-    std::fs::remove_file(first_segment(&source)).unwrap();
-    source.kafka.start_node(1).unwrap();
-    wait::until("the source gives up the segment", || {
-        source.offsets(TOPIC, OffsetSpec::Earliest) == [1]
-    });
+    lose_first_segment(&mut source);
     source.tool("configs --alter --topic t --add-config cleanup.policy=compact");
     source.write("c=1 c=2");
     source.kafka.run_compaction(TOPIC).unwrap();
@@ -393,12 +397,8 @@ fn a_copy_keeps_the_first_records_that_its_source_has_lost() {
     source.write(&format!("a={} ", "x".repeat(600_000)).repeat(2));
     target.link(&source, "");
     target.catch_up(&source, TOPIC);
-    source.kafka.stop_node(1).unwrap();
-    std::fs::remove_file(first_segment(&source)).unwrap();
-    source.kafka.start_node(1).unwrap();
-    wait::until("the source gives up the segment", || {
-        source.offsets(TOPIC, OffsetSpec::Earliest) == [1]
-    });
+    lose_first_segment(&mut source);
+    source.delete_before(1).unwrap();
     for _ in 0..2 {
         source.write("b=1");
         target.catch_up(&source, TOPIC);

@@ -1,7 +1,7 @@
 //! Tells the records that the source has deleted from those that it has lost.
 //!
-//! Ottla moves a log's start past first segments that no replica has, after it has recorded the loss. The copy then has the
-//! only records, so it follows a new log start only after reading the source's open losses. Apache Kafka records none.
+//! A log's start can pass records that no replica has: by retention, or in Ottla 0.1.2 as soon as their loss is recorded. The copy then
+//! has the only records, so it follows a new log start only after reading the source's open losses. Apache Kafka records none.
 
 use std::{collections::BTreeMap, time::Duration};
 

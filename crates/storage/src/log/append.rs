@@ -26,8 +26,11 @@ use super::{
     scan::ScanError,
     segment::Segment,
 };
-use crate::fs::Reason;
-use crate::{fault::Fault, file_names::Kind, fs::File};
+use crate::{
+    fault::Fault,
+    file_names::Kind,
+    fs::{File, Reason},
+};
 
 /// Where an append put its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

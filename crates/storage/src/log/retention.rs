@@ -16,10 +16,10 @@ use super::{
     segment::Segment,
     segment_list::Mark,
 };
-use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
+    fs::Reason,
 };
 
 /// The segments that may be removed, counted from the first one.

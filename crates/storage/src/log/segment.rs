@@ -23,10 +23,9 @@ use super::{
     scan::{Scan, ScanError, ScannedBatch},
     segment_list::{Mark, Marks},
 };
-use crate::fs::Reason;
 use crate::{
     file_names::{self, Kind},
-    fs::{Access, File, FileSystem, Slots},
+    fs::{Access, File, FileSystem, Reason, Slots},
 };
 
 /// One segment.

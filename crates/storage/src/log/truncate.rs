@@ -20,10 +20,10 @@ use super::{
     scan::{Scan, ScanError},
     segment::{LargestTimestamp, NO_TIMESTAMP, Segment},
 };
-use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::{self, Kind},
+    fs::Reason,
 };
 
 impl Log {

@@ -58,12 +58,10 @@ impl Tool<'_> {
         let saves_older = is_protected && history.is_longer()
             || !origin.settings.follows_start && !topic.is_given_up;
         let older = history.older.iter().chain(&history.expired);
-        let mut older = BTreeSet::from_iter(older.map(|it| it.0.partition.0));
-        if !saves_older {
-            older = lost_at_source(origin, topic, history).await?;
-        }
+        let mut whole = lost_at_source(origin, topic).await?;
+        whole.extend(older.filter(|_| saves_older).map(|it| it.0.partition.0));
         for (index, first) in (0..).zip(&mut shared) {
-            if older.contains(&index) {
+            if whole.contains(&index) {
                 *first = 0;
             }
         }
@@ -276,15 +274,13 @@ impl Tool<'_> {
     }
 }
 
-/// The partitions that have older records because the source has lost some. Topics that are given up have none.
+/// The partitions of which the source has lost records, so that the copy may have the only ones. Topics that are given up have none.
 async fn lost_at_source(
     origin: &Origin<'_>,
     topic: &Replaced<'_>,
-    history: &History,
 ) -> Result<BTreeSet<i32>, Failure> {
-    let older = Vec::from_iter(history.older.iter().chain(&history.expired));
     let mut found = BTreeSet::new();
-    if older.is_empty() || topic.is_given_up {
+    if topic.is_given_up {
         return Ok(found);
     }
     let leaders = topic.there.partitions.iter().map(|it| it.leader);
@@ -295,14 +291,8 @@ async fn lost_at_source(
                 topic.name
             ))
         })?;
-        for (name, offsets) in &older {
-            if lost
-                .get(&(topic.there.id, name.partition))
-                .is_some_and(|it| *it < offsets.end)
-            {
-                found.insert(name.partition.0);
-            }
-        }
+        let own = lost.keys().filter(|it| it.0 == topic.there.id);
+        found.extend(own.map(|it| it.1.0));
     }
     Ok(found)
 }

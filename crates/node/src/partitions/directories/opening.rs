@@ -11,8 +11,10 @@ use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
 
 use super::{Directories, Directory, DirectoryError, Plan};
-use crate::partitions::partition::PartitionLog;
-use crate::{partitions::Partition, support::with_causes};
+use crate::{
+    partitions::{Partition, partition::PartitionLog},
+    support::with_causes,
+};
 use ottla_storage::{ChangedFiles, Evidence, Fault, StorageError, fs::File};
 use std::io;
 

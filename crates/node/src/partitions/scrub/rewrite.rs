@@ -10,12 +10,12 @@ use ottla_types::{Now, Offset, Saturate};
 use tracing::{debug, info, warn};
 
 use super::repairs::{Fetchings, describe, without};
-use crate::partitions::{
-    CleaningFault, HostedPartitions, Output, Partition,
-    partition::{Claim, SEGMENT_FILES},
-};
 use crate::{
     health::{Problem, Severity},
+    partitions::{
+        CleaningFault, HostedPartitions, Output, Partition,
+        partition::{Claim, SEGMENT_FILES},
+    },
     support::{Summary, with_causes},
 };
 

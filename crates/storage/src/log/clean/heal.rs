@@ -14,11 +14,13 @@ use super::{
     filter::LastBatches,
     output::{Output, Replacement},
 };
-use crate::fs::Reason;
-use crate::log::{
-    Log, Segment,
-    read::consumer::is_empty_batch,
-    scan::{Scan, ScanError, ScannedBatch},
+use crate::{
+    fs::Reason,
+    log::{
+        Log, Segment,
+        read::consumer::is_empty_batch,
+        scan::{Scan, ScanError, ScannedBatch},
+    },
 };
 
 /// The bytes after which a call begins no further segment, so that a large log does not hold up compaction.

@@ -21,8 +21,7 @@ use super::{
     output::Output,
     plan::{Limits, SegmentSize, groups},
 };
-use crate::fs::Reason;
-use crate::{fault::Fault, file_names::Kind};
+use crate::{fault::Fault, file_names::Kind, fs::Reason};
 
 /// The rewrite of a log.
 pub(super) struct Rewrite<'a> {

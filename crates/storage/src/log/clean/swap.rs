@@ -27,10 +27,10 @@ use super::{
     CleanError,
     output::Replacement,
 };
-use crate::fs::{Reason, remove_leftover};
 use crate::{
     fault::Fault,
     file_names::{self, Kind, Suffix},
+    fs::{Reason, remove_leftover},
 };
 
 impl Log {

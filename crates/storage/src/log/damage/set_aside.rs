@@ -18,11 +18,10 @@ use parking_lot::Mutex;
 
 pub(in crate::log) use self::name::{CutPoint, FileName};
 use super::{tolerant::TolerantFile, walk::Walk};
-use crate::fs::Reason;
 use crate::{
     fault::Fault,
     file_names::Kind,
-    fs::{Access, DirEntry, Footprint, remove_leftover},
+    fs::{Access, DirEntry, Footprint, Reason, remove_leftover},
     log::{Log, Segment, StorageError, recovery::quarantine},
 };
 

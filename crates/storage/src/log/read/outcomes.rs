@@ -11,8 +11,9 @@ use ottla_types::{Offset, ProducerId, Saturate};
 use crate::log::{
     AbortedTransaction, Log, StorageError, View,
     append::{marker_of, scan_failed},
+    damage::missing_at,
+    segment_list::Mark,
 };
-use crate::log::{damage::missing_at, segment_list::Mark};
 
 /// The most bytes that one read searches for markers. The next read continues the search.
 const SEARCH_BYTES: u64 = 64 << 20;

@@ -19,15 +19,15 @@ use ottla_types::{Now, Offset};
 use crate::{
     fault::Fault,
     file_names::{Kind, LOST_EPOCHS, RESTARTING, STAGED},
-    fs::{Access, write_whole},
+    fs::{Access, Reason, write_whole},
     log::{
         Flushing, Log, StorageError,
+        damage::set_aside::Disposal,
         epochs::{self, Epochs},
         producers::{Producers, snapshot},
         segment::Segment,
     },
 };
-use crate::{fs::Reason, log::damage::set_aside::Disposal};
 
 /// The most bytes of a leader epoch checkpoint: about a million epochs.
 const MAX_EPOCHS_BYTES: usize = 16 << 20;

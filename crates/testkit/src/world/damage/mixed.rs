@@ -254,10 +254,10 @@ impl Stage {
         }
         // Without a segment and without a stored end, the replica is lost as a whole.
         if files::list(&disk, &directory, "log").is_empty() && !has_last_checkpoints {
-            let segments = files::list(&moments[old], &directory, "log");
-            segments
+            let segments = all
                 .iter()
-                .for_each(|it| copy(&moments[old], &disk, it));
+                .filter(|it| it.to_string_lossy().ends_with(".log"));
+            segments.for_each(|it| copy(&moments[old], &disk, &directory.join(it)));
         }
         disk.sync_all();
         self.count("cases");

@@ -12,10 +12,9 @@ use ottla_records::{AnyBatch, BatchError, Decompressor};
 use ottla_types::{Offset, Saturate};
 
 use super::FileName;
-use crate::fs::Reason;
 use crate::{
     fault::Fault,
-    fs::{Access, DirEntry, remove_leftover},
+    fs::{Access, DirEntry, Reason, remove_leftover},
     log::{
         CleanError, CleanTools, Log, OffsetMap, StorageError,
         clean::with_records,

@@ -8,10 +8,9 @@ use std::{cmp::Reverse, ops::Range, sync::atomic::Ordering};
 use ottla_types::{LeaderEpoch, Now, Offset, loss::Loss};
 
 use super::{FileName, SetAside};
-use crate::fs::Reason;
 use crate::{
     fault::Fault,
-    fs::DirEntry,
+    fs::{DirEntry, Reason},
     log::{
         Log, StorageError,
         damage::walk::{Item, epoch_of, offsets_of},
