@@ -320,10 +320,10 @@ fn a_recover_saves_the_first_records_that_the_source_has_lost() {
     target.link(&source, "config.properties.exclude=cleanup.policy");
     target.catch_up(&source, TOPIC);
     target.mirrors("--pause");
-    lose_first_segment(&mut source);
     source.tool("configs --alter --topic t --add-config cleanup.policy=compact");
     source.write("c=1 c=2");
     source.kafka.run_compaction(TOPIC).unwrap();
+    lose_first_segment(&mut source);
     target.mirrors("--resume");
     target.wait_for_text("continues with that risk");
     source.tool("configs --alter --topic t --delete-config delete.retention.ms");

@@ -165,10 +165,7 @@ fn a_recorded_loss_is_reported_and_marked_until_it_is_acknowledged() {
     site.copy_files("nothing", "data", |it| {
         it.ends_with("/plain-0/00000000000000000000.log")
     });
-    ottla_test_wait::retry(|| {
-        let start = site.ok("get-offsets --topic plain --time earliest");
-        (start.trim() == "plain:0:1").then_some(()).ok_or(start)
-    });
+    site.wait_for_text("health", "--acknowledge-losses");
     site.ends_with(3, "health");
     let found = marks(&site.round(&mut job, &now));
     assert!(

@@ -38,8 +38,8 @@ pub(super) fn check(node: &Node, image: &Image) -> Result<(), StartError> {
         .partition(|it| it.1);
     if let Some((first, _)) = only.first() {
         error!(
-            "{} would stay offline, such as {first}, since the files of the only replica are missing. Mount the disk or \
-             put the directories back; operate/disks.md covers a real loss",
+            "{} would stay offline or lack all records, such as {first}, since the files of the only replica are missing. Mount \
+             the disk or put the directories back; operate/disks.md covers a real loss",
             counted(only.len(), "partition")
         );
     }

@@ -90,6 +90,14 @@ impl Site {
         assert_eq!(ran.code, Some(code), "{ran:?}");
     }
 
+    pub(super) fn wait_for_text(&self, line: &str, text: &str) {
+        let line = format!("{line} --bootstrap-server {{B}}");
+        until(|| {
+            let said = format!("{:?}", run(self.cluster.bootstrap_servers(), &line));
+            said.contains(text).then_some(()).ok_or(said)
+        });
+    }
+
     /// Writes the words of `records`, which have the form `key:value`.
     pub(super) fn produce(&self, topic: &str, records: &str) {
         let mut line = format!("console-producer --bootstrap-server {{B}} --topic {topic}");

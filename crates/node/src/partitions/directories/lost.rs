@@ -100,7 +100,7 @@ impl Directories {
         lost.collect()
     }
 
-    /// Treats the directory of a replica as missing if a start would set it aside (M4), without opening its log.
+    /// Treats the directory of a replica as missing if it has lost all its segments (M4), without opening its log.
     fn forget_emptied(&self, name: &TopicPartition, topic: TopicId, record: &PartitionRecord) {
         let id = (topic, name.partition);
         let Some(at) = self
@@ -120,10 +120,7 @@ impl Directories {
             let offset = |all: &PartitionOffsets| all.get(name).map_or(0, |it| it.0);
             (offset(&stored.log_starts), offset(&stored.recovery_points))
         };
-        let assigned = self.assigned(record);
-        let keeps_end =
-            record.replicas.len() == 1 && self.outlasts_segments(directory, name, assigned);
-        if !keeps_end && (start < end || end == 0 && self.needs_segments(id, assigned)) {
+        if start < end || end == 0 && self.needs_segments(id, self.assigned(record)) {
             match directory.handle.has_segments(&found) {
                 Ok(true) => {}
                 Ok(false) => {

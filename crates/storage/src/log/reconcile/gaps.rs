@@ -15,6 +15,8 @@ enum Gap {
     None,
     /// Compaction has changed the segment since the list was written, and may have merged the listed segments after it.
     Compacted,
+    /// Compaction explains the gap, and the segment's line is damaged. It needs a new one, or it would count as never compacted.
+    Unlisted,
     /// Records that were durable are missing.
     Missing,
     /// A power cut has taken writes that were not synced, so the log ends here.
@@ -255,6 +257,7 @@ impl Case<'_> {
             let has_snapshot = claims.snapshots.range(gap).next().is_some();
             match is_uncleaned && is_near && (has_snapshot || !self.whole_run(index)?.is_sparse) {
                 true => Gap::Missing,
+                false if claims.has_damaged_line && claims.is_compacted => Gap::Unlisted,
                 false => Gap::None,
             }
         } else if !is_cut && self.has_lost_its_list(index)? {
@@ -306,7 +309,7 @@ impl Case<'_> {
                 let is_leading = self.files[..=index].iter().all(|it| it.len == 0);
                 !is_leading && !self.has_snapshot_from(gap.end)?
             }
-            Gap::None | Gap::Compacted => {
+            Gap::None | Gap::Compacted | Gap::Unlisted => {
                 !claims.is_clean
                     && claims.recovery_point < gap.end
                     && !claims.is_compacted
@@ -343,11 +346,11 @@ impl Case<'_> {
             .or_else(|| self.line_around(file.base).filter(|it| it.is_replacing));
         let line = match (self.listed(index), old) {
             (Some(listed), _) => ListEntry { next, ..*listed },
-            (None, None) if gap != Gap::Missing => return,
+            (None, None) if !matches!(gap, Gap::Missing | Gap::Unlisted) => return,
             (None, old) => ListEntry {
                 next,
                 size: file.len,
-                is_compacted: gap == Gap::Compacted
+                is_compacted: matches!(gap, Gap::Compacted | Gap::Unlisted)
                     || old.is_some_and(|it| {
                         it.is_compacted && (file.len <= it.size || it.is_replacing)
                     }),

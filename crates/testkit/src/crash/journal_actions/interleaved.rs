@@ -6,7 +6,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use ottla_storage::fs::FileSystem;
+use ottla_storage::fs::{FileSystem, Reason};
 
 use super::OpenDirectory;
 use crate::crash::{
@@ -80,7 +80,7 @@ impl Interleaved {
         promises.attempt(|| fs.sync_dir(Path::new("/")))?;
 
         promises.set_power_cuts(false);
-        promises.attempt(|| fs.remove_dir_all(Path::new(DIRECTORY)))?;
+        promises.attempt(|| Reason::Caller.apply(|| fs.remove_dir_all(Path::new(DIRECTORY))))?;
         promises.attempt(|| fs.sync_volumes(&[Path::new("/")]))?;
         promises.change(std::mem::take);
         Ok(has_run)

@@ -87,6 +87,14 @@ fn run_with(seed: u64, bug: Option<Bug>) -> Report {
     stage.cluster.world.bug = bug;
     stage.start(&[VICTIM]);
     stage.wait_for_start(&[VICTIM]);
+    for index in 0..CASES {
+        if !stage
+            .stored_offsets(index, |it| it.ends_with(".quarantined"))
+            .is_empty()
+        {
+            stage.count("cases with a file that was set aside");
+        }
+    }
     if replicas == 1 && !has_last_checkpoints {
         stage.accept_rollbacks(&mut before);
     }
@@ -349,12 +357,7 @@ impl Stage {
         }
         let kept = |name: &str| name.contains(".log") && !name.ends_with(".deleted");
         let after = self.stored_offsets(index, kept);
-        if !self
-            .stored_offsets(index, |it| it.ends_with(".quarantined"))
-            .is_empty()
-        {
-            self.count("cases with a file that was set aside");
-        }
+
         let is_replicated = self.setup.replicas > 1;
         let expected = &mut self.partitions[index].expected;
         let is_wanted = |offset: &i64| expected.is_wanted(*offset);
