@@ -5,6 +5,10 @@
 /// Module paths, and their former paths. The first row that matches applies.
 const MOVED: &[(&str, &str)] = &[
     ("ottla_quorum", "ottla_node::quorum"),
+    (
+        "ottla_storage::log::open::apply",
+        "ottla_storage::log::open::missing",
+    ),
     ("ottla_node::shares", "ottla_node::share_partitions"),
     ("ottla_node::request::slow", "ottla_node::slow"),
     ("ottla_node::request::call", "ottla_node::call"),

@@ -274,10 +274,10 @@ fn return_after_compaction(policy: &str) {
     // Removes the only batch of the second epoch, as the cleaner would.
     cluster.stop(2);
     let (disk, path) = (cluster.disk(2), Path::new(SEGMENT));
-    let mut bytes = disk.read(path).unwrap();
+    let mut bytes = disk.read(path).expect("a segment");
     let size = bytes.len() / 7;
     bytes.drain(4 * size..5 * size);
-    disk.replace(path, &bytes).unwrap();
+    disk.replace(path, &bytes).expect("a working disk");
     cluster.start(2);
     cluster.run_for(Duration::from_secs(5));
     cluster.reassign("t", &[3, 1]);

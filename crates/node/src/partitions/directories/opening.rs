@@ -120,11 +120,12 @@ impl Directories {
                 Origin::Found(assigned) if self.needs_segments(id, assigned) => true,
                 Origin::Found(_) | Origin::Kept(..) => directory.listed.contains(id),
             };
-            let mut evidence = Evidence::default();
-            evidence.is_by_name = true;
-            evidence.has_end = !is_new && directory.checkpoints.lock().name(name);
-            evidence.outlasts_segments = matches!(origin, Origin::Found(assigned)
-                if !is_replicated && !replica.is_tiered && self.outlasts_segments(directory, name, assigned));
+            let evidence = self.evidence(
+                directory,
+                name,
+                origin,
+                !is_replicated && !replica.is_tiered,
+            );
             // A small log has no recovery point after a crash, and no log has one on a new disk.
             if start.recovery_point == Offset(0)
                 && !evidence.outlasts_segments
@@ -133,22 +134,13 @@ impl Directories {
             {
                 return self.set_aside_emptied(directory, &found, id).map(|()| None);
             }
-            let open_log = |start| {
-                let replica = ReplicaState {
-                    committed: high_watermark,
-                    ..replica
-                };
-                let has_others = is_replicated && !is_new;
-                Log::open_hosted(
-                    &self.fs,
-                    &found.path,
-                    config,
-                    start,
-                    replica,
-                    has_others,
-                    evidence,
-                )
+            let replica = ReplicaState {
+                committed: high_watermark,
+                ..replica
             };
+            let (fs, path, has_others) = (&self.fs, &found.path, is_replicated && !is_new);
+            let open_log =
+                |start| Log::open_hosted(fs, path, config, start, replica, has_others, evidence);
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();
             if recovered.cut.is_none()
@@ -172,19 +164,13 @@ impl Directories {
                 if let Some(base) = directory.first_restored(id, &log)? {
                     // The producers and the transaction indexes may have been rebuilt without the batches that are back.
                     drop(log);
-                    let start = OpenState {
-                        clean: false,
-                        recovery_point: base.min(stop),
-                        ..start
-                    };
+                    let mut start = start;
+                    (start.clean, start.recovery_point) = (false, base.min(stop));
                     (log, recovered) = open_log(start)?;
                 }
                 unstored_cut =
                     Some(log.log_end_offset()).filter(|end| directory.has_offset_above(name, *end));
-                let findings = &directory.scrub_state.findings;
-                findings
-                    .range((id, Offset::NONE)..=(id, Offset(i64::MAX)))
-                    .for_each(|(_, base)| log.suspect(*base));
+                directory.suspect_former_findings(id, &log);
                 if !is_replicated {
                     bridge_holes(&log);
                 }
@@ -226,19 +212,27 @@ impl Directories {
         }
     }
 
-    /// Whether the only replica of a partition keeps its end if all its segments are gone: that end is known, and no disk is absent.
-    pub(super) fn outlasts_segments(
+    /// What the checkpoints say about a log. One that `is_only_copy` keeps a known end without any segment, unless a disk is absent.
+    fn evidence(
         &self,
         directory: &Directory,
         name: &TopicPartition,
-        assigned: Uuid,
-    ) -> bool {
-        let (start, committed) = directory.open_state(name, false, Now::default());
-        start.log_start_offset < start.recovery_point.max(committed)
-            && !self.was_in_lost_directory(assigned)
-            && !self.history.lacks_directory()
-            && !self.has_offline()
-            && !self.all.iter().any(Directory::is_unconfirmed)
+        origin: Origin,
+        is_only_copy: bool,
+    ) -> Evidence {
+        let mut evidence = Evidence::default();
+        evidence.is_by_name = true;
+        evidence.has_end = origin != Origin::New && directory.checkpoints.lock().name(name);
+        if let (Origin::Found(assigned), true) = (origin, is_only_copy) {
+            let (start, committed) = directory.open_state(name, false, Now::default());
+            evidence.outlasts_segments = start.log_start_offset
+                < start.recovery_point.max(committed)
+                && !self.was_in_lost_directory(assigned)
+                && !self.history.lacks_directory()
+                && !self.has_offline()
+                && !self.all.iter().any(Directory::is_unconfirmed);
+        }
+        evidence
     }
 
     /// Creates the directory of an open log again if it is gone, and calls [`Log::leave_changed_files`].
@@ -354,6 +348,12 @@ impl Directories {
 }
 
 impl Directory {
+    /// Orders a check of the segments in which the last process had found damage.
+    fn suspect_former_findings(&self, id: ReplicaId, log: &Log) {
+        let findings = &self.scrub_state.findings;
+        let own = findings.range((id, Offset::NONE)..=(id, Offset(i64::MAX)));
+        own.for_each(|(_, base)| log.suspect(*base));
+    }
     /// The first segment of a sole replica that had a hole before this start, and has none now. Warns about the others.
     fn first_restored(&self, id: ReplicaId, log: &Log) -> Result<Option<Offset>, DirectoryError> {
         let mut first = None;

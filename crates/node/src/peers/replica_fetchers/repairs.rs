@@ -269,10 +269,11 @@ impl Offer {
 impl Attempt {
     fn new(
         node: &Node,
-        (id, base): RepairId,
+        repair: RepairId,
         partition: Arc<Partition>,
         paused: Option<Box<Fetchings>>,
     ) -> Self {
+        let (id, base) = repair;
         let mut sources = Vec::new();
         if let Some(record) = node.image().topics().partition(id.0, id.1) {
             sources.extend(record.replicas.iter().filter(|it| **it != node.node_id()));
