@@ -4,7 +4,7 @@
 A server can get these verdicts, each for a topic, a coordinator or the node:
   no-start    the node exits, or does not serve within a minute
   blocked     a partition or coordinator does not serve, or a new record cannot be read
-  hidden      a read reaches the end without a wanted record that is still on disk
+  hidden      a read does not return a wanted record that is still on disk
   destroyed   a wanted record was in a segment before the start, and is in no file afterwards
   revived     a read_committed consumer gets an aborted or deleted record
 A record is wanted unless it was aborted, deleted by the user, or replaced by a later one with its key.

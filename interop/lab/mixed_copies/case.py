@@ -96,7 +96,7 @@ def observe(servers: Servers, name: str, mixture: Mixture, home: Path) -> Outcom
     left = files.values_in(broker.node.data)
     outcome.read = len(read & wanted)
     outcome.verdicts = {("blocked", subject): problem for subject, problem in blocked.items()}
-    hidden = {it for it in (wanted & left) - read if files.topic_of(it) not in blocked}
+    hidden = (wanted & left) - read
     for verdict, values in ("hidden", hidden), ("destroyed", wanted - left), ("revived", read & mixture.forbidden):
         outcome.verdicts.update({(verdict, topic): str(count) for topic, count in sorted(Counter(map(files.topic_of, values)).items())})
     return outcome
