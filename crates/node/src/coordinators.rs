@@ -313,6 +313,13 @@ impl AllCoordinators {
         }
     }
 
+    /// To be called when lost records of a partition are back, which its coordinator may have skipped.
+    pub(crate) fn reload(&self, partition: &Partition, out: &mut Vec<Output>) {
+        if let Some(host) = self.of(partition) {
+            host.reload(partition, out);
+        }
+    }
+
     pub(crate) fn tick(&self, now: Mono, out: &mut Vec<Output>) {
         self.each().iter().for_each(|host| host.tick(now, out));
     }
@@ -329,6 +336,7 @@ trait Host {
     fn stop_coordinator(&self, partition: &Partition, out: &mut Vec<Output>);
     fn watermark_moved(&self, now: Now, partition: &Partition, out: &mut Vec<Output>);
     fn log_failed(&self, partition: &Partition, out: &mut Vec<Output>);
+    fn reload(&self, partition: &Partition, out: &mut Vec<Output>);
     /// Replays a partition, and waits for the disk.
     fn load(
         &self,
@@ -527,6 +535,12 @@ impl<M: Machine> Host for Coordinators<M> {
     fn log_failed(&self, partition: &Partition, out: &mut Vec<Output>) {
         if let Some(coordinator) = self.coordinator_of(partition) {
             out.push(coordinator.task(TaskKind::FailWrites));
+        }
+    }
+
+    fn reload(&self, partition: &Partition, out: &mut Vec<Output>) {
+        if let Some(coordinator) = self.coordinator_of(partition) {
+            out.push(coordinator.task(TaskKind::Reload));
         }
     }
 

@@ -21,7 +21,7 @@ use ottla_storage::{
     fs::{FileSystem, Footprint},
     snapshot::{self, SnapshotId},
 };
-use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
+use ottla_types::{LeaderEpoch, Mono, Now, Offset, Saturate, WallMs};
 use tracing::{info, warn};
 
 pub use self::error::MetadataLogError;
@@ -69,6 +69,7 @@ pub(crate) struct MetadataLog {
     undeleted_at: Option<Offset>,
     snapshot_due_from: WallMs,
     retention_checked_at: WallMs,
+    files_checked_at: Mono,
     /// The snapshot that expires next, and the time of its last record if it is readable.
     expiring: Option<(SnapshotId, Option<WallMs>)>,
     /// Voter sets in the newest snapshot and in the log after it, by ascending offset.
@@ -155,6 +156,7 @@ impl MetadataLog {
             undeleted_at: None,
             snapshot_due_from: now.wall,
             retention_checked_at: now.wall,
+            files_checked_at: now.mono,
             expiring: None,
             voters: Vec::new(),
             allocated: (Offset::NONE, 0),

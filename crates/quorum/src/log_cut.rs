@@ -22,6 +22,13 @@ impl fmt::Display for LogCut {
             quarantined,
             ..
         } = &self.cut;
+        if error.is_none() && *bytes == 0 {
+            return write!(
+                f,
+                "The log in {} may have lost records from offset {end} on",
+                self.path.display()
+            );
+        }
         write!(f, "Found invalid messages in {} ", self.path.display())?;
         write!(f, "at offset {end}: ")?;
         match error {

@@ -67,6 +67,7 @@ impl Quorum {
     }
 
     fn do_due_work(&mut self, now: Now) -> Result<(), MetadataLogError> {
+        self.log.check_files(now.mono)?;
         loop {
             while let Some(order) = self.raft.poll_output() {
                 self.carry_out(now, order)?;

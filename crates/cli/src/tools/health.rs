@@ -51,7 +51,7 @@ struct Arguments {
     /// Also write, read, commit an offset and commit a transaction through every broker, in the topic __ottla_probe
     #[arg(long, conflicts_with_all = ["can_stop", "in_sync"])]
     probe: bool,
-    /// Give up the lost records that were found until TIME, such as 2026-01-31T12:00:00Z, or until now. Consumers then skip them
+    /// Give up the lost records that were found until TIME, such as 2026-01-31T12:00:00Z, or until now. This is final
     #[arg(long, value_name = "TIME", conflicts_with_all = ["can_stop", "in_sync", "probe"])]
     #[expect(clippy::option_option, reason = "clap's type for an optional value")]
     acknowledge_losses: Option<Option<Timestamp>>,

@@ -21,6 +21,8 @@ pub(super) enum TaskKind<M: Machine> {
     Job(Job<M::Event>),
     /// The log has failed: so have all appends that are not committed.
     FailWrites,
+    /// The log has records that the load may have skipped, so the state machine is replaced.
+    Reload,
     /// The leader epoch has ended, or the partition was removed.
     Unload,
 }
@@ -65,6 +67,14 @@ impl<M: Machine> Task for MachineTask<M> {
             }
             TaskKind::Event(event) => state.events.push(event),
             TaskKind::FailWrites => state.fail_writes(now, ErrorCode::KAFKA_STORAGE_ERROR),
+            TaskKind::Reload
+                if state.is_stopped || matches!(state.load, Load::Due | Load::Replaying) => {}
+            TaskKind::Reload => {
+                state.fail_writes(now, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+                state.machine.unload();
+                state.load = Load::Due;
+                self.coordinator.next_load.set(now.mono, out);
+            }
             TaskKind::Unload => {
                 state.is_stopped = true;
                 state.fail_writes(now, ErrorCode::NOT_LEADER_OR_FOLLOWER);

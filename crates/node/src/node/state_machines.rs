@@ -69,6 +69,10 @@ impl PartitionObserver for StateMachines {
         self.coordinators.log_failed(partition, out);
     }
 
+    fn records_returned(&self, partition: &Partition, out: &mut Vec<Output>) {
+        self.coordinators.reload(partition, out);
+    }
+
     fn removed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>) {
         self.coordinators.stop_coordinator(partition, out);
         self.shares.partition_removed(partition, out);

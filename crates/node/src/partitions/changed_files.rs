@@ -63,8 +63,12 @@ impl HostedPartitions {
         drop(state);
         for (index, partition) in inside().enumerate() {
             let is_due = index % rounds == round || waiting.contains_key(&partition.id());
-            if partition.take_written() || is_due {
+            let was_written = partition.take_written();
+            if was_written || is_due {
                 self.follow_files(now, partition, !is_due, out);
+            }
+            if was_written {
+                self.check_suspects(now.mono, partition, out);
             }
         }
         self.close_deleted_files(now.mono, directory);

@@ -107,6 +107,7 @@ impl HostedPartitions {
                     config.min_cleanable_dirty_ratio,
                 )),
                 Err(StorageError::Closed) => {}
+                Err(_) if partition.is_retired() => {}
                 Err(StorageError::Io(fault)) if fault.is_shortage() => {
                     tracing::warn!(
                         "{} was not cleaned: {}",
@@ -188,6 +189,8 @@ impl HostedPartitions {
             .log()
             .clean_keeping_deletions(now, &job.dirty, keep_from, &mut tools);
         let outcome = outcome.map_err(|error| match has_room {
+            // The directory of a removed replica is renamed, and the replica may come back.
+            _ if job.partition.is_retired() => CleanError::Interrupted,
             true => error,
             false => StorageError::from(space.refusal()).into(),
         });
@@ -205,7 +208,7 @@ impl HostedPartitions {
         let id = id_of(partition);
         let mut state = self.cleaning.state.lock();
         state.in_progress.remove(&id);
-        if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) {
+        if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) && !partition.is_retired() {
             state.uncleanable.insert(id);
         }
     }

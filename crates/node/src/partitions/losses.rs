@@ -223,7 +223,7 @@ fn keys(image: &Image) -> impl Iterator<Item = &String> {
 
 impl HostedPartitions {
     /// The records about the holes of a log, without those of earlier records with the same offsets.
-    pub(super) fn recorded_holes(&self, partition: &Partition) -> Vec<Loss> {
+    pub(crate) fn recorded_holes(&self, partition: &Partition) -> Vec<Loss> {
         let mut all = self.losses.0.lock().of(partition.id());
         all.retain(|it| it.is_hole() && partition.log().epoch_at(it.start) <= Some(it.epoch));
         all

@@ -350,15 +350,6 @@ impl HostedPartitions {
         if !partition.has_unstored_start() {
             return true;
         }
-        if let Err(error) = partition.log().confirm_start() {
-            // Retention removes the segments all the same, unless the node crashes first.
-            tracing::debug!(
-                "Cannot confirm the log start of {}: {}",
-                partition.name(),
-                with_causes(&error)
-            );
-            partition.report_log_failure(out);
-        }
         let mut stored = self.checkpoint(now, partition.directory(), u64::MAX, out);
         if stored.as_ref().is_err_and(DirectoryError::is_shortage) {
             // The deletion itself may free the space.

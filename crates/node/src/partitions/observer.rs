@@ -20,6 +20,9 @@ pub(crate) trait PartitionObserver: fmt::Debug + Send + Sync {
     /// The log directory of the partition has failed.
     fn log_failed(&self, partition: &Partition, out: &mut Vec<Output>);
 
+    /// Records whose loss was recorded can be read again.
+    fn records_returned(&self, partition: &Partition, out: &mut Vec<Output>);
+
     /// The topic was deleted, or this node is no longer a replica.
     fn removed(&self, partition: &Arc<Partition>, out: &mut Vec<Output>);
 }

@@ -1,11 +1,11 @@
 //! Coordinators with unusual logs, too few replicas, or no controller, and their settings.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use ottla_node::{OFFSETS_TOPIC, Partition};
 use ottla_protocol::messages as m;
 use ottla_records::{BatchBuilder, BatchView, Compression, RecordDraft};
-use ottla_storage::fs::MemoryFileSystem;
+use ottla_storage::fs::{FileSystem as _, MemoryFileSystem};
 use ottla_testkit::{Hold, TestNode, config, world::Cluster};
 use ottla_types::{ErrorCode, LeaderEpoch, Offset};
 
@@ -140,43 +140,64 @@ fn a_failed_load_is_repeated() {
     assert!(node.problems().is_empty());
 }
 
+fn commit(cluster: &mut Cluster, committed_offset: i64) {
+    let request = m::OffsetCommitRequest {
+        group_id: "g".into(),
+        topics: vec![m::offset_commit_request::OffsetCommitRequestTopic {
+            name: "t".into(),
+            partitions: vec![m::offset_commit_request::OffsetCommitRequestPartition {
+                committed_offset,
+                ..Default::default()
+            }],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    cluster.ask(1, 9, &request);
+}
+
+fn fetch(cluster: &mut Cluster, require_stable: bool) -> Result<i64, ErrorCode> {
+    cluster.run_for(Duration::from_secs(15));
+    let request = m::OffsetFetchRequest {
+        group_id: "g".into(),
+        topics: None,
+        require_stable,
+        ..Default::default()
+    };
+    let response = cluster.ask(1, 7, &request);
+    let response = response.read(m::OffsetFetchResponse::decode);
+    response
+        .topics
+        .first()
+        .map(|it| it.partitions[0].committed_offset)
+        .ok_or(response.error_code)
+}
+
+#[test]
+fn a_coordinator_loads_the_records_that_are_put_back() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(1, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1], &[("cleanup.policy", "compact")]);
+    commit(&mut cluster, 7);
+    cluster.stop(1);
+    let path = Path::new("/data/__consumer_offsets-0/00000000000000000000.log");
+    let bytes = cluster.disk(1).read(path).unwrap();
+    cluster.disk(1).remove_file(path).unwrap();
+    cluster.start(1);
+    assert_eq!(fetch(&mut cluster, true), Err(OK));
+    cluster.disk(1).replace(path, &bytes).unwrap();
+    cluster.run_for(Duration::from_secs(15));
+    lines.check(&["__consumer_offsets-0 can read all of its lost offset 0"]);
+    assert_eq!(fetch(&mut cluster, true), Ok(7));
+}
+
 #[test]
 fn committed_offsets_are_served_with_too_few_replicas() {
     let _capture = capture();
     let mut cluster = Cluster::separate(2, 1, &[]);
     cluster.create_topic("t", &[1], &[]);
     cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[("min.insync.replicas", "2")]);
-    let commit = |cluster: &mut Cluster, committed_offset| {
-        let request = m::OffsetCommitRequest {
-            group_id: "g".into(),
-            topics: vec![m::offset_commit_request::OffsetCommitRequestTopic {
-                name: "t".into(),
-                partitions: vec![m::offset_commit_request::OffsetCommitRequestPartition {
-                    committed_offset,
-                    ..Default::default()
-                }],
-                ..Default::default()
-            }],
-            ..Default::default()
-        };
-        cluster.ask(1, 9, &request);
-    };
-    let fetch = |cluster: &mut Cluster, require_stable| {
-        cluster.run_for(Duration::from_secs(15));
-        let request = m::OffsetFetchRequest {
-            group_id: "g".into(),
-            topics: None,
-            require_stable,
-            ..Default::default()
-        };
-        let response = cluster.ask(1, 7, &request);
-        let response = response.read(m::OffsetFetchResponse::decode);
-        response
-            .topics
-            .first()
-            .map(|it| it.partitions[0].committed_offset)
-            .ok_or(response.error_code)
-    };
     commit(&mut cluster, 1);
     cluster.stall_fetchers(2);
     commit(&mut cluster, 2);

@@ -6,8 +6,9 @@ use std::{
 };
 
 use ottla_protocol::messages::FetchResponse;
-use ottla_storage::fs::{FileSystem as _, Footprint};
+use ottla_storage::fs::{Access, FileSystem as _, Footprint};
 use ottla_testkit::{fetch_request, records_of, world::Cluster};
+use ottla_types::Offset;
 
 use crate::{OK, capture};
 
@@ -181,4 +182,91 @@ fn a_repair_waits_while_producers_need_the_space() {
     disk.report_size(Footprint::new(size * 2, 0));
     cluster.run_for(A_WHILE);
     assert_eq!(cluster.values(2, "t").len(), 6);
+}
+
+#[test]
+fn loose_files_fill_a_gap_and_replace_no_record() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &value());
+    let disk = cluster.disk(1).clone();
+    let saved = Vec::from_iter((0..5).map(|it| (it, disk.read(&segment(it)).unwrap())));
+    assert_eq!(cluster.produce("t", &["in the last segment"]), OK);
+    delete(cluster, 1, &[0, 2]);
+    disk.replace(&segment(3), &saved[3].1[..100]).unwrap();
+    assert_eq!(losses(cluster), ["missing 0..1", "missing 2..4"]);
+    for (base, bytes) in &saved {
+        disk.replace(&segment(*base).with_extension("log.loose"), bytes)
+            .unwrap();
+    }
+    assert_eq!(losses(cluster), [""; 0]);
+    assert_eq!(offsets(cluster), [0, 1, 2, 3, 4, 5]);
+    let entries = disk.read_dir(DIRECTORY.as_ref()).unwrap();
+    let mut names = entries.iter().map(|it| it.name.to_string_lossy());
+    assert_eq!(
+        names.find(|it| it.contains(".log.at4") || it.ends_with(".loose")),
+        None
+    );
+}
+
+#[test]
+fn the_marker_at_the_end_of_a_gap_is_served_only_at_the_log_end() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &value());
+    delete(cluster, 1, &[4]);
+    assert_eq!(losses(cluster), ["missing 4..5"]);
+    assert_eq!(offsets(cluster), [0, 1, 2, 3, 4]);
+    assert_eq!(cluster.produce("t", &["new"]), OK);
+    assert_eq!(offsets(cluster), [0, 1, 2, 3, 5]);
+}
+
+#[test]
+fn a_segment_that_is_emptied_between_two_appends_has_a_gap() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &"x".repeat(80));
+    let file = cluster.disk(1).open(&segment(0), Access::Write).unwrap();
+    file.set_len(0).unwrap();
+    assert_eq!(cluster.produce("t", &["new"]), OK);
+    // The simulated disk does not show that the file has no blocks, so a read has to find that.
+    cluster.ask(1, 12, &fetch_request("t", 0, 0));
+    assert_eq!(losses(cluster), ["missing 0..5"]);
+    assert_eq!(offsets(cluster), [5]);
+}
+
+#[test]
+fn a_replica_does_not_take_the_markers_of_a_gap_for_its_records() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &value());
+    delete(cluster, 1, &[4]);
+    assert_eq!(losses(cluster), ["missing 4..5"]);
+    cluster.reassign("t", &[1, 2, 3]);
+    cluster.wait_until("the new replicas are in sync", |it| it.isr("t").len() == 3);
+    assert_eq!(cluster.produce("t", &["new"]), OK);
+    assert_eq!(losses(cluster), ["missing 4..5"]);
+    assert_eq!(cluster.disk(1).metadata(&segment(4)).unwrap().len, 0);
+    assert_eq!(offsets(cluster), [0, 1, 2, 3, 5]);
+}
+
+#[test]
+fn a_log_start_that_any_checkpoint_has_stored_deletes_its_segments_after_a_crash() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &value());
+    let partition = cluster.node(1).node().all_partitions().remove(0);
+    partition.log().delete_records_before(Offset(3)).unwrap();
+    let node = cluster.node(1);
+    let checkpoint =
+        node.node()
+            .checkpoint(node.now(), partition.directory(), u64::MAX, &mut Vec::new());
+    checkpoint.unwrap();
+    drop(partition);
+    cluster.kill(1);
+    cluster.start(1);
+    assert_eq!(losses(cluster), [""; 0]);
+    let entries = cluster.disk(1).read_dir(DIRECTORY.as_ref()).unwrap();
+    assert!(
+        entries
+            .iter()
+            .all(|it| !it.name.to_string_lossy().ends_with(".quarantined"))
+    );
+    let partition = cluster.node(1).node().all_partitions().remove(0);
+    assert_eq!(partition.log().log_start_offset(), Offset(3));
 }

@@ -224,3 +224,27 @@ fn a_backup_over_the_directory_does_not_discard_later_changes() {
         outcome => panic!("{:?}", outcome.map(drop)),
     }
 }
+
+#[test]
+fn a_running_node_replaces_the_files_that_are_deleted() {
+    let _capture = capture();
+    for kind in [".log", ".checkpoint", "directory"] {
+        let mut history = History::new(LAYOUTS[3]);
+        history.idle(5);
+        let names = files(&history.disk).into_keys();
+        for name in names.filter(|it| it.ends_with(kind)) {
+            history
+                .disk
+                .remove_file(&Path::new(LOG).join(name))
+                .unwrap();
+        }
+        if kind == "directory" {
+            history.disk.remove_dir_all(Path::new(LOG)).unwrap();
+        }
+        history.idle(3);
+        history.node.create_topic("later", 1, &[]);
+        for topic in ["t", "later"] {
+            history.check_start(&files(&history.disk), topic, kind);
+        }
+    }
+}

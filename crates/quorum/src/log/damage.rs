@@ -5,16 +5,18 @@ use std::{
     io::{self, ErrorKind},
     path::Path,
     sync::Arc,
+    time::Duration,
 };
 
 use ottla_metadata::Image;
 use ottla_records::{BatchError, BatchView, batches};
 use ottla_storage::{
     Fault, ReadError, StorageError,
+    directory::meta_properties::META_PROPERTIES,
     fs::FileSystem,
     snapshot::{self, Snapshot, SnapshotId},
 };
-use ottla_types::{LeaderEpoch, Now, Offset, extensions::files};
+use ottla_types::{LeaderEpoch, Mono, Now, Offset, extensions::files};
 use tracing::warn;
 
 use super::{MetadataLog, MetadataLogError, REPLAY_BYTES};
@@ -23,6 +25,7 @@ use crate::end_mark::LogEnd;
 const SUFFIX: &str = files::DAMAGED;
 /// The most sets of damaged files in a directory. It ends the repairs on a disk that keeps failing.
 const MAX_SETS: u32 = 100;
+const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 impl MetadataLogError {
     /// An error that a copy from another node can repair.
@@ -150,6 +153,32 @@ impl MetadataLog {
                 .unwrap_or_else(of_snapshot),
             offset,
         )
+    }
+
+    /// Fails if somebody has deleted or replaced a segment or the newest snapshot. Looks at the files only every few seconds.
+    pub(crate) fn check_files(&mut self, now: Mono) -> Result<(), MetadataLogError> {
+        if now.since(self.files_checked_at) < FILE_CHECK_INTERVAL {
+            return Ok(());
+        }
+        self.files_checked_at = now;
+        let snapshot = self
+            .snapshots
+            .last()
+            .map(|it| self.directory.join(it.file_name()));
+        let is_gone = |path: &Path| {
+            self.fs
+                .metadata(path)
+                .is_err_and(|it| it.kind() == ErrorKind::NotFound)
+        };
+        if self.log.changed_files(false)?.is_none() && !snapshot.is_some_and(|it| is_gone(&it)) {
+            return Ok(());
+        }
+        // Without `meta.properties`, the disk itself is gone, and the repair must fail.
+        if !is_gone(&self.directory.with_file_name(META_PROPERTIES)) {
+            self.fs.create_dir_all(&self.directory)?;
+        }
+        let reason = "some of its files were deleted or replaced while the node was running";
+        Err(MetadataLogError::Damaged(reason.to_owned()))
     }
 
     /// Whether the start has cut off intact batches after a damaged one, which a power cut rarely causes.

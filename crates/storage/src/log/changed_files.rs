@@ -2,12 +2,10 @@
 //!
 //! The log does not mend that. It stores what it knows, and is opened again, so that `reconcile` does what it does at any start.
 
-use std::{
-    io::{self, ErrorKind},
-    sync::Arc,
-};
+use std::{io::ErrorKind, sync::Arc};
 
-use ottla_types::{Now, Offset};
+use ottla_records::HEADER_LEN;
+use ottla_types::{Now, Offset, Saturate};
 
 use super::{
     Log, Segment, StorageError,
@@ -24,18 +22,21 @@ use crate::{
 pub struct ChangedFiles {
     /// The base offset of each, and its length unless it is gone.
     lengths: Vec<(i64, Option<u64>)>,
+    /// The base offset and the length of each loose file that somebody has added.
+    loose: Vec<(i64, u64)>,
 }
 
 impl ChangedFiles {
     /// Whether all are gone. Otherwise somebody may still be writing one.
     #[must_use]
     pub fn are_deleted(&self) -> bool {
-        self.lengths.iter().all(|it| it.1.is_none())
+        self.loose.is_empty() && self.lengths.iter().all(|it| it.1.is_none())
     }
 
     /// The base offsets of the segments.
     pub fn bases(&self) -> impl Iterator<Item = Offset> {
-        self.lengths.iter().map(|it| Offset(it.0))
+        let loose = self.loose.iter().map(|it| it.0);
+        self.lengths.iter().map(|it| it.0).chain(loose).map(Offset)
     }
 }
 
@@ -57,7 +58,7 @@ impl Log {
     }
 
     fn compare_files(&self, is_brief: bool) -> Result<Option<ChangedFiles>, Fault> {
-        let (view, mut lengths) = (self.view(), Vec::new());
+        let (view, mut lengths, mut loose) = (self.view(), Vec::new(), Vec::new());
         let first = self.first_segment_base();
         let skipped = if is_brief { view.segments.len() - 1 } else { 0 };
         for (index, segment) in view.segments.iter().enumerate().skip(skipped) {
@@ -74,7 +75,7 @@ impl Log {
             let is_changed = match len {
                 // Retention has failed halfway, or a full disk had no room for a placeholder.
                 None => segment.base() >= first && (size > 0 || !segment.marks.has(Mark::Short)),
-                Some(len) if is_active => len < size || is_unlinked(segment),
+                Some(len) if is_active => len < size || examine_open(segment, size),
                 Some(len) => len != size,
             };
             lengths.extend(is_changed.then_some((segment.base(), len)));
@@ -86,6 +87,8 @@ impl Log {
                 listed => listed.map_err(|error| Fault::new("list", &self.dir, error))?,
             };
             for entry in entries {
+                let base = entry.name.to_str().and_then(file_names::parse_loose);
+                loose.extend(base.map(|it| (it, entry.metadata.len)));
                 let name = entry.name.to_str().and_then(SegmentFileName::parse);
                 if let Some(name) = name.filter(|it| it.kind == Kind::Log && it.suffix.is_none())
                     && let segment = &view.segments[view.floor(Offset(name.offset))]
@@ -96,7 +99,7 @@ impl Log {
                 }
             }
         }
-        Ok((!lengths.is_empty()).then_some(ChangedFiles { lengths }))
+        Ok(Some(ChangedFiles { lengths, loose }).filter(|it| it.bases().next().is_some()))
     }
 
     /// Ends the appends to a changed file, and durably lists the segments as they were, so that the next opening finds what is missing.
@@ -139,7 +142,7 @@ impl Log {
             }
         }
         let active = view.active();
-        if changed.bases().any(|it| it.0 == active.base()) {
+        if changed.lengths.iter().any(|it| it.0 == active.base()) {
             if view.position > 0 {
                 self.roll_at(&mut writer, now, view.end)?;
             } else {
@@ -159,15 +162,25 @@ impl Log {
     }
 }
 
-/// Whether the open file of a segment has no name any more, so that another file has taken it.
-fn is_unlinked(segment: &Segment) -> bool {
-    let links = |file: Arc<dyn File>| -> Option<io::Result<_>> {
-        Some(
-            rustix::fs::fstat(file.descriptor()?)
-                .map(|it| it.st_nlink)
-                .map_err(Into::into),
-        )
+/// Returns whether the open file of a segment has no name any more, so that another file has taken it. Orders a check if somebody has
+/// emptied the file: the next append then leaves zeros without blocks in the place of the first `size` bytes.
+fn examine_open(segment: &Segment, size: u64) -> bool {
+    const BLOCK_BYTES: u64 = 512;
+    let Some(file) = segment.log_if_open() else {
+        return false;
     };
-    // A descriptor that cannot be examined fails the next write too.
-    matches!(segment.log_if_open().and_then(links), Some(Ok(0)))
+    // A descriptor that cannot be examined or read fails the next write too.
+    let Some(Ok(status)) = file.descriptor().map(rustix::fs::fstat) else {
+        return false;
+    };
+    let blocks: u64 = status.st_blocks.saturate();
+    let mut header = Vec::new();
+    if blocks.saturating_mul(BLOCK_BYTES) < size
+        && segment.health.next_hole(Offset(segment.base())).is_none()
+        && file.read_at(&mut header, HEADER_LEN, 0).is_ok()
+        && header == [0; HEADER_LEN]
+    {
+        segment.health.suspect();
+    }
+    status.st_nlink == 0
 }

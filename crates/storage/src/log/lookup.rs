@@ -1,8 +1,6 @@
 //! Finding offsets by timestamp, and aborted transactions.
 
-use std::sync::atomic::Ordering;
-
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering};
 
 use ottla_records::{BatchError, CompressionError, Decompressor};
 use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};

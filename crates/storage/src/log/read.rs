@@ -182,8 +182,8 @@ impl Log {
                 let bridge = segment.health.bridge_at(offset);
                 let segment = match &bridge {
                     None => segment,
-                    Some(bridge) if offset < bridge.end => {
-                        (next, size) = (bridge.hole.offsets.end, bridge.segment.size());
+                    Some(bridge) if offset < bridge.served(end).0 => {
+                        (next, size) = (bridge.hole.offsets.end, bridge.served(end).1);
                         &bridge.segment
                     }
                     Some(bridge) if bridge.hole.offsets.end < next.min(limit) => {

@@ -230,6 +230,13 @@ impl Directory {
             let is_tiered = log.is_tiered();
             if start != partition.stored_start() || partition.lacks_tiered_entry() {
                 starts.push((partition, start, is_tiered));
+                if let Err(error) = log.confirm_start() {
+                    // Retention removes the segments all the same, unless the node crashes first.
+                    tracing::debug!(
+                        "Cannot confirm the log start of {name}: {}",
+                        with_causes(&error)
+                    );
+                }
             }
             // The start of a tiered log cannot be derived from its segments.
             if is_tiered || log.segments().first().is_none_or(|(base, _)| start > *base) {

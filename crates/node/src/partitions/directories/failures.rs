@@ -1,15 +1,17 @@
 //! Takes log directories offline after disk errors, and tells which ones are offline.
 
-use std::{io::ErrorKind, path::PathBuf};
+use std::{
+    io::ErrorKind,
+    path::{Path, PathBuf},
+};
 
 use ottla_storage::{
     Fault,
-    directory::{PartitionDirectory, partition_metadata::PARTITION_METADATA},
+    directory::{parse_name, partition_metadata::PARTITION_METADATA},
 };
 use ottla_types::{TopicPartition, Uuid};
 
 use super::{Directories, Directory, DirectoryError};
-use ottla_storage::directory::parse_name;
 
 impl Directories {
     /// Whether a directory has failed, or could not be opened.
@@ -77,12 +79,12 @@ impl Directories {
     pub(super) fn report_open_error<T>(
         &self,
         directory: &Directory,
-        found: &PartitionDirectory,
+        partition: &Path,
         outcome: Result<T, impl Into<DirectoryError>>,
     ) -> Result<T, DirectoryError> {
         use ErrorKind::{IsADirectory, PermissionDenied, Unsupported};
         let is_confined = |fault: Fault| {
-            fault.path().starts_with(&found.path)
+            fault.path().starts_with(partition)
                 && (matches!(fault.kind(), Unsupported | PermissionDenied | IsADirectory)
                     || fault.path().ends_with(PARTITION_METADATA))
         };

@@ -1,11 +1,19 @@
 //! Opens the log of a partition, or creates it.
 
-use std::sync::{Arc, atomic::Ordering};
+use std::{
+    io,
+    path::PathBuf,
+    sync::{Arc, atomic::Ordering},
+};
 
 use ottla_metadata::{Topic, deleted::Source};
 use ottla_storage::{
-    Log, LogConfig, OpenState, ReplicaState,
-    directory::{PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId, kept::KeptFile},
+    ChangedFiles, Evidence, Fault, Log, LogConfig, OpenState, ReplicaState, StorageError,
+    directory::{
+        OffsetCheckpoint, PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId,
+        kept::KeptFile, partition_metadata::PARTITION_METADATA,
+    },
+    fs::File,
 };
 use ottla_types::{Now, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 use tracing::warn;
@@ -15,8 +23,6 @@ use crate::{
     partitions::{Partition, partition::PartitionLog},
     support::with_causes,
 };
-use ottla_storage::{ChangedFiles, Evidence, Fault, StorageError, fs::File};
-use std::io;
 
 /// An opened log with its high watermark.
 pub(crate) struct OpenedLog {
@@ -110,6 +116,9 @@ impl Directories {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
         let is_new = origin == Origin::New;
         let (start, high_watermark) = match origin {
+            Origin::Found(_) if self.is_newer_than_checkpoints(directory, &found) => {
+                (directory.open_state(name, false, now).0, Offset(0))
+            }
             Origin::New | Origin::Found(_) => directory.open_state(name, is_new, now),
             Origin::Kept(file, _) => (kept_state(&file, now), file.high_watermark),
         };
@@ -180,7 +189,7 @@ impl Directories {
         let opened = if is_new {
             self.report_error(directory, open())
         } else {
-            self.report_open_error(directory, &found, open())
+            self.report_open_error(directory, &found.path, open())
         };
         match opened {
             Ok(None) => Ok(None),
@@ -210,6 +219,24 @@ impl Directories {
                 Err(error)
             }
         }
+    }
+
+    /// Whether the stored high watermark of a partition is that of a deleted topic with the same name. Apache Kafka removes a deleted
+    /// topic's recovery points at once, but its high watermarks only with the next checkpoint.
+    fn is_newer_than_checkpoints(&self, directory: &Directory, found: &PartitionDirectory) -> bool {
+        let stored = directory.checkpoints.lock();
+        let is_orphan = stored.high_watermarks.contains_key(&found.partition)
+            && !stored.recovery_points.contains_key(&found.partition);
+        drop(stored);
+        // Without the times, the high watermark counts.
+        let time = |path: PathBuf| self.fs.metadata(&path).ok().map(|it| it.modified_ms);
+        is_orphan
+            && time(
+                directory
+                    .path()
+                    .join(OffsetCheckpoint::HighWatermark.file_name()),
+            )
+            .is_some_and(|stored| Some(stored) < time(found.path.join(PARTITION_METADATA)))
     }
 
     /// What the checkpoints say about a log. One that `is_only_copy` keeps a known end without any segment, unless a disk is absent.
@@ -253,7 +280,7 @@ impl Directories {
         self.report_error(directory, restored)?;
         match log.leave_changed_files(now, changed, deleted) {
             Err(StorageError::Closed) => Ok(()),
-            left => self.report_error(directory, left),
+            left => self.report_open_error(directory, log.dir(), left),
         }
     }
 
@@ -320,7 +347,7 @@ impl Directories {
             log.checkpoint()?;
             Ok(log)
         };
-        let log = self.report_error(directory, open())?;
+        let log = self.report_open_error(directory, old.dir(), open())?;
         if !is_replicated {
             bridge_holes(&log);
         }
@@ -367,7 +394,7 @@ impl Directory {
             }
             if log.is_replicated() || log.has_holes(base)? {
                 warn!(
-                    "Segment {base} in {} was damaged at its last check. Do not switch back to Apache Kafka until \
+                    "Segment {base} in {} had damaged or missing records at its last check. Do not switch back to Apache Kafka until \
                      'ottla health' reports no damage.",
                     log.dir().display()
                 );

@@ -9,13 +9,12 @@ use ottla_storage::{
     Log,
     directory::{PartitionDirectory, Role, kept::KeptFile},
 };
-use ottla_types::Uuid;
+use ottla_types::{Now, Uuid};
 use parking_lot::MutexGuard;
 use tracing::debug;
 
 use super::{Directories, Directory, DirectoryError};
 use crate::{partitions::partition::Partition, support::with_causes};
-use ottla_types::Now;
 
 /// The most partitions that share their syncs.
 const BATCH: usize = 512;

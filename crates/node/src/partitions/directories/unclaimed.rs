@@ -261,7 +261,7 @@ impl Directories {
                 return Err(DirectoryError::Offline(log_dir.path().to_owned()));
             }
             let owner = partition_metadata::read(&*self.fs, &directory.path);
-            let owner = self.report_open_error(log_dir, &directory, owner)?;
+            let owner = self.report_open_error(log_dir, &directory.path, owner)?;
             if owner == Some(topic.id) {
                 owned.push((dir_index, directory));
             } else if owner.is_none()
@@ -405,7 +405,7 @@ impl Directories {
         node: BrokerId,
     ) -> Result<bool, DirectoryError> {
         let owner = partition_metadata::read(&*self.fs, &directory.path);
-        let owner = self.report_open_error(log_dir, directory, owner)?;
+        let owner = self.report_open_error(log_dir, &directory.path, owner)?;
         Ok(is_replica(image, owner, &directory.partition, node))
     }
 }

@@ -118,6 +118,8 @@ impl HostedPartitions {
                 );
             }
             state.advance(now, out);
+            drop(state);
+            self.observer.records_returned(partition, out);
         }
     }
 }

@@ -6,13 +6,12 @@ use std::{collections::BTreeMap, io, path::PathBuf};
 
 use ottla_storage::{
     directory::inventory::ReplicaId,
-    fs::{DirEntry, FileSystem, Footprint},
+    fs::{DirEntry, FileSystem, Footprint, Reason},
 };
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
 use super::{CurrentLog, Partition};
-use ottla_storage::fs::Reason;
 
 /// The spare files of a log directory. Its lock is never held during a call to the disk.
 #[derive(Debug, Default)]

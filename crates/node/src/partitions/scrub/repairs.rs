@@ -9,7 +9,7 @@ use ottla_types::{
     Mono, Now, Offset, Saturate, Uuid,
     loss::{Loss, cause},
 };
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use super::rewrite;
 use crate::{
@@ -164,20 +164,7 @@ impl HostedPartitions {
             let holes: Vec<_> = segment.holes.iter().chain(gap).cloned().collect();
             let new = without(&holes, &repair.holes);
             if !new.is_empty() {
-                error!(
-                    "Offsets {} of {} are {} in {}/{:020}.log. They are fetched again if another copy has them. Check the disk.",
-                    describe(&new),
-                    partition.name(),
-                    if segment.is_unreadable() {
-                        "unreadable"
-                    } else if segment.is_missing() {
-                        "missing"
-                    } else {
-                        "damaged"
-                    },
-                    partition.log().dir().display(),
-                    segment.base().0
-                );
+                log_holes(partition, segment, &new);
                 (has_changed, repair.not_before) = (true, now);
             }
             repair.lost = without(&repair.lost, &without(&repair.lost, &holes));
@@ -534,14 +521,13 @@ impl HostedPartitions {
                 );
             }
             if !without(&missing, &before).is_empty() {
-                let outcome = match without(&missing, &segment.bridged()).is_empty() {
-                    true => "readers skip them. See 'Missing segment files'",
-                    false => "reads there fail. See 'Damaged records'",
-                };
-                error!(
-                    "No replica has offsets {} of {name}, so {outcome} in operate/disks.md.",
-                    describe(&missing)
-                );
+                // The loss of missing records is logged when it is recorded.
+                if !without(&missing, &segment.bridged()).is_empty() {
+                    error!(
+                        "No replica has offsets {} of {name}, so reads there fail. See 'Damaged records' in operate/disks.md.",
+                        describe(&missing)
+                    );
+                }
                 self.review_directory(partition, out);
             }
         }
@@ -559,5 +545,19 @@ impl HostedPartitions {
             return false;
         }
         self.write_rest(now, partition, fetched, out)
+    }
+}
+
+/// Logs the holes that were just found. The opening of the log has already logged an error for a missing segment.
+fn log_holes(partition: &Partition, segment: &DamagedSegment, holes: &[Range<Offset>]) {
+    let (offsets, name, log) = (describe(holes), partition.name(), partition.log());
+    let file = format!("{}/{:020}.log", log.dir().display(), segment.base().0);
+    let remedy = "They are fetched again if another copy has them.";
+    if segment.is_unreadable() {
+        error!("Offsets {offsets} of {name} are unreadable in {file}. {remedy} Check the disk.");
+    } else if segment.is_missing() {
+        info!("Offsets {offsets} of {name} are missing in {file}. {remedy}");
+    } else {
+        error!("Offsets {offsets} of {name} are damaged in {file}. {remedy} Check the disk.");
     }
 }

@@ -139,7 +139,7 @@ impl HostedPartitions {
             || !fetched.patches.is_empty() && fetched.sources.is_empty()
         {
             return info!(
-                "Removed the damaged bytes of deleted records from segment {base} of {name}."
+                "Rewrote segment {base} of {name} without the records that were deleted or given up."
             );
         }
         let mut state = self.scrubber.state.lock();

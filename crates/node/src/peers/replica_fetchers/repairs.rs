@@ -12,7 +12,7 @@ use ottla_records::{AnyBatch, any_batches};
 use ottla_storage::{AbortedTransaction, Patch};
 use ottla_types::{
     BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, ProducerId,
-    Uuid,
+    Uuid, loss::cause,
 };
 use tracing::{debug, warn};
 
@@ -356,6 +356,9 @@ impl Attempt {
             id => format!("broker {id}"),
         };
         let reached = offer.and_then(|offer| match &mut self.fetched {
+            Some(_) if is_stand_in(node, &self.partition, wanted, &offer.patch) => {
+                Ok(offer.patch.offsets.end.min(wanted.end))
+            }
             Some(fetched) => add_patch(&self.partition, fetched, wanted, &offer, &name),
             None => self.append(node, now, (source, wanted), &offer, out),
         });
@@ -410,6 +413,19 @@ impl Attempt {
         }
         Ok(partition.log().log_end_offset())
     }
+}
+
+/// Whether another replica offers only what it has copied from a gap in the place of the `wanted` records: markers, or nothing.
+fn is_stand_in(node: &Node, partition: &Partition, wanted: &Range<Offset>, offer: &Patch) -> bool {
+    let mut losses = node.partitions().recorded_holes(partition).into_iter();
+    let has_record = any_batches(&offer.records).map_while(Result::ok).any(|it| {
+        wanted.contains(&it.header().last_offset())
+            && !matches!(&it, AnyBatch::V2(it) if it.is_control())
+    });
+    !has_record
+        && losses.any(|it| {
+            it.is_open() && it.cause == cause::MISSING && it.offsets().contains(&wanted.start)
+        })
 }
 
 /// Keeps the usable part of an offer. Returns the offset up to which that copy has nothing more.

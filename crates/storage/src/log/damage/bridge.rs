@@ -7,7 +7,7 @@
 use std::{ops::Range, sync::Arc};
 
 use ottla_records::{AnyBatch, any_batches};
-use ottla_types::{Offset, Saturate};
+use ottla_types::{Offset, ProducerId, Saturate};
 
 use super::{DamagedSegment, GAP_ACCEPTED, Health, Hole, tolerant::TolerantFile};
 use crate::{
@@ -25,6 +25,19 @@ pub(in crate::log) struct Bridge {
     /// The offset after the last batch of `segment`.
     pub(in crate::log) end: Offset,
     pub(in crate::log) aborted: Vec<TxnEntry>,
+    /// The end offset and the size of `segment` without a last marker that ends no transaction.
+    needed: (Offset, u64),
+}
+
+impl Bridge {
+    /// The end offset and the size of the batches that readers get from a log that ends at `log_end`. The marker that lets readers
+    /// reach the end of the log is left out once records follow, since some clients show markers as records.
+    pub(in crate::log) fn served(&self, log_end: Offset) -> (Offset, u64) {
+        match log_end > self.hole.offsets.end {
+            true => self.needed,
+            false => (self.end, self.segment.size()),
+        }
+    }
 }
 
 impl PartialEq for Bridge {
@@ -131,10 +144,14 @@ impl Log {
                 continue;
             }
             let markers = self.markers_for(damaged, &live)?;
-            let last = any_batches(&markers.records).map_while(Result::ok).last();
-            let end = last.map_or(live.start, |it: AnyBatch<'_>| {
-                it.header().last_offset().next()
-            });
+            let (mut end, mut needed) = (live.start, (live.start, 0));
+            for batch in any_batches(&markers.records).map_while(Result::ok) {
+                end = batch.header().last_offset().next();
+                if !matches!(&batch, AnyBatch::V2(it) if it.producer_id() == ProducerId::NONE) {
+                    let bytes: u64 = batch.bytes().len().saturate();
+                    needed = (end, needed.1 + bytes);
+                }
+            }
             let parts = SegmentParts {
                 size: markers.records.len().saturate(),
                 synced: true,
@@ -159,6 +176,7 @@ impl Log {
                 segment: Arc::new(stand_in),
                 end,
                 aborted: markers.aborted,
+                needed,
             });
             segment.health.set(findings);
         }

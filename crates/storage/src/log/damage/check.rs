@@ -12,7 +12,7 @@ use super::{
     Findings, GAP_ACCEPTED, Hole, SUSPECT,
     indexes::{Aborts, Positions, Unread},
     tolerant::TolerantFile,
-    walk::{Item, Walk, epoch_of, offsets_of},
+    walk::{Absence, Item, Walk, epoch_of, offsets_of},
 };
 use crate::{
     fault::Fault,
@@ -110,9 +110,18 @@ impl SegmentCheck {
         self.findings.holes.push(hole);
     }
 
+    /// Whether the file begins with a hole of zeros, as when it was emptied between two appends. Less than a sector counts as damage.
+    fn was_emptied(&mut self) -> bool {
+        const SECTOR: u64 = 512;
+        let first = self.findings.holes.first().filter(|it| {
+            it.bytes.start == 0 && (SECTOR..self.walk.bytes.end).contains(&it.bytes.end)
+        });
+        first.is_some_and(|it| matches!(self.walk.absence(it), Some(Absence::Blank)))
+    }
+
     fn finish(&mut self, log: &Log) {
         let gap = self.walk.offsets.clone();
-        let is_short = self.segment.marks.has(Mark::Short);
+        let is_short = self.segment.marks.has(Mark::Short) || gap.is_empty() && self.was_emptied();
         let is_compacted = log.config().compact || self.segment.marks.has(Mark::Compacted);
         if is_short && !gap.is_empty() || self.positions.has_entry_in(&gap) {
             self.add(Hole {

@@ -252,18 +252,20 @@ impl Walk {
     pub(in crate::log) fn absence(&mut self, hole: &Hole) -> Option<Absence> {
         let Range { start, end } = hole.bytes;
         let is_last = end == self.bytes.end;
-        let mut steps = (start..end).step_by(CHUNK.saturate());
-        let absence = if is_last
-            && steps.all(|at| self.read(at..end.min(at + CHUNK)).iter().all(|it| *it == 0))
-        {
+        let mut has_only = |byte: u8| {
+            let mut steps = (start..end).step_by(CHUNK.saturate());
+            steps.all(|at| {
+                self.read(at..end.min(at + CHUNK))
+                    .iter()
+                    .all(|it| *it == byte)
+            })
+        };
+        let absence = if has_only(0) {
             Some(Absence::Blank)
+        } else if has_only(FILLER) {
+            Some(Absence::Cut)
         } else {
             let is_cut = match self.header_at(start) {
-                _ if end - start <= HEADER_BYTES as u64
-                    && self.read(start..end) == [FILLER; HEADER_BYTES] =>
-                {
-                    true
-                }
                 // If only the length field is damaged, the checksum matches the rest of the file.
                 Some(AnyHeader::V2(it)) => {
                     is_last

@@ -36,10 +36,7 @@ impl Case<'_> {
                         }
                         verdict => break verdict,
                     },
-                    // Retention has removed the records of a loose file before the first segment.
-                    None if file.source == Source::Loose && self.has_segment_after(index) => {
-                        break Verdict::Covered;
-                    }
+                    None if self.has_expired(index) => break Verdict::Covered,
                     None => break Verdict::Follows,
                 }
             };
@@ -70,9 +67,13 @@ impl Case<'_> {
         Ok(plan)
     }
 
-    fn has_segment_after(self, index: usize) -> bool {
-        let mut later = self.files.iter().skip(index + 1);
-        later.any(|it| it.source == Source::Segment)
+    /// Whether a file is a loose one before the first segment, listed or present, so that retention has removed its records.
+    fn has_expired(self, index: usize) -> bool {
+        let file = &self.files[index];
+        let first = self.files.iter().find(|it| it.source == Source::Segment);
+        file.source == Source::Loose
+            && first.is_some_and(|it| file.base < it.base)
+            && self.line(file.base).is_none()
     }
 
     fn judge(self, last: usize, next: usize) -> Result<Verdict, Unread> {
@@ -101,11 +102,16 @@ impl Case<'_> {
         if later.len == 0 {
             return Ok(Verdict::Covered);
         }
+        // A file is searched for the last batches of the files that were read before it.
+        self.run(next)?;
         let (first, second) = (self.whole_run(last)?, self.whole_run(next)?);
         let reach = listed.map_or(first.end, |it| it.next);
         Ok(match second.joints.iter().find(|it| it.0 == first.end) {
             Some(&(end, position)) if reach < second.end => Verdict::Continues(position, end),
             Some(_) => Verdict::Covered,
+            None if first.joints.iter().any(|it| it.0 == second.end) && second.end < first.end => {
+                Verdict::Covered
+            }
             None if later.source == Source::Segment && self.replaces(last, next)? => {
                 Verdict::Replaces
             }
@@ -156,7 +162,7 @@ impl Case<'_> {
             return Ok(false);
         }
         let last_end = self.run(last)?.end;
-        let is_separate = last_end < later.base || self.claims.is_clean && later.len > 0;
+        let is_separate = last_end < later.base || later.len > 0;
         Ok(end <= last_end && is_separate && self.is_older(next, last)?)
     }
 

@@ -218,6 +218,19 @@ fn the_segments_of_a_deleted_topic_are_set_aside() {
 }
 
 #[test]
+fn an_older_segment_does_not_continue_a_crashed_log_that_ends_at_its_base() {
+    let new = written("new", 2000, &[], 5);
+    let fs = overlaid(&[&written("old", 1000, &[5], 10), &new]);
+    let start = OpenState {
+        recovery_point: Offset(5),
+        ..OpenState::default()
+    };
+    let log = open_with(&fs, LogConfig::default(), start).0;
+    assert_eq!(contents(&log), all("new", 0..5));
+    assert_eq!(set_aside(&fs), ["05.log.at5.quarantined"]);
+}
+
+#[test]
 fn the_segments_of_two_replicas_join() {
     let (ours, theirs) = (
         written("v", 1000, &[4, 8], 12),

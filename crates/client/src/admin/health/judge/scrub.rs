@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use ottla_types::{
     loss::cause,
+    system_topics::OFFSETS_TOPIC,
     text::{Escaped, utc},
 };
 
@@ -116,7 +117,8 @@ fn check_recorded(report: &mut Report, reports: &Reports<'_>) {
         omitted.map(|it| format!("The brokers leave {} unnamed: this user may not describe the topics, or there are too many.", counted(it, "lost range"))),
         all.clone().any(|it| !it.is_stored).then(|| "The controller has not stored all of these losses, so a broker's restart may forget some.".to_owned()),
         losses.iter().any(|(_, it)| it.reuses_offsets()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
-        losses.iter().any(|(_, it)| it.cause == cause::MISSING).then(|| "Consumers skip missing records. If you have the segment files, put them back.".to_owned()),
+        losses.iter().any(|(_, it)| it.cause == cause::MISSING).then(|| "Consumers skip missing records. To put segment files back, see docs/operate/disks.md#missing-segment-files.".to_owned()),
+        losses.iter().any(|(topic, _)| *topic == OFFSETS_TOPIC).then(|| "Groups that do not commit again lose their offsets, at the latest when their coordinator moves.".to_owned()),
         Some("Restore what you need first, since an acknowledgement is final. See docs/operate/disks.md#lost-records.".to_owned()),
     ];
     let text = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
