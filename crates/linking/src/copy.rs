@@ -7,6 +7,7 @@ mod answers;
 mod batches;
 mod deletions;
 mod gaps;
+mod holes;
 mod lane;
 mod partition;
 mod progress;
@@ -39,6 +40,7 @@ use self::{
 };
 pub(crate) use self::{
     deletions::RISK_ACCEPTED,
+    holes::may_stand_in,
     partition::{is_damage, other_cluster},
     progress::Progress,
     starts::first_lost,

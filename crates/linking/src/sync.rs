@@ -5,6 +5,7 @@
 pub(crate) mod acls;
 pub(crate) mod groups;
 mod pace;
+mod returned;
 mod round;
 pub(crate) mod settings;
 mod source;
@@ -97,7 +98,7 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
                     .insert(0, Remark::problem(Subject::Link, failure));
                 memory.reset();
                 // The next client has the present secrets and certificates.
-                memory.source = None;
+                (memory.source, memory.returned.fetcher) = (None, None);
                 interval.min(RETRY_INTERVAL)
             }
         };

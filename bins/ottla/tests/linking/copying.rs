@@ -26,7 +26,7 @@ fn write_to(side: &Side, partition: i32, words: &str) {
     });
 }
 
-fn first_segment(side: &Side) -> PathBuf {
+pub(crate) fn first_segment(side: &Side) -> PathBuf {
     let mut directories = vec![side.kafka.directory().join("node-1")];
     loop {
         let directory = directories.pop().unwrap();

@@ -8,6 +8,7 @@ mod copying;
 mod failures;
 mod groups;
 mod interrupted;
+mod missing;
 mod model;
 mod observing;
 mod plans;

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::Arc,
 };
 
@@ -9,6 +10,7 @@ use ottla_client::{Admin, ClientError, ConfigEntry, ConfigResource};
 use ottla_types::cluster_mirror::{MirrorState, STATE};
 use tracing::debug;
 
+use super::{holes, reader::Request};
 use crate::{Problem, Report};
 
 const RETENTION: &str = "delete.retention.ms";
@@ -21,6 +23,8 @@ pub(super) struct GapFacts {
     is_copy: bool,
     /// If the topic is a copy itself, the ranges that each of its partitions lacks.
     pub(super) lost: BTreeMap<i32, Vec<(i64, i64)>>,
+    /// The recorded holes of each partition, if the source tells its losses.
+    pub(super) holes: Option<BTreeMap<i32, Vec<Range<i64>>>>,
 }
 
 impl GapFacts {
@@ -36,19 +40,52 @@ impl GapFacts {
             is_compacted: value(POLICY).is_none_or(|it| it.contains("compact")),
             is_copy: value(STATE).is_some_and(|it| MirrorState::named(it).is_copy()),
             lost: BTreeMap::new(),
+            holes: None,
         })
     }
 }
 
-/// Reads the facts after a response of `broker`. The copy's own settings follow the source's too late for that.
+/// Reads the facts after a response. `tells_losses` remembers whether the broker has ever done so.
 pub(super) async fn look_up(
-    source: &Admin,
-    broker: i32,
+    request: &Request,
     topics: BTreeSet<Arc<str>>,
+    tells_losses: &mut bool,
 ) -> BTreeMap<Arc<str>, Result<GapFacts, Problem>> {
     if topics.is_empty() {
         return BTreeMap::new();
     }
+    let (source, broker) = (&request.clients.admin, request.broker);
+    let (mut all, holes) = tokio::join!(
+        describe(source, broker, topics),
+        holes::look_up(source, broker)
+    );
+    *tells_losses |= matches!(holes, Ok(Some(_)));
+    for (name, result) in &mut all {
+        let id = request.metadata.topics.get(name).map(|it| it.id);
+        match (result.as_mut(), &holes) {
+            (Err(_), _) | (_, Ok(None)) => {}
+            (Ok(facts), Ok(Some(holes))) => {
+                let own = holes.iter().filter(|it| Some(it.0.0) == id);
+                facts.holes = Some(own.map(|(id, it)| (id.1.0, it.clone())).collect());
+            }
+            // Apache Kafka may never answer, so its gaps wait only as long as those without a record.
+            (Ok(facts), Err(_)) if !*tells_losses => facts.holes = Some(BTreeMap::new()),
+            (Ok(_), Err(reason)) => {
+                *result = Err(Problem::passing(format!(
+                    "The source's losses cannot be read: {reason}"
+                )));
+            }
+        }
+    }
+    all
+}
+
+/// Reads the settings, which the copy's own follow too late, and the lost offsets of topics that are copies.
+async fn describe(
+    source: &Admin,
+    broker: i32,
+    topics: BTreeSet<Arc<str>>,
+) -> BTreeMap<Arc<str>, Result<GapFacts, Problem>> {
     let resources = Vec::from_iter(topics.iter().map(|it| ConfigResource::topic(&**it)));
     let described = source
         .describe_config_keys(&resources, &[RETENTION, POLICY, STATE])

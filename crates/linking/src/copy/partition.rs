@@ -1,6 +1,7 @@
 //! The copy of one partition: what to fetch, and what a response means.
 
 use std::{
+    ops::Range,
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -17,6 +18,7 @@ use super::{
     batches::{Comparison, Prepared, Tail, compare_last, is_empty_batch, prepare_all},
     deletions::Guard,
     gaps::GapFacts,
+    holes::{blanks, may_hide_gap},
     starts::Deletable,
 };
 use crate::{
@@ -30,6 +32,8 @@ const DAMAGED_BYTES: i32 = 16 << 10;
 const ROLLBACK_TIME: Duration = Duration::from_secs(10);
 /// The time after which a batch that the source never returns counts as damaged.
 const UNSERVED_TIME: Duration = Duration::from_secs(15);
+/// The time for which a gap waits for the record of its loss. A broker that has just started serves the gap first.
+const RECORDING_TIME: Duration = Duration::from_secs(5);
 /// The most epochs of a partition that are stored.
 const MAX_EPOCHS: usize = 32;
 
@@ -131,6 +135,8 @@ pub(super) struct Partition {
     is_damaged: bool,
     /// The time since which each response has had room for the next batch, and has lacked it.
     unserved_since: Option<Instant>,
+    /// The time since which each response with batches has had a gap that no recorded loss explains.
+    unexplained_since: Option<Instant>,
     /// The time of the first problem since the copy last advanced, and that of the next attempt.
     pub(super) failing_since: Option<Instant>,
     pub(super) retry_at: Option<Instant>,
@@ -170,6 +176,7 @@ impl Partition {
             is_idle: false,
             is_damaged: false,
             unserved_since: None,
+            unexplained_since: None,
             failing_since: None,
             retry_at: None,
             appended_at: Instant::now(),
@@ -469,6 +476,14 @@ impl Partition {
         gap: Option<&Result<GapFacts, Problem>>,
         round: &mut Round<'_>,
     ) -> Result<Option<Append>, Problem> {
+        let lost = match gap {
+            Some(Ok(facts)) => self.pass_holes(at, fetched, facts, round.records)?,
+            Some(Err(problem)) if may_hide_gap(fetched, source_end) => return Err(problem.clone()),
+            _ => {
+                self.unexplained_since.take_if(|_| !fetched.is_empty());
+                Vec::new()
+            }
+        };
         let tail = self.tail(at);
         let prepared = prepare_all((fetched, source_end), &tail, round.decompressor);
         let prepared = prepared.map_err(Problem::passing)?;
@@ -493,6 +508,13 @@ impl Partition {
                 tail.from..prepared.end.max(prepared.skipped.map_or(0, |it| it.1)),
                 round,
             );
+        }
+        for it in lost
+            .iter()
+            .filter(|it| it.start < prepared.end.max(tail.from))
+        {
+            let fact = Fact::Lost(self.index(), it.start);
+            (round.changes).push(self.binding.fact(fact, Some(Value::Lost(it.end))));
         }
         // A new copy stores no time before it has reached the source's log start, since that would count as a loss.
         if at.end > 0 || tail.deleted_to.is_none() {
@@ -519,13 +541,65 @@ impl Partition {
         Ok(Append::of(at, prepared))
     }
 
-    /// Stores the losses among `offsets` of a source that is a copy itself.
-    fn inherit_losses(
-        &self,
+    /// The offsets that `fetched` lacks because the source has lost them, unless they are stored as lost.
+    ///
+    /// The source's stand-ins end only the transactions that were open before a hole. So a copy that has records from within
+    /// it skips them, and aborts all its open transactions.
+    fn pass_holes(
+        &mut self,
+        at: Position,
+        fetched: &[u8],
         facts: &GapFacts,
-        offsets: std::ops::Range<i64>,
-        round: &mut Round<'_>,
-    ) {
+        records: &Records,
+    ) -> Result<Vec<Range<i64>>, Problem> {
+        let Some(holes) = &facts.holes else {
+            return Ok(Vec::new());
+        };
+        let holes = holes.get(&self.index()).map_or(&[][..], Vec::as_slice);
+        let (tail, open) = (self.tail(at), self.replica.open_transactions());
+        let timestamps = Vec::from_iter(open.iter().map(|it| it.timestamp));
+        let (mut lost, mut is_unexplained) = (Vec::new(), false);
+        for blank in blanks(fetched, tail.from, &timestamps) {
+            let known = lost.len();
+            lost.extend(holes.iter().filter_map(|it| blank.within(it)));
+            is_unexplained |= blank.is_suspect && lost.len() == known;
+        }
+        if !is_unexplained {
+            self.unexplained_since.take_if(|_| !fetched.is_empty());
+        } else if !(facts.is_compacted && open.is_empty())
+            && (self.unexplained_since.get_or_insert_with(Instant::now)).elapsed() < RECORDING_TIME
+        {
+            return Err(Problem::passing(
+                "The source's log has a gap. The copy waits briefly for the source to report a loss there.",
+            ));
+        }
+        let has_lost_records = |hole: &Range<i64>| {
+            hole.start < at.end
+                && self.after_losses(hole.start, records) == hole.start
+                && open.iter().any(|it| it.first_offset < hole.end)
+        };
+        if let Some(first) = lost.first().filter(|it| it.start == tail.from)
+            && tail.deleted_to.is_none()
+            && holes.iter().any(has_lost_records)
+            && !self.skip_lost(at, self.after_losses(first.end, records))
+        {
+            let text = format!(
+                "The source has lost offsets {} to {} before they were copied, and with them the outcome of open \
+                 transactions. --recover copies the topic again. --recover --accept-loss aborts them, and continues.",
+                first.start,
+                first.end - 1
+            );
+            return Err(Problem::new(Cause::NoRoom, text));
+        }
+        for it in &mut lost {
+            it.start = self.after_losses(it.start, records);
+        }
+        lost.retain(|it| !it.is_empty());
+        Ok(lost)
+    }
+
+    /// Stores the losses among `offsets` of a source that is a copy itself.
+    fn inherit_losses(&self, facts: &GapFacts, offsets: Range<i64>, round: &mut Round<'_>) {
         for &(start, end) in facts.lost.get(&self.index()).into_iter().flatten() {
             let (start, end) = (start.max(offsets.start), end.min(offsets.end));
             if start < end {
@@ -620,6 +694,8 @@ impl Partition {
         let comparison = own.map_or(Ok(Comparison::Unknown), |own| compare_last(&own, fetched));
         let mut epochs = records.epochs(&self.binding.run, self.index(), at.end - 1);
         match comparison.map_err(Problem::passing)? {
+            // The last batch only takes the place of lost offsets.
+            _ if self.after_losses(at.end - 1, records) >= at.end => self.last_epoch = None,
             Comparison::Equal => {}
             Comparison::Filler => self.last_epoch = None,
             Comparison::Unknown if at.start == at.end || epochs.next().is_some() => {}
@@ -702,7 +778,7 @@ impl Partition {
     }
 
     /// Stores the epoch of a batch, unless the stored epochs give it.
-    fn note_epoch(&self, epoch: i32, offsets: &std::ops::Range<i64>, round: &mut Round<'_>) {
+    fn note_epoch(&self, epoch: i32, offsets: &Range<i64>, round: &mut Round<'_>) {
         let (index, last) = (self.index(), offsets.end - 1);
         let stored = || round.records.epochs(&self.binding.run, index, last);
         let newest = stored().next_back().map(|it| (it.key, it.epoch));

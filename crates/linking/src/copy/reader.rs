@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use super::{
     batches::may_have_gap,
     gaps::{self, GapFacts},
+    holes::may_hide_gap,
     partition::Answer,
     source::Clients,
     starts::{Deletable, Starts},
@@ -26,6 +27,7 @@ use crate::Problem;
 pub(super) struct Reader {
     pub(super) session: FetchSession,
     starts: Starts,
+    tells_losses: bool,
 }
 
 pub(super) struct Request {
@@ -72,6 +74,7 @@ impl Reader {
         Self {
             session: FetchSession::new(broker),
             starts: Starts::default(),
+            tells_losses: false,
         }
     }
 
@@ -80,13 +83,17 @@ impl Reader {
         let sent = (self.session).fetch(&fetcher, &request.metadata, request.max_bytes.saturate());
         let (reply, time) = (sent.await?, request.began.0.elapsed());
         let with_gaps = reply.outcomes.iter().filter(|(position, outcome)| {
-            let batches = outcome.as_ref().ok().and_then(|it| it.batches.as_ref());
-            batches.is_some_and(|it| may_have_gap(it.bytes(), position.offset))
+            let outcome = outcome.as_ref().ok();
+            let found =
+                outcome.and_then(|it| Some((it.batches.as_ref()?.bytes(), it.high_watermark)));
+            found.is_some_and(|(bytes, end)| {
+                may_have_gap(bytes, position.offset) || may_hide_gap(bytes, end.unwrap_or(0))
+            })
         });
         let with_gaps = BTreeSet::from_iter(with_gaps.map(|it| Arc::clone(&it.0.partition.topic)));
         let answers = with_ranges(request, reply.outcomes).await;
         let (gaps, deletable) = tokio::join!(
-            gaps::look_up(&request.clients.admin, request.broker, with_gaps),
+            gaps::look_up(request, with_gaps, &mut self.tells_losses),
             self.starts.deletable(request, &answers)
         );
         Ok(Response {

@@ -8,18 +8,18 @@ use std::{collections::BTreeMap, time::Duration};
 use ottla_client::{
     Admin, TopicPartition, Uuid, protocol::scrub_report::ScrubReport, relay::FetchPosition,
 };
-use ottla_types::PartitionIndex;
+use ottla_types::{PartitionIndex, loss::Loss};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, warn};
 
 use super::{partition::Answer, reader::Request};
 
 /// The time for which fetched records wait for the lookup.
-const PATIENCE: Duration = Duration::from_secs(3);
+pub(super) const PATIENCE: Duration = Duration::from_secs(3);
 /// The time until the next lookup after a failed one, and for a partition with a loss.
 const RETRY_TIME: Duration = Duration::from_secs(10);
 
-type Id = (Uuid, PartitionIndex);
+pub(super) type Id = (Uuid, PartitionIndex);
 
 /// The offset before which the source has deleted a partition's records on purpose.
 #[derive(Clone, Copy, Debug, Default)]
@@ -92,6 +92,16 @@ impl Starts {
 
 /// The first offset of each partition that the source has lost, unless an operator has acknowledged that.
 pub(crate) async fn first_lost(admin: &Admin, broker: i32) -> Result<BTreeMap<Id, i64>, String> {
+    let mut first = BTreeMap::new();
+    for loss in open_holes(admin, broker).await?.iter().flatten() {
+        let offset = first.entry(loss.id).or_insert(loss.start.0);
+        *offset = loss.start.0.min(*offset);
+    }
+    Ok(first)
+}
+
+/// The holes that no operator has acknowledged; `None` if the source does not tell its losses.
+pub(super) async fn open_holes(admin: &Admin, broker: i32) -> Result<Option<Vec<Loss>>, String> {
     let report = match timeout(PATIENCE, admin.describe_scrub(broker)).await {
         Err(_) => return Err("It does not answer.".to_owned()),
         Ok(Err(error)) if error.is_transient() || error.is_authentication_failure() => {
@@ -104,14 +114,12 @@ pub(crate) async fn first_lost(admin: &Admin, broker: i32) -> Result<BTreeMap<Id
         }
         Ok(Ok(report)) => report,
     };
-    let losses = report.map(|it| it.losses).unwrap_or_default();
+    let Some(losses) = report.map(|it| it.losses) else {
+        return Ok(None);
+    };
     if losses.len() >= ScrubReport::MAX_ENTRIES {
         return Err("It has more losses than its report can list.".to_owned());
     }
-    let mut first = BTreeMap::new();
-    for loss in losses.iter().map(|it| &it.loss).filter(|it| it.is_hole()) {
-        let offset = first.entry(loss.id).or_insert(loss.start.0);
-        *offset = loss.start.0.min(*offset);
-    }
-    Ok(first)
+    let losses = losses.into_iter().map(|it| it.loss);
+    Ok(Some(losses.filter(Loss::is_hole).collect()))
 }

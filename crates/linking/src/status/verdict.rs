@@ -59,10 +59,10 @@ impl LinkStatus {
         }
     }
 
-    /// Whether a selected topic of the source has a problem instead of a copy.
-    fn lacks_topic(&self) -> bool {
+    /// Whether a selected topic of the source has a problem instead of a copy, or one that may concern its lost offsets.
+    fn lacks_records(&self) -> bool {
         let mut problems = self.remarks.iter().filter(|it| it.is_problem);
-        problems.any(|it| matches!(&it.subject, Subject::Topic(name) if self.topics.iter().all(|it| it.name != *name)))
+        problems.any(|it| matches!(&it.subject, Subject::Topic(name) if self.topics.iter().all(|it| it.name != *name || it.lost_offsets() > 0)))
     }
 
     pub(super) fn judge(&self) -> Verdict {
@@ -129,7 +129,7 @@ impl LinkStatus {
         let is_whole = self
             .copies()
             .all(|it| it.missing_partitions == 0 && it.state != State::Failed);
-        let Some((lag, age)) = known.filter(|_| is_whole && !self.lacks_topic()) else {
+        let Some((lag, age)) = known.filter(|_| is_whole && !self.lacks_records()) else {
             return "It is unknown how many records a --stop would lose.".to_owned();
         };
         let is_open = self

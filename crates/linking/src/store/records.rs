@@ -396,6 +396,18 @@ impl Records {
         ranges.collect()
     }
 
+    /// The same for all partitions, each range with its partition's index.
+    pub(crate) fn all_lost(&self, run: &str) -> Vec<(i32, (i64, i64))> {
+        let facts = self.facts(run, (Fact::Lost(0, 0), Fact::Lost(i32::MAX, i64::MAX)));
+        let ranges = facts.filter_map(|record| match record {
+            (Key::Run(_, Fact::Lost(index, start)), Value::Lost(end)) => {
+                Some((*index, (*start, *end)))
+            }
+            _ => None,
+        });
+        ranges.collect()
+    }
+
     pub(crate) fn group(&self, run: &str, group: &str) -> Option<&BTreeMap<i32, CopiedOffset>> {
         match self.fact(run, Fact::Group(group.to_owned()))? {
             Value::Group(offsets) => Some(offsets),

@@ -14,6 +14,7 @@ use super::{
     acls::{self, Guard},
     foreign_broker, groups,
     pace::{self, ENTRY_BYTES, Pace, SETTINGS_BYTES},
+    returned::Returned,
     settings,
     source::{self, Rights},
     topics::Topics,
@@ -36,6 +37,7 @@ pub(super) struct Memory {
     /// The client of the source, and whether it has reached all advertised addresses.
     pub(super) source: Option<(Admin, bool)>,
     pub(super) pace: Pace,
+    pub(super) returned: Returned,
     /// The rounds since the settings were compared; `None` if that is due.
     settings_age: Option<usize>,
     of_settings: Vec<Remark>,
@@ -195,6 +197,8 @@ impl Comparison<'_> {
             false => self.follow(guard).await,
         };
         self.find_late_writes().await;
+        let returned = (self.memory.returned).find(context, self.source, &self.topics);
+        self.round.remarks.extend(returned.await);
         let orphans = Vec::from_iter(
             context
                 .store
