@@ -178,6 +178,36 @@ fn a_recorded_loss_is_reported_and_marked_until_it_is_acknowledged() {
 }
 
 #[test]
+fn records_that_return_after_the_backup_has_passed_their_gap_are_copied() {
+    let is_second: fn(&str) -> bool = |it| it.ends_with("/plain-0/00000000000000000001.log");
+    // At the log end, the backup's last batch is the marker that stands in for the records.
+    for words in [&["a", "b", "c"][..], &["a", "b"]] {
+        let (mut site, mut job) = Site::start();
+        site.ok("topics --create --topic plain --config internal.segment.bytes=100");
+        for word in words {
+            site.produce("plain", &format!("k:{word}"));
+        }
+        site.copy_files("data", "saved", is_second);
+        site.copy_files("nothing", "data", is_second);
+        site.wait_for_text("health", "--acknowledge-losses");
+        until(|| {
+            let found = marks(&site.round(&mut job, &now));
+            let is_marked = found.contains("the brokers have lost offset 1");
+            is_marked.then_some(()).ok_or(found)
+        });
+        site.copy_files("saved", "data", is_second);
+        site.wait_for_no_loss();
+        assert_sound(&site.round(&mut job, &now));
+        site.produce("plain", "k:last");
+        assert_sound(&site.round(&mut job, &now));
+        assert_eq!(
+            site.restored(&job, "plain", words.len()),
+            (0, words.join(" "))
+        );
+    }
+}
+
+#[test]
 fn a_rollback_is_marked_although_offsets_and_epochs_repeat() {
     let (mut site, mut job) = Site::start();
     site.ok("topics --create --topic plain");

@@ -1,9 +1,13 @@
-//! Notices losses that concern the whole cluster: of the logs with the group offsets, and of metadata.
+//! Notices losses that concern the whole cluster: of the logs with the group offsets, and of metadata. Also finds the chunks
+//! that a recorded loss makes outdated.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use ottla_client::{ClusterMetadata, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery};
-use ottla_types::system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
+use ottla_types::{
+    loss::cause,
+    system_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC},
+};
 
 use super::{
     Key, ListedTopic, Round,
@@ -13,7 +17,7 @@ use super::{
 };
 use crate::{
     Context, Error,
-    state::{Anchor, Bounds, MarkKind, State},
+    state::{Anchor, Bounds, MarkKind, Partition, State},
 };
 
 pub(super) const OFFSET_TOPICS: [&str; 2] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC];
@@ -167,6 +171,42 @@ impl Round<'_> {
     }
 }
 
+/// Removes the chunks that have to be copied again because of missing records, which readers skip.
+///
+/// After a loss is withdrawn, chunks may lack its records, and have abort markers in their place. A set that ends within a hole
+/// would get no markers for its open transactions, so that they would share the outcome of their producers' next ones.
+pub(super) fn forget_outdated(state: &mut State, marks: &Marks<'_>) {
+    for (key, offsets) in marks.withdrawn() {
+        if let Some(partition) = partition_of(state, key) {
+            forget(partition, &offsets);
+        }
+    }
+    let losses = marks.losses.iter().flatten();
+    for loss in losses.filter(|it| it.cause == cause::MISSING) {
+        let Some(partition) = partition_of(state, (loss.id.0, loss.id.1.0)) else {
+            continue;
+        };
+        let offsets = loss.start.0..loss.end.0;
+        let sets = partition.set.iter().chain(&partition.next_set);
+        let mut ends = sets.map(|it| it.next_offset);
+        if ends.any(|it| offsets.start < it && it < offsets.end) {
+            forget(partition, &offsets);
+        }
+    }
+}
+
+fn partition_of(state: &mut State, (id, index): Key) -> Option<&mut Partition> {
+    let topic = state.topics.iter_mut().find(|it| it.id == id)?;
+    topic.partitions.get_mut(usize::try_from(index).ok()?)
+}
+
+fn forget(partition: &mut Partition, offsets: &Range<i64>) {
+    for set in partition.set.iter_mut().chain(&mut partition.next_set) {
+        (set.chunks).retain(|it| it.end <= offsets.start || offsets.end <= it.start);
+    }
+    (partition.anchor).take_if(|it| offsets.contains(&it.last_offset));
+}
+
 /// Whether the log has lost `anchor`, and its next anchor.
 async fn advance(log: &Log<'_>, anchor: Option<Anchor>) -> Result<(bool, Option<Anchor>), Error> {
     let is_lost = match anchor {
@@ -175,4 +215,56 @@ async fn advance(log: &Log<'_>, anchor: Option<Anchor>) -> Result<(bool, Option<
     };
     let kept = anchor.filter(|_| !is_lost);
     Ok((is_lost, log.last_batch().await?.or(kept)))
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_types::{LeaderEpoch, Offset, PartitionIndex, WallMs, loss::Loss};
+
+    use super::*;
+    use crate::{
+        state::{Chunk, ChunkSet},
+        testing::full_state,
+    };
+
+    #[test]
+    fn only_a_set_that_ends_within_missing_records_copies_them_again() {
+        for (cause, hole, kept) in [
+            (cause::MISSING, 15..40, 1),
+            (cause::MISSING, 15..30, 3),
+            (cause::MISSING, 30..40, 3),
+            (cause::DAMAGED, 15..40, 3),
+        ] {
+            let (previous, mut state) = (full_state(), full_state());
+            let (id, chunk) = (state.topics[0].id, state.chunks().next().unwrap().clone());
+            let chunks = [0, 10, 20].map(|start| Chunk {
+                start,
+                end: start + 10,
+                ..chunk.clone()
+            });
+            state.topics[0].partitions[0] = Partition {
+                set: Some(ChunkSet {
+                    next_offset: 30,
+                    chunks: chunks.into(),
+                    ..ChunkSet::default()
+                }),
+                ..Partition::default()
+            };
+            let (key, offsets) = (
+                (id, PartitionIndex(0)),
+                Offset(hole.start)..Offset(hole.end),
+            );
+            let mut marks = Marks::new(&previous, &[], 2);
+            marks.losses = Some(vec![Loss::new(
+                key,
+                offsets,
+                LeaderEpoch(0),
+                cause,
+                WallMs(1),
+            )]);
+            forget_outdated(&mut state, &marks);
+            let set = state.topics[0].partitions[0].set.as_ref().unwrap();
+            assert_eq!(set.chunks.len(), kept, "{cause} {hole:?}");
+        }
+    }
 }

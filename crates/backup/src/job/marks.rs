@@ -4,7 +4,10 @@
 //! long as the last backup before it is kept. Any other mark is found anew in each round, and keeps its first time and its last
 //! good backup from the round before.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use ottla_types::{
     TopicId,
@@ -42,7 +45,8 @@ impl<'a> Marks<'a> {
                 // If somebody has deleted the last good backup, an older one still has some of the records.
                 let limit = mark.last_good.unwrap_or(i64::MIN);
                 let last_good = kept.iter().rev().copied().find(|it| *it <= limit);
-                all.extend(last_good.map(|_| Mark {
+                let stays = last_good.is_some() || mark.detail.starts_with(RECORDED);
+                all.extend(stays.then(|| Mark {
                     last_good,
                     ..mark.clone()
                 }));
@@ -143,6 +147,23 @@ impl<'a> Marks<'a> {
         self.all
             .retain(|it| it.topic.is_none_or(|id| topics.contains(&id)));
         self.all
+    }
+
+    /// The offsets of the losses that the previous backup has marked, and that the brokers have withdrawn since.
+    pub(super) fn withdrawn(&self) -> Vec<(Key, Range<i64>)> {
+        let Some(losses) = &self.losses else {
+            return Vec::new();
+        };
+        let keys = losses
+            .iter()
+            .map(|it| (it.id.0, it.id.1.0, it.start.0, it.end.0));
+        let recorded = BTreeSet::from_iter(keys);
+        let marked = self.previous.marks.iter().filter_map(|mark| {
+            let (key, offsets) = (mark.topic.zip(mark.partition)?, recorded_offsets(mark)?);
+            let is_recorded = recorded.contains(&(key.0, key.1, offsets.start, offsets.end));
+            (!is_recorded).then_some((key, offsets))
+        });
+        marked.collect()
     }
 
     /// Marks the open losses, and drops the earlier marks that are acknowledged.
@@ -252,6 +273,16 @@ impl<'a> Marks<'a> {
     }
 }
 
+/// The offsets in the mark of a recorded loss, if it has an end.
+fn recorded_offsets(mark: &Mark) -> Option<Range<i64>> {
+    let (text, _) = mark.detail.strip_prefix(RECORDED)?.split_once(" (")?;
+    let (first, last) = match text.strip_prefix("offset ") {
+        Some(only) => (only, only),
+        None => text.strip_prefix("offsets ")?.split_once(" to ")?,
+    };
+    Some(first.parse().ok()?..last.parse::<i64>().ok()?.checked_add(1)?)
+}
+
 /// Whether a record stands for the loss that a round has marked.
 fn covers(loss: &Loss, mark: &Mark) -> bool {
     let (topic, index) = loss.id;
@@ -294,6 +325,30 @@ mod tests {
             time,
             marks: marks.all,
             ..previous.clone()
+        }
+    }
+
+    #[test]
+    fn a_withdrawn_loss_is_noticed_after_a_round_that_could_not_read_the_losses() {
+        use ottla_types::{LeaderEpoch, Offset, PartitionIndex, WallMs};
+        for end in [6, 9] {
+            let (key, offsets) = ((id(1), PartitionIndex(0)), Offset(5)..Offset(end));
+            let loss = Loss::new(key, offsets, LeaderEpoch(0), cause::MISSING, WallMs(1));
+            let mut state = State {
+                marks: Vec::new(),
+                ..full_state()
+            };
+            let mut marks = Marks::new(&state, &[], 2);
+            marks.losses = Some(vec![loss.clone()]);
+            marks.follow_losses(&state);
+            state.marks = marks.all;
+            let state = next(&state, &[], None);
+            let mut marks = Marks::new(&state, &[], 4);
+            assert_eq!(marks.withdrawn(), []);
+            marks.losses = Some(vec![loss.with_acknowledgement(Some(WallMs(3)))]);
+            assert_eq!(marks.withdrawn(), []);
+            marks.losses = Some(Vec::new());
+            assert_eq!(marks.withdrawn(), [((id(1), 0), 5..end)]);
         }
     }
 

@@ -120,7 +120,12 @@ impl Task<'_> {
     pub(super) async fn begin(&mut self, state: &State) -> Result<(), Error> {
         let (round, bounds) = (self.log.round, self.log.bounds);
         let history = self.check_history().await?;
-        if history == History::Lost || history == History::Unproved && !self.has_same_leader() {
+        // Without compaction, a batch vanishes only with its file, which may have had the markers of the set's transactions.
+        let may_be_missing = !self.policy.is_compacted
+            && self.partition.anchor.is_some_and(|it| it.leader_epoch >= 0);
+        if history == History::Lost
+            || history == History::Unproved && (may_be_missing || !self.has_same_leader())
+        {
             self.start_history(history, state).await;
         } else if history == History::Unproved && !self.was_read_in_this_round() {
             // One leader epoch is good evidence of one history, but a small copy is cheap enough to need none.

@@ -16,6 +16,7 @@ use ottla_types::{Saturate, TopicId, Uuid, WallMs};
 use super::{
     Key, ListedTopic, Options,
     cut::{self, Cut, Wanted},
+    losses::forget_outdated,
     marks::Marks,
     packer::Packer,
     records::Copied,
@@ -115,6 +116,7 @@ impl Round<'_> {
             let mut cut = self.cut(&mut state, previous).await;
             // The ACLs and quotas are read after the cut, so that no record is newer than the rules that guard it.
             self.read_cluster_settings(&mut state, &mut marks).await;
+            forget_outdated(&mut state, &marks);
             // The cut asks by name, so it holds only for the topics whose ids are the same before and after it.
             let Some((before, after)) = before.zip(self.succeeded(self.metadata(&scope).await))
             else {

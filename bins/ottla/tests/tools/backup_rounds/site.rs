@@ -98,6 +98,14 @@ impl Site {
         });
     }
 
+    /// Waits until the cluster's settings have no record of a loss.
+    pub(super) fn wait_for_no_loss(&self) {
+        until(|| {
+            let said = self.ok("configs --describe --entity-type brokers --entity-default");
+            (!said.contains("ottla.loss.")).then_some(()).ok_or(said)
+        });
+    }
+
     /// Writes the words of `records`, which have the form `key:value`.
     pub(super) fn produce(&self, topic: &str, records: &str) {
         let mut line = format!("console-producer --bootstrap-server {{B}} --topic {topic}");
