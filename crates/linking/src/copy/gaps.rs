@@ -68,8 +68,8 @@ pub(super) async fn look_up(
                 let own = holes.iter().filter(|it| Some(it.0.0) == id);
                 facts.holes = Some(own.map(|(id, it)| (id.1.0, it.clone())).collect());
             }
-            // Apache Kafka may never answer, so its gaps wait only as long as those without a record.
-            (Ok(facts), Err(_)) if !*tells_losses => facts.holes = Some(BTreeMap::new()),
+            // Apache Kafka may never answer, so its gaps do not wait.
+            (Ok(_), Err(_)) if !*tells_losses => {}
             (Ok(_), Err(reason)) => {
                 *result = Err(Problem::passing(format!(
                     "The source's losses cannot be read: {reason}"

@@ -80,8 +80,6 @@ pub(super) struct Blank {
     pub(super) offsets: Range<i64>,
     /// Whether the response ends here, so that the offsets after it may be blank too.
     is_last: bool,
-    /// Whether it has more than the abort markers that any log may have.
-    pub(super) is_suspect: bool,
 }
 
 impl Blank {
@@ -93,27 +91,17 @@ impl Blank {
     }
 }
 
-/// The blanks in the batches that were fetched from `offset`. A stand-in repeats the timestamp of its transaction's last batch,
-/// and `timestamps` has those of the open ones.
-pub(super) fn blanks(fetched: &[u8], mut offset: i64, timestamps: &[i64]) -> Vec<Blank> {
+/// The blanks in the batches that were fetched from `offset`.
+pub(super) fn blanks(fetched: &[u8], mut offset: i64) -> Vec<Blank> {
     let mut all = Vec::<Blank>::new();
     for batch in current(fetched) {
         let (base, next) = (batch.base_offset().0, batch.last_offset().next().0);
         let is_last = may_stand_in(&batch);
         let offsets = offset..if is_last { next } else { base };
-        let is_suspect = offset < base
-            || is_last && (!batch.has_producer_id() || timestamps.contains(&batch.max_timestamp()));
         match all.last_mut().filter(|it| it.is_last) {
-            Some(it) => {
-                (it.offsets.end, it.is_last) = (offsets.end, is_last);
-                it.is_suspect |= is_suspect;
-            }
+            Some(it) => (it.offsets.end, it.is_last) = (offsets.end, is_last),
             None if offsets.is_empty() => {}
-            None => all.push(Blank {
-                offsets,
-                is_last,
-                is_suspect,
-            }),
+            None => all.push(Blank { offsets, is_last }),
         }
         offset = offset.max(next);
     }

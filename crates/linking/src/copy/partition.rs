@@ -32,8 +32,7 @@ const DAMAGED_BYTES: i32 = 16 << 10;
 const ROLLBACK_TIME: Duration = Duration::from_secs(10);
 /// The time after which a batch that the source never returns counts as damaged.
 const UNSERVED_TIME: Duration = Duration::from_secs(15);
-/// The time for which a gap waits for the record of its loss. A broker that has just started serves the gap first.
-const RECORDING_TIME: Duration = Duration::from_secs(5);
+
 /// The most epochs of a partition that are stored.
 const MAX_EPOCHS: usize = 32;
 
@@ -135,8 +134,6 @@ pub(super) struct Partition {
     is_damaged: bool,
     /// The time since which each response has had room for the next batch, and has lacked it.
     unserved_since: Option<Instant>,
-    /// The time since which each response with batches has had a gap that no recorded loss explains.
-    unexplained_since: Option<Instant>,
     /// The time of the first problem since the copy last advanced, and that of the next attempt.
     pub(super) failing_since: Option<Instant>,
     pub(super) retry_at: Option<Instant>,
@@ -176,7 +173,6 @@ impl Partition {
             is_idle: false,
             is_damaged: false,
             unserved_since: None,
-            unexplained_since: None,
             failing_since: None,
             retry_at: None,
             appended_at: Instant::now(),
@@ -479,10 +475,7 @@ impl Partition {
         let lost = match gap {
             Some(Ok(facts)) => self.pass_holes(at, fetched, facts, round.records)?,
             Some(Err(problem)) if may_hide_gap(fetched, source_end) => return Err(problem.clone()),
-            _ => {
-                self.unexplained_since.take_if(|_| !fetched.is_empty());
-                Vec::new()
-            }
+            _ => Vec::new(),
         };
         let tail = self.tail(at);
         let prepared = prepare_all((fetched, source_end), &tail, round.decompressor);
@@ -557,21 +550,9 @@ impl Partition {
         };
         let holes = holes.get(&self.index()).map_or(&[][..], Vec::as_slice);
         let (tail, open) = (self.tail(at), self.replica.open_transactions());
-        let timestamps = Vec::from_iter(open.iter().map(|it| it.timestamp));
-        let (mut lost, mut is_unexplained) = (Vec::new(), false);
-        for blank in blanks(fetched, tail.from, &timestamps) {
-            let known = lost.len();
+        let mut lost = Vec::new();
+        for blank in blanks(fetched, tail.from) {
             lost.extend(holes.iter().filter_map(|it| blank.within(it)));
-            is_unexplained |= blank.is_suspect && lost.len() == known;
-        }
-        if !is_unexplained {
-            self.unexplained_since.take_if(|_| !fetched.is_empty());
-        } else if !(facts.is_compacted && open.is_empty())
-            && (self.unexplained_since.get_or_insert_with(Instant::now)).elapsed() < RECORDING_TIME
-        {
-            return Err(Problem::passing(
-                "The source's log has a gap. The copy waits briefly for the source to report a loss there.",
-            ));
         }
         let has_lost_records = |hole: &Range<i64>| {
             hole.start < at.end

@@ -30,6 +30,15 @@ impl HostedPartitions {
             partition.ask_sync(out);
         }
         self.note_followed(partition, out);
+        // The gaps that readers pass are reported from the first fetch on.
+        if partition
+            .log()
+            .damaged_segments()
+            .iter()
+            .any(|it| !it.bridged().is_empty())
+        {
+            self.note_damage(now.mono, partition, out);
+        }
     }
 
     /// Truncates the log of a follower.

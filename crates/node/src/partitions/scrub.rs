@@ -13,14 +13,16 @@ mod scan;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::Range,
     sync::Arc,
     time::Duration,
 };
 
-use ottla_protocol::scrub_report::{DamagedRange, ScrubReport, SetAsideRecords};
+use ottla_protocol::scrub_report::{DamagedRange, OpenLoss, ScrubReport, SetAsideRecords};
 use ottla_storage::directory::inventory::ReplicaId;
-use ottla_types::{Mono, Now, Offset, Saturate, Uuid};
+use ottla_types::{
+    Mono, Now, Offset, Saturate, Uuid,
+    loss::{Loss, cause},
+};
 use parking_lot::Mutex;
 pub(super) use repairs::without;
 pub(crate) use repairs::{Fetchings, RepairId};
@@ -151,10 +153,47 @@ impl HostedPartitions {
         }
     }
 
+    /// The gaps that a leader's readers pass already, while their loss is about to be recorded. A link must not take them for compaction.
+    fn unrecorded_gaps(&self, now: Now) -> Vec<OpenLoss> {
+        let state = self.scrubber.state.lock();
+        let bridged = state
+            .repairs
+            .iter()
+            .filter(|(_, it)| !it.bridged.is_empty());
+        let bridged = Vec::from_iter(bridged.map(|(key, it)| (key.0, it.bridged.clone())));
+        drop(state);
+        let mut gaps = Vec::new();
+        for (id, ranges) in bridged {
+            let Some(partition) = self.in_service(id).filter(|it| it.is_led()) else {
+                continue;
+            };
+            let mut known =
+                Vec::from_iter(self.recorded_holes(&partition).iter().map(Loss::offsets));
+            known.push(Offset(0)..partition.log().log_start_offset());
+            gaps.extend(
+                without(&ranges, &known)
+                    .into_iter()
+                    .map(|offsets| OpenLoss {
+                        topic: Arc::clone(partition.topic_shared()),
+                        is_stored: false,
+                        loss: Loss::new(
+                            id,
+                            offsets,
+                            partition.leader_epoch(),
+                            cause::MISSING,
+                            now.wall,
+                        ),
+                    }),
+            );
+        }
+        gaps
+    }
+
     /// Implements [`Node::scrub_report`](crate::Node::scrub_report).
     pub(crate) fn scrub_report(&self, now: Now) -> ScrubReport {
         let mut report = ScrubReport::default();
-        report.losses = self.open_losses();
+        report.losses = self.unrecorded_gaps(now);
+        report.losses.extend(self.open_losses());
         let state = self.scrubber.state.lock();
         report.is_enabled = self.context.config().scrub_interval().is_some();
         let ends = self.directories.online().map(|it| {
@@ -174,16 +213,13 @@ impl HostedPartitions {
             |id: &ReplicaId| self.in_service(*id).map(|it| Arc::clone(it.topic_shared()));
         for ((id, _), repair) in &state.repairs {
             let Some(topic) = topic_of(id) else { continue };
-            let waiting = without(&repair.holes, &repair.lost);
-            let mut lost = without(&repair.holes, &waiting);
-            // A hole that readers pass is reported by the record of its loss alone.
+            // A hole that readers pass is reported as a loss alone.
             let recorded = report.losses.iter().filter(|it| it.loss.id == *id);
             let recorded = Vec::from_iter(recorded.map(|it| it.loss.offsets()));
-            lost.retain(|it| {
-                let is_within =
-                    |outer: &Range<Offset>| outer.start <= it.start && it.end <= outer.end;
-                !(repair.bridged.iter().any(is_within) && recorded.iter().any(is_within))
-            });
+            let passed = without(&repair.bridged, &without(&repair.bridged, &recorded));
+            let holes = without(&repair.holes, &passed);
+            let waiting = without(&holes, &repair.lost);
+            let lost = without(&holes, &waiting);
             for (ranges, is_lost) in [(lost, true), (waiting, false)] {
                 let ranges = ranges.into_iter();
                 report.damaged.extend(ranges.map(|it| {

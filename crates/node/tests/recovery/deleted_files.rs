@@ -270,3 +270,18 @@ fn a_log_start_that_any_checkpoint_has_stored_deletes_its_segments_after_a_crash
     let partition = cluster.node(1).node().all_partitions().remove(0);
     assert_eq!(partition.log().log_start_offset(), Offset(3));
 }
+
+#[test]
+fn a_gap_is_reported_as_soon_as_readers_pass_it() {
+    let _capture = capture();
+    let cluster = &mut filled(&[1], &value());
+    cluster.stop(1);
+    delete(cluster, 1, &[1]);
+    cluster.start(1);
+    cluster.wait_until("the broker leads", |it| it.leader("t") == Some(1));
+    assert_eq!(offsets(cluster), [0, 2, 3, 4]);
+    let node = cluster.node(1);
+    let report = node.node().scrub_report(node.now());
+    assert_eq!(report.losses[0].loss.offsets(), Offset(1)..Offset(2));
+    assert!(report.damaged.is_empty());
+}

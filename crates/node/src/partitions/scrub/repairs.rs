@@ -520,6 +520,7 @@ impl HostedPartitions {
                     with_causes(&error)
                 );
             }
+            self.with_repair(key, |it| it.bridged = segment.bridged());
             if !without(&missing, &before).is_empty() {
                 // The loss of missing records is logged when it is recorded.
                 if !without(&missing, &segment.bridged()).is_empty() {

@@ -259,6 +259,15 @@ impl Stage {
             passes
                 .iter()
                 .for_each(|it| copy(&moments[*it], &disk, &path));
+            // A start does not read a compacted segment that has its listed length, so another version must not have that by chance.
+            let len = |disk: &MemoryFileSystem| disk.metadata(&path).ok().map(|it| it.len);
+            if recipe == Shuffled
+                && self.setup.is_compacted
+                && path.extension() == Some("log".as_ref())
+                && len(&disk) == len(&moments[last])
+            {
+                copy(&moments[last], &disk, &path);
+            }
         }
         // Without a segment and without a stored end, the replica is lost as a whole.
         if files::list(&disk, &directory, "log").is_empty() && !has_last_checkpoints {
