@@ -75,7 +75,7 @@ pub use clean::{
 };
 pub use config::LogConfig;
 use config::Settings;
-pub(crate) use damage::walk::epoch_of;
+pub(crate) use damage::walk::{epoch_of, offsets_of};
 pub use damage::{
     DamagedSegment, Patch, ReplicaState, SegmentCheck, SegmentRepair, SetAside, suspicions,
 };

@@ -195,7 +195,8 @@ pub(super) fn forget_outdated(state: &mut State, marks: &Marks<'_>) {
     }
 }
 
-fn partition_of(state: &mut State, (id, index): Key) -> Option<&mut Partition> {
+fn partition_of(state: &mut State, key: Key) -> Option<&mut Partition> {
+    let (id, index) = key;
     let topic = state.topics.iter_mut().find(|it| it.id == id)?;
     topic.partitions.get_mut(usize::try_from(index).ok()?)
 }

@@ -59,10 +59,10 @@ impl Returned {
                             .at(source)?
                             .unwrap_or_default();
                         let reader = PartitionReader::new(fetcher, &metadata, &name, None)?;
-                        let found = probe(reader, range).await?;
+                        let found = probe(reader, range.0, range.1).await?;
                         let is_accepted = found == Finding::Returned
                             && finding != found
-                            && is_accepted(context, (&binding.id, index), range).await?;
+                            && is_accepted(context, &binding.id, index, range).await?;
                         Ok::<_, Failure>(if is_accepted { Finding::Settled } else { found })
                     };
                     match found.await {
@@ -98,10 +98,7 @@ fn fetcher(source: &Admin) -> BatchFetcher {
 }
 
 /// Looks for a record or a commit marker from the offset `start` up to `end`.
-async fn probe(
-    reader: PartitionReader<'_>,
-    (mut start, end): (i64, i64),
-) -> Result<Finding, Failure> {
+async fn probe(reader: PartitionReader<'_>, mut start: i64, end: i64) -> Result<Finding, Failure> {
     while start < end {
         let fetched = match reader.fetch(start, None, 1).await {
             Err(failure) if failure.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
@@ -141,9 +138,11 @@ async fn probe(
 /// Whether `--accept-loss` has given up these offsets of the copy with this id.
 async fn is_accepted(
     context: &Context<'_>,
-    (id, index): (&str, i32),
-    (start, end): (i64, i64),
+    id: &str,
+    index: i32,
+    range: (i64, i64),
 ) -> Result<bool, Failure> {
+    let (start, end) = range;
     let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
     let stored = context.target.describe_configs(&cluster).await;
     let stored = stored.context_at(context.target, "read the recorded losses")?;

@@ -45,6 +45,15 @@ fn injected_defects_are_found() {
     }
 }
 
+/// A wrong base offset before the journal's batches, and a segment that is cut just after its compaction.
+#[test]
+#[ignore = "slow without optimization; `cargo xtask simulate` runs it"]
+fn rare_damage_is_repaired() {
+    for seed in [95, 202] {
+        drop(damage::run(seed, None));
+    }
+}
+
 #[test]
 fn a_run_is_determined_by_its_seed() {
     assert_eq!(damage::run(3, None), damage::run(3, None));

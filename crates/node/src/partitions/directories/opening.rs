@@ -116,10 +116,7 @@ impl Directories {
         let (directory, name) = (self.at(dir_index)?, &found.partition);
         let is_new = origin == Origin::New;
         let (start, high_watermark) = match origin {
-            Origin::Found(_) if self.is_newer_than_checkpoints(directory, &found) => {
-                (directory.open_state(name, false, now).0, Offset(0))
-            }
-            Origin::New | Origin::Found(_) => directory.open_state(name, is_new, now),
+            Origin::New | Origin::Found(_) => self.stored_state(directory, &found, is_new, now),
             Origin::Kept(file, _) => (kept_state(&file, now), file.high_watermark),
         };
         let open = || {
@@ -221,22 +218,31 @@ impl Directories {
         }
     }
 
-    /// Whether the stored high watermark of a partition is that of a deleted topic with the same name. Apache Kafka removes a deleted
-    /// topic's recovery points at once, but its high watermarks only with the next checkpoint.
-    fn is_newer_than_checkpoints(&self, directory: &Directory, found: &PartitionDirectory) -> bool {
-        let stored = directory.checkpoints.lock();
-        let is_orphan = stored.high_watermarks.contains_key(&found.partition)
-            && !stored.recovery_points.contains_key(&found.partition);
-        drop(stored);
+    /// Like [`Directory::open_state`], without a high watermark that is that of a deleted topic with the same name. Apache Kafka removes a
+    /// deleted topic's recovery points at once, but its high watermarks only with the next checkpoint.
+    fn stored_state(
+        &self,
+        directory: &Directory,
+        found: &PartitionDirectory,
+        is_new: bool,
+        now: Now,
+    ) -> (OpenState, Offset) {
+        let (start, committed) = directory.open_state(&found.partition, is_new, now);
         // Without the times, the high watermark counts.
         let time = |path: PathBuf| self.fs.metadata(&path).ok().map(|it| it.modified_ms);
-        is_orphan
+        let is_foreign = committed > Offset(0)
+            && !directory
+                .checkpoints
+                .lock()
+                .recovery_points
+                .contains_key(&found.partition)
             && time(
                 directory
                     .path()
                     .join(OffsetCheckpoint::HighWatermark.file_name()),
             )
-            .is_some_and(|stored| Some(stored) < time(found.path.join(PARTITION_METADATA)))
+            .is_some_and(|stored| Some(stored) < time(found.path.join(PARTITION_METADATA)));
+        (start, if is_foreign { Offset(0) } else { committed })
     }
 
     /// What the checkpoints say about a log. One that `is_only_copy` keeps a known end without any segment, unless a disk is absent.

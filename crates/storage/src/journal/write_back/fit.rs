@@ -12,7 +12,7 @@ use super::Piece;
 use crate::{
     file_names::{Kind, SegmentFileName, segment_path},
     fs::{Access, File, FileSystem},
-    log::{StoredSegments, end_of_segment, epoch_of},
+    log::{StoredSegments, end_of_segment, epoch_of, offsets_of},
 };
 
 /// Two batches are the same if they agree from their checksums on. The journal then corrects a damaged offset or leader epoch.
@@ -189,12 +189,19 @@ impl Target<'_> {
         let (start, end) = (run[0].position, run[run.len() - 1].end());
         let first = AnyHeader::parse(&self.bytes_at(run, start, HEADER_LEN)?);
         let epoch = first.ok().and_then(|it| epoch_of(&it));
-        let mut outcome = Ok(true);
+        let (mut outcome, mut reached) = (Ok(true), (from == 0).then_some(Offset(run[0].segment)));
         StoredSegments::visit(file, from, |position, header: &AnyHeader, bytes| {
             let is_before = position.saturating_add(bytes.len().saturate()) <= start;
             outcome = match is_before {
-                // A log that was created again can have the same length by chance, but has a later leader epoch.
-                true => Ok(header.last_offset() < Offset(offset) && epoch_of(header) <= epoch),
+                true => {
+                    // No checksum covers a base offset, so a batch that jumps over `offset` counts from the one before it.
+                    let count = header.last_offset().0 - offsets_of(header).start.0 + 1;
+                    reached = Some(header.last_offset().next())
+                        .filter(|it| it.0 <= offset)
+                        .or_else(|| Some(reached?.plus(count)));
+                    // A log that was created again can have the same length by chance, but has a later leader epoch.
+                    Ok(reached.is_some_and(|it| it.0 <= offset) && epoch_of(header) <= epoch)
+                }
                 false if position >= end => Ok(header.last_offset() > Offset(offset)),
                 false => self
                     .bytes_at(run, position, bytes.len())

@@ -94,7 +94,7 @@ impl Segment {
 }
 
 /// The offsets of a batch. A legacy header has only the last one.
-pub(in crate::log) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
+pub(crate) fn offsets_of(header: &AnyHeader) -> Range<Offset> {
     let end = Offset(header.last_offset().0.saturating_add(1));
     match header {
         AnyHeader::V2(header) => header.base_offset()..end,

@@ -224,7 +224,7 @@ impl Case<'_> {
         let is_marked = file.len == 0 && claims.markers.contains(&file.base);
         if let Some(line) = line {
             let is_missing = match line.is_replacing {
-                true => line.is_short || is_marked,
+                true => line.is_short || is_marked || is_cut && file.len < line.size,
                 false => line.is_short || file.len < line.size || run.tail != Tail::Damaged,
             };
             return Ok(if is_missing { Gap::Missing } else { Gap::None });
