@@ -141,7 +141,9 @@ impl Case<'_> {
     fn checkpointed_end(self) -> i64 {
         let claims = self.claims;
         let (point, committed) = (claims.recovery_point, claims.committed);
-        if !claims.is_clean {
+        // If the lower checkpoint is of an empty log, it is older than the other one, or was lost.
+        if !claims.is_clean || claims.outlasts_segments && point.min(committed) <= claims.log_start
+        {
             return point.max(committed);
         }
         // A clean stop stores the end three times, so one damaged checkpoint invents no loss, and neither does a leftover snapshot.
