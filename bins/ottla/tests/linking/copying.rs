@@ -305,9 +305,7 @@ fn lose_first_segment(side: &mut Side) {
     side.kafka.stop_node(1).unwrap();
     std::fs::remove_file(first_segment(side)).unwrap();
     side.kafka.start_node(1).unwrap();
-    wait::until("the loss is recorded", || {
-        side.try_tool("health").1.contains("--acknowledge-losses")
-    });
+    crate::missing::await_loss(side);
 }
 
 #[test]

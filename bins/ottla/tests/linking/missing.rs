@@ -40,9 +40,10 @@ fn put_back(side: &mut Side, base: i64, bytes: &[u8]) {
     while_stopped(side, || fs::write(file, bytes).unwrap());
 }
 
-fn await_loss(side: &Side) {
+pub(crate) fn await_loss(side: &Side) {
     wait::until("the loss is recorded", || {
-        side.try_tool("health").1.contains("--acknowledge-losses")
+        let said = side.try_tool("health").1;
+        said.contains("--acknowledge-losses") && !said.contains("has not stored")
     });
 }
 

@@ -111,12 +111,13 @@ impl Fetchings {
     }
 }
 
-/// The parts of `ranges` outside of `removed`, which is in the order of its starts.
+/// The parts of `ranges` outside of `removed`.
 pub(in crate::partitions) fn without(
     ranges: &[Range<Offset>],
     removed: &[Range<Offset>],
 ) -> Vec<Range<Offset>> {
-    let mut rest = Vec::new();
+    let (mut rest, mut removed) = (Vec::new(), removed.to_vec());
+    removed.sort_by_key(|it| it.start);
     for range in ranges {
         let mut start = range.start;
         for other in removed
