@@ -9,7 +9,7 @@
 //!
 //! Not responsible for the time of a check, nor for fetching batches.
 //!
-//! H1  no read returns bytes of a known hole, or skips its offsets unless the hole has a [bridge](bridge)
+//! H1  no read returns bytes of a known hole, or skips its offsets unless the hole has a [bridge]
 //! H2  a hole is filled only with intact batches of this log's history
 //! H3  damaged bytes are deleted only when all their offsets have been replaced
 
