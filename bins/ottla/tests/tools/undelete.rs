@@ -72,6 +72,12 @@ fn begin_undelete(cluster: &Cluster, id: &str, name: &str, uses_copies: bool) {
         });
         admin.change_deleted_topic(topic, action).await.unwrap();
     });
+    ottla_test_wait::until("the broker has the topic", || {
+        tool(cluster, "topics --list")
+            .out
+            .lines()
+            .any(|it| it == name)
+    });
 }
 
 /// The offset of the group `consumer` or `share` in a topic with one partition.
