@@ -4,7 +4,7 @@
 
 use ottla_metadata::Image;
 use ottla_storage::{
-    fs::Access,
+    fs::{Access, Reason},
     snapshot::{self, Snapshot, SnapshotId},
 };
 use ottla_types::{Now, Offset, WallMs};
@@ -200,7 +200,7 @@ impl MetadataLog {
                 && cut < self.log.log_start_offset().0
                 && now.0.saturating_sub(file.metadata.modified_ms) > WEEK_MS
             {
-                self.fs.remove_file(&self.directory.join(&file.name))?;
+                Reason::Diverged.remove(&*self.fs, &self.directory.join(&file.name))?;
             }
         }
         Ok(())
