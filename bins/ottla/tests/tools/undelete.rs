@@ -72,7 +72,7 @@ fn begin_undelete(cluster: &Cluster, id: &str, name: &str, uses_copies: bool) {
         });
         admin.change_deleted_topic(topic, action).await.unwrap();
     });
-    ottla_test_wait::until("the broker has the topic", || {
+    until("the broker has the topic", || {
         tool(cluster, "topics --list")
             .out
             .lines()
