@@ -282,7 +282,8 @@ run_steps() {
   run_record=target/ci/${0##*/}-$(date -u +%Y%m%dT%H%M%S)-$$.tsv
   : >"$run_record"
   clock=$(mktemp)
-  trap 'rm -f "$clock" "$clock-background"' EXIT
+  # A child that is terminated just after its fork runs this trap too, and must leave the files to the script.
+  trap '((BASHPID != $$)) || rm -f "$clock" "$clock-background"' EXIT
   trap interrupt HUP INT TERM
   [ -z "${SEED:-}" ] || echo "SEED=$SEED"
   for name in "${chosen[@]}"; do

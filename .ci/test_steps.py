@@ -128,6 +128,8 @@ class Driver(unittest.TestCase):
         run = subprocess.Popen([".ci/run"], cwd=self.root, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True)
         with run, (self.root / "target/pipe").open() as pipe:
             pipe.readline()
+            # Bash 5.2 exits if a trap runs while it parses a command substitution, so the signal must find the script waiting.
+            self.assertIn("==> Waiting for the background steps\n", run.stdout or [])
             run.send_signal(signal.SIGTERM)
             self.assertRegex(run.communicate()[0], "lint .*FAILED: interrupted")
             self.assertEqual((pipe.read(), run.returncode), ("", 1))
