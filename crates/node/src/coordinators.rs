@@ -4,7 +4,7 @@
 //! `shares.rs`. This module passes requests to them, appends their records to the partition, and returns their
 //! replies.
 //!
-//! G1  records of the state machine are appended before its next output is processed
+//! G1  records of the state machine are appended in the order of its outputs
 //! G2  a reply that depends on an append is sent only after the high watermark has passed the append
 //! G3  the lock of a state machine is taken before those of its partition
 //! G4  a coordinator serves one leader epoch: for a new epoch the partition is loaded again, and requests
@@ -20,9 +20,10 @@ pub(crate) mod producer_ids;
 pub(crate) mod shares;
 mod task;
 pub(crate) mod transactions;
+mod writes;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     fmt,
     sync::{
         Arc,
@@ -32,10 +33,9 @@ use std::{
 };
 
 pub(crate) use load::{Loaded, Unreadable};
-use ottla_config::Writer;
 use ottla_types::{
-    ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, Saturate, SplitMix64,
-    effort, text::counted,
+    ErrorCode, LeaderEpoch, Mono, Now, Offset, PartitionIndex, RequestToken, SplitMix64, effort,
+    text::counted,
 };
 use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
@@ -48,14 +48,13 @@ use self::{
     shares::{ShareSettings, Shares},
     task::TaskKind,
     transactions::{TransactionSettings, Transactions},
+    writes::Writes,
 };
 use crate::{
     context::NodeContext,
     health::{ProblemBoard, Raised},
     messages::CoordinatorPlace,
-    partitions::{
-        Alarm, BatchFormat, CommitWait, InternalRecords, Output, Partition, ProducerMarker,
-    },
+    partitions::{Alarm, BatchFormat, InternalRecords, Output, Partition, ProducerMarker},
 };
 
 /// A state machine that keeps its state in one partition of an internal topic.
@@ -64,6 +63,8 @@ pub(crate) trait Machine: fmt::Debug + Send + Sized + 'static {
     const TOPIC: &'static str;
     /// Name of its coordinators in log messages.
     const NAME: &'static str;
+    /// Whether several writes may share an append. [`Self::appended`] is not called for those.
+    const COMBINES_WRITES: bool = false;
 
     type Settings: Send + Sync;
     type Request: fmt::Debug + Clone + Send;
@@ -228,8 +229,7 @@ struct CoordinatorState<M: Machine> {
     is_stopped: bool,
     /// Events during the load, which the state machine gets after it.
     events: Vec<M::Event>,
-    /// Appends that are not committed yet, in offset order.
-    writes: VecDeque<(CommitWait, M::Write)>,
+    writes: Writes<M>,
 }
 
 impl AllCoordinators {
@@ -463,7 +463,7 @@ impl<M: Machine> Coordinators<M> {
                 view_reply: None,
                 is_stopped: false,
                 events: Vec::new(),
-                writes: VecDeque::new(),
+                writes: Writes::default(),
             }),
             summary: Mutex::default(),
             pending: Mutex::new(PendingReplies {
@@ -614,30 +614,17 @@ impl<M: Machine> PartitionCoordinator<M> {
     ) {
         self.serve_if_committed(now, state, out);
         loop {
-            self.report_committed(now, state);
+            self.report_committed(now, state, out);
             let output = state.view_reply.take();
             let Some(output) = output.or_else(|| state.machine.poll_output()) else {
                 break;
             };
-            let (write, appended) = match output {
+            match output {
                 MachineOutput::Append(write, records) => {
-                    let epoch = self.leader_epoch;
-                    let appended =
-                        self.partition
-                            .append_internal(now, epoch, &records, self.format, out);
-                    if let Ok(commit) = &appended {
-                        let count: i64 = records.records.len().saturate();
-                        state.machine.appended(&write, commit.offset.plus(-count));
-                    }
-                    (write, appended)
+                    self.append(now, state, write, records, out)
                 }
                 MachineOutput::AppendMarker(write, marker) => {
-                    let origin = (Writer::Broker, Some(self.leader_epoch));
-                    let appended = marker.build(now).and_then(|batch| {
-                        self.partition
-                            .append_built(now, origin, &batch, RequestToken(0), out)
-                    });
-                    (write, appended)
+                    self.append_marker(now, state, write, marker, out)
                 }
                 MachineOutput::Reply(token, reply) => {
                     let call_id = CallId(token.0);
@@ -648,7 +635,6 @@ impl<M: Machine> PartitionCoordinator<M> {
                             out.push(Output::Wake(caller));
                         }
                     }
-                    continue;
                 }
                 MachineOutput::DeleteRecords(before) => {
                     if let Err(code) = self.partition.delete_records(now, Some(before), out) {
@@ -658,49 +644,13 @@ impl<M: Machine> PartitionCoordinator<M> {
                         );
                     }
                     self.partition.report_log_failure(out);
-                    continue;
                 }
-                MachineOutput::Order(order) => {
-                    out.push(order);
-                    continue;
-                }
-                MachineOutput::Job(job) => {
-                    out.push(self.task(TaskKind::Job(job)));
-                    continue;
-                }
-            };
-            match appended {
-                Ok(commit) => state.writes.push_back((commit, write)),
-                Err(code) => {
-                    if matches!(
-                        code,
-                        ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
-                    ) {
-                        let name = self.partition.name();
-                        warn!(
-                            "A batch of the {} is too large for {name}. Raise max.message.bytes of that topic.",
-                            M::NAME
-                        );
-                    }
-                    state.machine.failed(now, write, code);
-                }
+                MachineOutput::Order(order) => out.push(order),
+                MachineOutput::Job(job) => out.push(self.task(TaskKind::Job(job))),
             }
         }
         if let Some(deadline) = state.machine.next_deadline() {
             self.next_tick.set(deadline, out);
-        }
-    }
-
-    /// Reports committed appends to the state machine. None is committed after the end of the leader epoch:
-    /// then the coordinator is about to be stopped, which answers the waiting requests with an error.
-    fn report_committed(&self, now: Now, state: &mut CoordinatorState<M>) {
-        while let Some((commit, _)) = state.writes.front() {
-            if self.partition.acknowledged(commit) != Some(Ok(())) {
-                break;
-            }
-            if let Some((_, write)) = state.writes.pop_front() {
-                state.machine.committed(now, write);
-            }
         }
     }
 }

@@ -270,6 +270,7 @@ impl Groups {
 impl Machine for Groups {
     const TOPIC: &'static str = OFFSETS_TOPIC;
     const NAME: &'static str = "group coordinators";
+    const COMBINES_WRITES: bool = true;
 
     type Settings = Arc<GroupSettings>;
     type Request = GroupCall;

@@ -84,11 +84,3 @@ impl<M: Machine> Task for MachineTask<M> {
         self.coordinator.process_outputs(now, &mut state, None, out);
     }
 }
-
-impl<M: Machine> super::CoordinatorState<M> {
-    fn fail_writes(&mut self, now: Now, code: ErrorCode) {
-        while let Some((_, write)) = self.writes.pop_back() {
-            self.machine.failed(now, write, code);
-        }
-    }
-}

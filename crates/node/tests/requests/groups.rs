@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use ottla_node::OFFSETS_TOPIC;
 use ottla_protocol::{
     hash::coordinator_partition,
     messages::{
@@ -21,7 +22,7 @@ use ottla_protocol::{
 };
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, Hold, TestNode, config};
-use ottla_types::{ErrorCode, RequestToken};
+use ottla_types::{ErrorCode, Offset, RequestToken};
 
 const OK: ErrorCode = ErrorCode::NONE;
 
@@ -464,6 +465,19 @@ fn a_commit_is_answered_when_it_is_durable() {
     assert!(matches!(node.answer(second), Some(Answer::Response(_))));
     let kept = node.committed(&group, "orders", 0).expect("an offset");
     assert_eq!(kept.committed_offset, 3);
+
+    // The commits that have waited for the first one share a batch.
+    let mut partitions = node.node().all_partitions().into_iter();
+    let log = partitions
+        .find(|it| it.topic() == OFFSETS_TOPIC && it.log().size() > 0)
+        .expect("a partition")
+        .log();
+    let stored = log
+        .read(Offset(0), 1 << 20, log.log_end_offset(), true)
+        .expect("records")
+        .data;
+    let counts = ottla_records::batches(&stored).map(|it| it.expect("a batch").records_count());
+    assert_eq!(Vec::from_iter(counts), [1, 2]);
 
     // A commit without a sync in time fails.
     node.hold(Hold::Syncs);

@@ -223,6 +223,21 @@ impl Partition {
         }
     }
 
+    /// The size of the largest batch that a coordinator can append; `None` if too few replicas are in sync for any.
+    pub(crate) fn largest_admitted_batch(&self) -> Option<usize> {
+        self.progress
+            .lock()
+            .append_terms()
+            .ok()?
+            .for_acks_all
+            .ok()?;
+        let config = self.config.load();
+        Some(usize::min(
+            config.max_message_bytes.saturate(),
+            config.segment_bytes.saturate(),
+        ))
+    }
+
     /// Appends records of a coordinator, if this node still leads in `leader_epoch`.
     pub(crate) fn append_internal(
         self: &Arc<Self>,
