@@ -160,6 +160,19 @@ pub trait File: Debug + Send + Sync {
         let _ = (offset, len);
     }
 
+    /// Whether these bytes can be read without going to a disk that may have damaged them; `false` if that is unknown.
+    /// A fetch checks its batches unless they are cached.
+    fn is_cached(&self, offset: u64, len: u64) -> bool {
+        let _ = (offset, len);
+        false
+    }
+
+    /// The file within a segment's file, whose reads do not ask whether their bytes are cached.
+    #[doc(hidden)]
+    fn unwatched(&self) -> Option<&dyn File> {
+        None
+    }
+
     /// The descriptor of the file, for a system call that sends its bytes; `None` if it has none.
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         None

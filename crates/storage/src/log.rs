@@ -66,6 +66,7 @@ mod summary;
 mod synced_end;
 mod tiered;
 mod truncate;
+mod trust;
 mod unread;
 
 pub use append::Appended;

@@ -75,6 +75,10 @@ impl File for Unsynced<dyn File> {
         self.0.read_at(to, max, offset)
     }
 
+    fn is_cached(&self, offset: u64, len: u64) -> bool {
+        self.0.is_cached(offset, len)
+    }
+
     fn len(&self) -> io::Result<u64> {
         self.0.len()
     }

@@ -337,6 +337,14 @@ impl File for TimedFile {
         })
     }
 
+    fn unwatched(&self) -> Option<&dyn File> {
+        None
+    }
+
+    fn is_cached(&self, offset: u64, len: u64) -> bool {
+        self.inner.is_cached(offset, len)
+    }
+
     fn len(&self) -> io::Result<u64> {
         self.inner.len()
     }

@@ -16,7 +16,10 @@ use std::{
     io::{self, IoSlice},
     ops::Range,
     path::Path,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use self::state::{Change, Id, State};
@@ -268,6 +271,7 @@ impl FileSystem for MemoryFileSystem {
             fs: self.clone(),
             id,
             writable: access != Access::Read,
+            read_after: AtomicU64::new(0),
         }))
     }
 
@@ -327,6 +331,8 @@ struct MemoryFile {
     fs: MemoryFileSystem,
     id: Id,
     writable: bool,
+    /// The number of the file's evictions before the last read. A read caches the whole file, but only for this handle.
+    read_after: AtomicU64,
 }
 
 impl MemoryFile {
@@ -349,7 +355,19 @@ impl File for MemoryFile {
     }
 
     fn read_at(&self, to: &mut Vec<u8>, max: usize, offset: u64) -> io::Result<usize> {
-        self.fs.state().read(self.id, to, max, offset)
+        let state = self.fs.state();
+        self.read_after
+            .store(state.evictions(self.id), Ordering::Relaxed);
+        state.read(self.id, to, max, offset)
+    }
+
+    /// Drops the whole file from the cache.
+    fn advise_unneeded(&self, _offset: u64, _len: u64) {
+        self.fs.state().evict(self.id);
+    }
+
+    fn is_cached(&self, _offset: u64, _len: u64) -> bool {
+        self.fs.state().evictions(self.id) == self.read_after.load(Ordering::Relaxed)
     }
 
     fn len(&self) -> io::Result<u64> {

@@ -229,6 +229,10 @@ impl File for OsFile {
         result.map(|read| max.min(read))
     }
 
+    fn is_cached(&self, offset: u64, len: u64) -> bool {
+        platform::is_cached(&self.file, offset, len)
+    }
+
     fn len(&self) -> io::Result<u64> {
         self.file.metadata().map(|metadata| metadata.len())
     }

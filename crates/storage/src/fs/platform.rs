@@ -7,11 +7,13 @@
 mod drive_cache;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod page_cache;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod portable;
 mod process_lock;
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+pub(crate) use {linux::*, page_cache::is_cached};

@@ -1,6 +1,5 @@
 //! Appending batches: as the leader, as a follower, or for the coordinators of this broker.
 
-pub(super) mod fresh;
 pub(super) mod grouped;
 pub(super) mod positions;
 
@@ -13,7 +12,7 @@ use ottla_records::{
     AnyBatch, AnyHeader, BatchError, BatchHeader, BatchView, Decompressor, HEADER_LEN,
     TimestampType, any_batches, control::EndTxnMarker, validate::ValidatedBatch,
 };
-use ottla_types::{LeaderEpoch, Now, Offset, Saturate, WallMs};
+use ottla_types::{LeaderEpoch, Mono, Now, Offset, Saturate, WallMs};
 use parking_lot::MutexGuard;
 
 use self::grouped::{BatchDraft, GroupAppend, SharedWrite};
@@ -25,6 +24,7 @@ use super::{
     roll::AppendSummary,
     scan::ScanError,
     segment::Segment,
+    trust::{Aborts, Moment},
 };
 use crate::{
     fault::Fault,
@@ -323,8 +323,15 @@ impl Log {
             )))
         })?;
         // The file must stay open until the segment counts as unsynced.
-        let _file = self.write_bytes(&segment, position, parts)?;
-        self.published.fresh.lock().note(now.mono, &segment);
+        let _file = self.write_bytes(now.mono, &segment, position, parts)?;
+        let at = Moment {
+            now: now.mono,
+            truncations: self.published.truncation_count(),
+        };
+        let aborts = Aborts::From(segment.aborted.lock().count());
+        segment
+            .trust()
+            .add(at, position..position + incoming.size, aborts);
         let aborted = {
             let mut producers = self.producers.lock();
             let aborted = producers.commit(change);
@@ -355,6 +362,7 @@ impl Log {
 
     fn write_bytes(
         &self,
+        now: Mono,
         segment: &Segment,
         position: u64,
         parts: &[IoSlice<'_>],
@@ -367,6 +375,7 @@ impl Log {
             let failed = |error| self.failed("cut back", &segment.path(Kind::Log), error);
             segment.trim().map_err(|error| no_space(failed(error)))?;
         }
+        segment.trust().prepare_append(now, &*file, position);
         let Err(error) = file.write_at(parts, position) else {
             return Ok(file);
         };

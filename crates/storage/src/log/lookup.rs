@@ -7,7 +7,7 @@ use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
 
 use super::{
     Log, View,
-    append::{fresh::FreshStart, scan_failed},
+    append::scan_failed,
     damage::missing_at,
     error::StorageError,
     index::{OffsetEntry, TimeEntry, TxnEntry},
@@ -176,10 +176,10 @@ impl Log {
         self.aborted_since(None, offset, size)
     }
 
-    /// The same. A read of fresh batches needs no index entry from before their start, so it meets no damaged one.
+    /// The same, without the entries before `first_entry`, which is the base offset of a segment and a number in its transaction index.
     pub(super) fn aborted_since(
         &self,
-        fresh: Option<FreshStart>,
+        first_entry: Option<(i64, usize)>,
         offset: Offset,
         size: u64,
     ) -> Result<Vec<AbortedTransaction>, StorageError> {
@@ -198,7 +198,7 @@ impl Log {
             {
                 view.check_ended_before((offset, end), first)?;
             }
-            aborted_in(view, offset, end, fresh)
+            aborted_in(view, offset, end, first_entry)
         })
     }
 }
@@ -220,7 +220,7 @@ fn aborted_in(
     view: &View,
     start: Offset,
     end: Offset,
-    fresh: Option<FreshStart>,
+    first_entry: Option<(i64, usize)>,
 ) -> Result<Vec<AbortedTransaction>, StorageError> {
     let mut found = Vec::new();
     for (index, segment) in view.segments.iter().enumerate().skip(view.floor(start)) {
@@ -228,9 +228,8 @@ fn aborted_in(
         if segment.marks.has(Mark::Short) && start.0 < segment.base() {
             view.check_ended_before((start, end), index)?;
         }
-        // A sealed segment may be the replacement of the one with the fresh batches.
-        let fresh = fresh.filter(|it| it.place.0 == segment.base() && !segment.is_sealed());
-        let entries = segment.aborted_from(fresh.map_or(0, |it| it.aborts));
+        let skipped = first_entry.filter(|it| it.0 == segment.base());
+        let entries = segment.aborted_from(skipped.map_or(0, |it| it.1));
         let mut entries = entries.map_err(|error| scan_failed(segment, error.into()))?;
         for bridge in segment.health.bridges() {
             // A consumer needs the marker of each aborted transaction that it is told about.

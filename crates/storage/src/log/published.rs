@@ -16,11 +16,7 @@ use std::sync::{
 use ottla_types::Offset;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{
-    append::{fresh::FreshStarts, positions::AppendPositions},
-    readers::Readers,
-    segment::Segment,
-};
+use super::{append::positions::AppendPositions, readers::Readers, segment::Segment};
 
 /// The published state of a log.
 #[derive(Debug)]
@@ -28,7 +24,6 @@ pub(super) struct Published {
     view: Mutex<View>,
     /// Where the last appends lie, so that a consumer at the end of the log needs no look into the file.
     pub(super) append_positions: Mutex<AppendPositions>,
-    pub(super) fresh: Mutex<FreshStarts>,
     pub(super) log_start: AtomicI64,
     /// The base offset of the first segment that can be read. It rises before segments are removed, and
     /// stays if their removal fails.
@@ -68,7 +63,6 @@ impl Published {
         let size = view.segments.iter().map(|segment| segment.size()).sum();
         let published = Self {
             append_positions: Mutex::default(),
-            fresh: Mutex::default(),
             log_start: AtomicI64::new(log_start.0),
             first_base: AtomicI64::new(view.segments.first().map_or(0, |first| first.base())),
             is_tiered: AtomicBool::new(is_tiered),
@@ -139,7 +133,6 @@ impl Published {
     /// Forgets where the last appends lie.
     pub(super) fn forget_positions(&self) {
         self.append_positions.lock().clear();
-        self.fresh.lock().clear();
     }
 
     /// Publishes the truncated view, and returns the previous one.

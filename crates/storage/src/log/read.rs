@@ -9,6 +9,7 @@ mod verify;
 
 use std::{
     io,
+    ops::Range,
     sync::{Arc, atomic::AtomicU64},
 };
 
@@ -271,10 +272,14 @@ impl Segment {
         };
         let known = |offset: Offset| append_positions.lock().position_of(self.base(), offset.0);
         let read_before = || self.read_ends.lock().position_of(wanted, end);
+        let mut is_plausible = true;
         let (position, first_size) = match known(wanted.offset).or_else(read_before) {
             Some(position) => (position, None),
             None => match self.locate(wanted.offset.0, end)? {
-                Some(found) => (found.position, Some(found.size())),
+                Some(found) => {
+                    is_plausible = self.is_plausible(&found.header, wanted.next);
+                    (found.position, Some(found.size()))
+                }
                 // The hole may follow a gap.
                 None if self.health.next_hole(wanted.offset).is_some() => {
                     return Err(missing_at(end));
@@ -286,14 +291,24 @@ impl Segment {
             None => end,
             Some(bound) => match known(bound) {
                 Some(limit) => limit.min(end),
-                None => self.end_before(bound, position, end)?,
+                None => {
+                    let (limit, is_sure) = self.end_before(bound, position..end, wanted.next)?;
+                    is_plausible &= is_sure;
+                    limit
+                }
             },
         };
         Ok(Some(Extent {
             position,
             end,
             first_size,
+            is_plausible,
         }))
+    }
+
+    /// Whether a header to which the index has led can belong to this segment, which ends at `next`.
+    fn is_plausible(&self, header: &AnyHeader, next: Offset) -> bool {
+        matches!(header, AnyHeader::V2(it) if it.base_offset().0 >= self.base() && it.last_offset() < next)
     }
 
     /// Reads the requested part of the extent into memory.
@@ -394,6 +409,7 @@ impl Segment {
         if len == 0 {
             return Ok(Some(Chunk::default()));
         }
+        self.trust().watch(&*file, extent.position, len);
         let len = len.saturate();
         let file = Arc::new(LogBytes::new(file, self, cuts));
         Ok(Some(FileRange::new(file, extent.position, len).into()))
@@ -413,20 +429,33 @@ impl Segment {
         Ok(buffers::share(data))
     }
 
-    /// The position behind the last batch at or after `from` that ends before `bound`.
-    fn end_before(&self, bound: Offset, from: u64, end: u64) -> Result<u64, ScanError> {
+    /// The position after the last batch within `bytes` that ends before `bound`, and whether the batches confirm the index.
+    fn end_before(
+        &self,
+        bound: Offset,
+        bytes: Range<u64>,
+        next: Offset,
+    ) -> Result<(u64, bool), ScanError> {
         let floor = self.floor_position(bound.0.saturating_sub(1))?;
-        let from = if floor < end { floor.max(from) } else { from };
+        let from = if bytes.contains(&floor) {
+            floor
+        } else {
+            bytes.start
+        };
         let file = self.log()?;
-        let mut scan = Scan::new(&*file, from, end);
-        let mut position = from;
+        let mut scan = Scan::new(&*file, from, bytes.end);
+        let (mut position, mut is_plausible) = (from, true);
         while let Some(found) = scan.next()? {
+            is_plausible &= self.is_plausible(&found.header, next);
             if found.header.last_offset() >= bound {
                 break;
             }
             position = found.position + found.size();
         }
-        Ok(position)
+        Ok((
+            position,
+            is_plausible && (position > from || from == bytes.start),
+        ))
     }
 }
 
@@ -471,6 +500,8 @@ struct Extent {
     end: u64,
     /// The size of the first batch, if its header was read to find it.
     first_size: Option<u64>,
+    /// Whether nothing suggests that a damaged index has led to these positions.
+    is_plausible: bool,
 }
 
 impl Extent {

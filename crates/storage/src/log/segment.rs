@@ -18,10 +18,11 @@ use parking_lot::Mutex;
 
 use super::{
     damage::Health,
-    index::{OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
+    index::{Entry as _, OffsetEntry, OnDisk, SparseIndex, TimeEntry, TxnEntry},
     read::ReadEnds,
     scan::{Scan, ScanError, ScannedBatch},
     segment_list::{Mark, Marks},
+    trust::{Trust, WatchedFile},
 };
 use crate::{
     file_names::{self, Kind},
@@ -36,6 +37,8 @@ pub(crate) struct Segment {
     base: i64,
     /// Created when the first file is opened.
     files: OnceLock<Arc<Slots>>,
+    /// Created when the file of batches is first opened.
+    trust: OnceLock<Arc<Trust>>,
     /// Bytes of complete batches.
     size: AtomicU64,
     /// Bytes that survive a power cut in this file.
@@ -134,6 +137,7 @@ impl Segment {
             dir,
             base,
             files: OnceLock::new(),
+            trust: OnceLock::new(),
             size: AtomicU64::new(parts.size),
             synced: AtomicU64::new(synced),
             promised: AtomicU64::new(synced),
@@ -334,6 +338,13 @@ impl Segment {
 
     /// Keeps a file open until it is released, or others need its descriptor.
     pub(crate) fn keep(&self, kind: Kind, file: Arc<dyn File>) -> Arc<dyn File> {
+        let file = match kind {
+            Kind::Log => Arc::new(WatchedFile {
+                file,
+                trust: Arc::clone(self.trust()),
+            }),
+            _ => file,
+        };
         let file = self.slots().keep(slot_of(kind), file, self.fs.open_files());
         self.note_unsynced();
         file
@@ -376,6 +387,10 @@ impl Segment {
         self.files.get()?.sync_error()
     }
 
+    pub(super) fn trust(&self) -> &Arc<Trust> {
+        self.trust.get_or_init(Arc::default)
+    }
+
     fn slots(&self) -> &Arc<Slots> {
         let new = || Arc::new(Slots::new(Arc::clone(&self.dir)));
         self.files.get_or_init(new)
@@ -393,6 +408,11 @@ impl Segment {
             0 => None,
             _ => Some(self.file(kind)?),
         };
+        if let (Kind::TxnIndex, Some(file)) = (kind, &file) {
+            let all = self.aborted.lock().on_disk();
+            self.trust()
+                .watch_aborts(&**file, all, (all * TxnEntry::SIZE).saturate());
+        }
         Ok(OnDisk { file, count })
     }
 

@@ -262,6 +262,10 @@ impl File for FailingFile {
         self.file.read_at(to, max, offset)
     }
 
+    fn is_cached(&self, offset: u64, len: u64) -> bool {
+        self.file.is_cached(offset, len)
+    }
+
     fn len(&self) -> io::Result<u64> {
         self.check_call(Call::Length)?;
         self.file.len()

@@ -78,6 +78,8 @@ pub(super) struct FileNode {
     unreadable: Vec<Range<usize>>,
     allocated: u64,
     modified_ms: i64,
+    /// How often the file was dropped from the cache.
+    evictions: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -356,6 +358,14 @@ impl State {
         Ok(bytes.len())
     }
 
+    pub(super) fn evictions(&self, id: Id) -> u64 {
+        self.file(id).evictions
+    }
+
+    pub(super) fn evict(&mut self, id: Id) {
+        self.file_mut(id).evictions += 1;
+    }
+
     pub(super) fn len(&self, id: Id) -> io::Result<u64> {
         self.check_power()?;
         Ok(self.file(id).live.len() as u64)
@@ -433,6 +443,7 @@ impl State {
         let bytes = bytes.start..bytes.end.min(file.live.len());
         if !bytes.is_empty() {
             file.unreadable.push(bytes);
+            file.evictions += 1;
         }
         Ok(())
     }

@@ -79,6 +79,10 @@ pub(crate) fn counting(_path: &Path) -> io::Result<crate::fs::Counting> {
 
 pub(crate) fn advise_unneeded(_file: &fs::File, _offset: u64, _len: u64) {}
 
+pub(crate) const fn is_cached(_file: &fs::File, _offset: u64, _len: u64) -> bool {
+    false
+}
+
 pub(crate) fn begin_writing(_file: &fs::File, _offset: u64, _len: u64) {}
 
 /// A type without values, since there is no early writeback to wait for.

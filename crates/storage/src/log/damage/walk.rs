@@ -3,7 +3,7 @@
 use std::{cell::Cell, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
-use ottla_records::{AnyBatch, AnyHeader, BatchError, crc32c};
+use ottla_records::{AnyBatch, AnyHeader, BatchError, BatchView, crc32c};
 use ottla_types::{LeaderEpoch, Offset, Saturate};
 
 use super::{
@@ -165,6 +165,36 @@ impl Walk {
     pub(in crate::log) fn next_intact(&mut self) -> Option<AnyBatch<'_>> {
         let header = self.intact_at(self.bytes.start)?;
         Some(self.pass(&header))
+    }
+
+    /// Passes the intact batches that are in the buffer, begin before the position `end`, follow each other without a gap, and
+    /// satisfy `is_wanted`. This is much cheaper than [`Self::next_intact`] for small batches.
+    pub(in crate::log) fn pass_run(
+        &mut self,
+        end: u64,
+        mut is_wanted: impl FnMut(&BatchView<'_>) -> bool,
+    ) {
+        let from = |bytes_at: u64| Some(self.bytes.start.checked_sub(bytes_at)?.saturate());
+        let given = from(self.given_at).and_then(|it: usize| self.given.get(it..));
+        let buffered = from(self.buffer_at).and_then(|it: usize| self.buffer.get(it..));
+        let mut rest = given
+            .filter(|it| !it.is_empty())
+            .or(buffered)
+            .unwrap_or_default();
+        while self.bytes.start < end
+            && let Ok((batch, later)) = BatchView::parse(rest)
+        {
+            let (next, len): (_, u64) = (batch.next_offset(), batch.bytes().len().saturate());
+            let fits = batch.base_offset() == self.offsets.start
+                && self.offsets.start < next
+                && next <= self.offsets.end
+                && self.bytes.start + len <= self.bytes.end;
+            if !fits || batch.check_crc().is_err() || !is_wanted(&batch) {
+                return;
+            }
+            self.bytes.start += len;
+            (self.offsets.start, self.has_current_format, rest) = (next, true, later);
+        }
     }
 
     /// Steps over the intact batch with this header.

@@ -75,7 +75,12 @@ impl Piece {
 
     /// Appends the bytes to `to`.
     pub(crate) fn read(&self, to: &mut Vec<u8>) -> io::Result<()> {
-        let read = self.segment.log()?.read_at(to, self.len(), self.from)?;
+        // Bytes that wait for a commit were just written, so they are in the page cache.
+        let file = self.segment.log()?;
+        let read = file
+            .unwatched()
+            .unwrap_or(&*file)
+            .read_at(to, self.len(), self.from)?;
         if read == self.len() {
             Ok(())
         } else {

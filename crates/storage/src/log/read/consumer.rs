@@ -20,7 +20,7 @@ use crate::log::{
 
 /// The result of reading one segment.
 enum Step {
-    Send(Chunk, u64),
+    Send(Chunk),
     /// There were only empty batches, of which this is the last.
     Skip(AnyHeader),
 }
@@ -80,9 +80,7 @@ impl Log {
                 Some((Step::Skip(last), _)) => {
                     (read.offset, skipped) = (last.last_offset().next(), Some(last))
                 }
-                Some((Step::Send(chunk, span), proof)) => {
-                    return Ok((chunk, self.aborted_for(&read, span, proof)?));
-                }
+                Some((Step::Send(chunk), aborted)) => return Ok((chunk, aborted)),
                 None => {
                     let last = skipped.as_ref().map(last_empty_batch);
                     return Ok((last.unwrap_or_default().into(), Vec::new()));
@@ -91,25 +89,27 @@ impl Log {
         }
     }
 
+    /// Also returns the number of bytes that the batches to send span in the file.
     fn step(
         &self,
         segment: &Arc<Segment>,
         mut extent: Extent,
         wanted: &SegmentRead,
         copy_bytes: usize,
-    ) -> Result<Step, ScanError> {
+    ) -> Result<(usize, Step), ScanError> {
         let chunk = self.chunk_of(segment, &mut extent, wanted, copy_bytes)?;
-        let span: u64 = chunk.len().saturate();
+        let len = chunk.len();
+        let span: u64 = len.saturate();
         let bytes = extent.position..extent.position + span;
         let may_begin_empty = match &chunk {
             Chunk::Bytes(data) => AnyHeader::parse(data).is_ok_and(|it| is_empty_batch(&it)),
             Chunk::Range(_) => extent.first_size == Some(HEADER_BYTES),
         };
         if may_begin_empty && let Some(last) = segment.empty_run(extent, bytes.end, wanted)? {
-            return Ok(Step::Skip(last));
+            return Ok((0, Step::Skip(last)));
         }
         if segment.marks.is_healed_from(extent.position) {
-            return Ok(Step::Send(chunk, span));
+            return Ok((len, Step::Send(chunk)));
         }
         let data = match chunk {
             Chunk::Bytes(data) => data,
@@ -120,9 +120,9 @@ impl Log {
             {
                 segment.bytes(extent, span)?
             }
-            Chunk::Range(_) => return Ok(Step::Send(chunk, span)),
+            Chunk::Range(_) => return Ok((len, Step::Send(chunk))),
         };
-        Ok(Step::Send(without_empty_batches(data).into(), span))
+        Ok((len, Step::Send(without_empty_batches(data).into())))
     }
 }
 

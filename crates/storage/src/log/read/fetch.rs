@@ -1,4 +1,4 @@
-//! The reads of a broker. They check every batch that this process has not just written.
+//! The reads of a broker. They check every batch that is not [trusted](crate::log::trust).
 
 use std::sync::Arc;
 
@@ -6,10 +6,11 @@ use bytes::Bytes;
 use ottla_types::{Mono, Offset, Saturate};
 use ottla_wire::Chunk;
 
-use super::{Extent, HEADER_BYTES, LEAST_RANGE, SegmentRead, outcomes::Transactions};
+use super::{Extent, HEADER_BYTES, LEAST_RANGE, SegmentRead};
 use crate::log::{
-    AbortedTransaction, Log, ReadError, Segment, StorageError, append::fresh::FreshStart,
+    AbortedTransaction, Log, ReadError, Segment,
     scan::ScanError,
+    trust::{Aborts, Moment},
 };
 
 /// The arguments of a checked read. The first five are those of [`Log::read_to_send_within`].
@@ -28,7 +29,7 @@ pub struct FetchRead {
     pub copy_bytes: usize,
     /// Whether the reader needs the aborted transactions.
     pub is_committed: bool,
-    /// The current time. Without it, the batches that were just written are checked too.
+    /// The current time. Without it, trusted batches are checked too.
     pub now: Option<Mono>,
 }
 
@@ -48,11 +49,8 @@ impl FetchRead {
     }
 }
 
-/// The reason why the batches of a read can be served.
-pub(super) enum Proof {
-    Fresh(FreshStart),
-    Checked(Transactions),
-}
+/// What a read has taken from a segment, and the aborted transactions if the reader needs them.
+type Taken<T> = (T, Vec<AbortedTransaction>);
 
 #[doc(hidden)]
 impl Log {
@@ -64,13 +62,11 @@ impl Log {
         &self,
         read: &FetchRead,
     ) -> Result<(Bytes, Vec<AbortedTransaction>), ReadError> {
-        let Some((data, proof)) =
-            self.find_checked(read, |segment, extent, wanted| segment.read(extent, wanted))?
-        else {
-            return Ok((Bytes::new(), Vec::new()));
-        };
-        let aborted = self.aborted_for(read, data.len().saturate(), proof)?;
-        Ok((data, aborted))
+        let found = self.find_checked(read, |segment, extent, wanted| {
+            let data = segment.read(extent, wanted)?;
+            Ok((data.len(), data))
+        })?;
+        Ok(found.unwrap_or_default())
     }
 
     /// Like [`Self::read_to_send_within`], with the checks of [`Self::read_checked`].
@@ -79,55 +75,99 @@ impl Log {
     /// The errors of [`Self::read_checked`].
     pub fn read_for_follower(&self, read: &FetchRead) -> Result<Chunk, ReadError> {
         let found = self.find_checked(read, |segment, mut extent, wanted| {
-            self.chunk_of(segment, &mut extent, wanted, read.copy_bytes)
+            let chunk = self.chunk_of(segment, &mut extent, wanted, read.copy_bytes)?;
+            Ok((0, chunk))
         })?;
         Ok(found.map(|(chunk, _)| chunk).unwrap_or_default())
     }
 
+    /// Takes intact batches with `take`, which also returns the number of bytes whose aborted transactions are needed.
     pub(super) fn find_checked<T>(
         &self,
         read: &FetchRead,
-        take: impl Fn(&Arc<Segment>, Extent, &SegmentRead) -> Result<T, ScanError>,
-    ) -> Result<Option<(T, Proof)>, ReadError> {
+        take: impl Fn(&Arc<Segment>, Extent, &SegmentRead) -> Result<(usize, T), ScanError>,
+    ) -> Result<Option<Taken<T>>, ReadError> {
         let wanted = (
             read.offset,
             read.max_bytes,
             read.upper_bound,
             read.at_least_one,
         );
-        self.search(wanted, |segment, size, mut extent, wanted| {
-            let fresh = read.now.and_then(|now| self.published.fresh.lock().at(now));
-            let place = extent.map(|it| (segment.base(), it.position));
-            let fresh = fresh.filter(|it| Some(it.place) <= place);
-            let front = match (fresh, extent) {
-                (None, Some(extent)) => segment.read_front(extent, wanted, read.copy_bytes),
-                _ => Bytes::new(),
+        let found = self.search(wanted, |segment, size, mut extent, wanted| {
+            let truncations = wanted.truncations;
+            let at = read.now.map(|now| Moment { now, truncations });
+            if let (Some(at), Some(extent)) = (at, extent)
+                && let Some(taken) =
+                    self.take_trusted(read, at, segment, extent, || take(segment, extent, wanted))
+            {
+                return Ok(Some(Ok(taken)));
+            }
+            let front = extent.map(|it| segment.read_front(it, wanted, read.copy_bytes));
+            let wanted = &SegmentRead {
+                front: front.unwrap_or_default(),
+                ..*wanted
             };
-            let wanted = &SegmentRead { front, ..*wanted };
-            let proof = match fresh {
-                Some(start) => Proof::Fresh(start),
-                None => Proof::Checked(self.verify((segment, size), extent.as_mut(), wanted)?),
+            let (transactions, end) = self.verify((segment, size), extent.as_mut(), wanted)?;
+            let Some(extent) = extent else {
+                return Ok(None);
             };
-            extent
-                .map(|it| Ok((take(segment, it, wanted)?, proof)))
-                .transpose()
-        })
+            let (len, taken) = take(segment, extent, wanted)?;
+            let mut aborts = match transactions.is_empty() {
+                true => Aborts::None,
+                false => Aborts::Unconfirmed,
+            };
+            let mut aborted = Ok(Vec::new());
+            if read.is_committed && len > 0 {
+                let indexed = self.aborted_since(None, read.offset, len.saturate());
+                aborted = self.confirm_aborted(transactions, indexed);
+                if aborted.as_ref().is_ok_and(Vec::is_empty) {
+                    aborts = Aborts::None;
+                }
+            }
+            if let Some(at) = at.filter(|_| end > extent.position) {
+                segment.trust().add(at, extent.position..end, aborts);
+            }
+            Ok(Some(aborted.map(|it| (taken, it))))
+        })?;
+        Ok(found.transpose()?)
     }
 
-    /// The aborted transactions for a read whose batches span `size` bytes.
-    pub(super) fn aborted_for(
+    /// Takes the batches without a check. `None` if they need one, which also meets any error again.
+    fn take_trusted<T>(
         &self,
         read: &FetchRead,
-        size: u64,
-        proof: Proof,
-    ) -> Result<Vec<AbortedTransaction>, StorageError> {
-        match proof {
-            _ if !read.is_committed || size == 0 => Ok(Vec::new()),
-            Proof::Fresh(start) => self.aborted_since(Some(start), read.offset, size),
-            Proof::Checked(it) => {
-                self.confirm_aborted(it, self.aborted_since(None, read.offset, size))
+        at: Moment,
+        segment: &Segment,
+        extent: Extent,
+        take: impl FnOnce() -> Result<(usize, T), ScanError>,
+    ) -> Option<Taken<T>> {
+        // Only whole batches are trusted, so the first byte stands for a batch that exceeds the limit.
+        let len = extent.len().min(read.max_bytes.saturate()).max(1);
+        let (trust, bytes) = (segment.trust(), extent.position..extent.position + len);
+        let grant = trust
+            .grant(at, bytes, read.is_committed)
+            .filter(|_| extent.is_plausible)?;
+        let (len, taken) = take().ok()?;
+        let mut aborted = Vec::new();
+        if let Some(first) = grant.first_abort.filter(|_| read.is_committed) {
+            let first_entry = Some((segment.base(), first));
+            aborted = self
+                .aborted_since(first_entry, read.offset, len.saturate())
+                .ok()?;
+            // Compaction may have replaced the segment and its index meanwhile.
+            let view = self.view();
+            let (own, later) = view
+                .segments
+                .get(view.floor(read.offset)..)?
+                .split_first()?;
+            let is_index_own = std::ptr::eq(&**own, segment)
+                && trust.has_own_aborts_from(first)
+                && later.iter().all(|it| it.trust().has_own_aborts_from(0));
+            if !is_index_own {
+                return None;
             }
         }
+        trust.holds(grant).then_some((taken, aborted))
     }
 }
 

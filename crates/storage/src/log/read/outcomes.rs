@@ -42,7 +42,12 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
+    pub(super) fn is_empty(&self) -> bool {
+        self.parts.is_empty()
+    }
+
     /// Takes the next batch.
+    #[inline]
     pub(super) fn meet(&mut self, batch: &AnyBatch<'_>) {
         self.end = batch.header().last_offset().next().0;
         let AnyBatch::V2(batch) = batch else { return };

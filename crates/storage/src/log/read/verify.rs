@@ -16,13 +16,14 @@ use crate::log::{
 
 impl Log {
     /// Checks the batches that a read takes from `extent`, and shortens it to the intact ones. Without an extent, checks that
-    /// the segment of `size` bytes has no batch to read. Fails if the first batch is damaged.
+    /// the segment of `size` bytes has no batch to read. Fails if the first batch is damaged. Returns the transactions of the
+    /// intact batches, and the position after them.
     pub(super) fn verify(
         &self,
         (segment, size): (&Segment, u64),
         extent: Option<&mut Extent>,
         wanted: &SegmentRead,
-    ) -> Result<Transactions, ScanError> {
+    ) -> Result<(Transactions, u64), ScanError> {
         let mut transactions = Transactions::default();
         let mut walk = segment.walk_before_hole(wanted.offset..wanted.next, size)?;
         walk.limit_reads(wanted.max_bytes.saturating_add(HEADER_BYTES));
@@ -41,7 +42,7 @@ impl Log {
             }
         }
         let Some(extent) = extent else {
-            return Ok(transactions);
+            return Ok((transactions, start));
         };
         if !wanted.front.is_empty() {
             // Only the rest of the last batch is missing.
@@ -50,21 +51,16 @@ impl Log {
         let is_too_large =
             |it: AnyHeader| wanted.bytes_with_first(it.size_in_bytes().saturate()) == 0;
         if walk.header_at(start).is_some_and(is_too_large) {
-            return Ok(transactions);
+            return Ok((transactions, start));
         }
         // A last batch that is cut short is checked too, since kafka-go delivers its first records.
         let read_end = extent.end.min(start.saturating_add(wanted.max_bytes));
+        let is_beyond = |last: Offset| wanted.upper_bound.is_some_and(|end| last >= end);
         // The first batch is checked even if the extent is empty, since a raised base offset may have put it past the bound.
         while !walk.bytes.is_empty() && (walk.bytes.start == start || walk.bytes.start < read_end) {
             let position = walk.bytes.start;
             let refusal = match walk.next_intact() {
-                Some(it)
-                    if wanted
-                        .upper_bound
-                        .is_some_and(|end| it.header().last_offset() >= end) =>
-                {
-                    None
-                }
+                Some(it) if is_beyond(it.header().last_offset()) => None,
                 Some(it) if self.has_doubtful_epoch(segment, &it) => {
                     segment.health.suspect();
                     let cause =
@@ -73,6 +69,15 @@ impl Log {
                 }
                 Some(it) => {
                     transactions.meet(&it);
+                    walk.pass_run(read_end, |it| {
+                        let batch = AnyBatch::V2(*it);
+                        let is_served = !is_beyond(it.last_offset())
+                            && !self.has_doubtful_epoch(segment, &batch);
+                        if is_served {
+                            transactions.meet(&batch);
+                        }
+                        is_served
+                    });
                     continue;
                 }
                 None => Some(segment.refuse(&mut walk)),
@@ -80,12 +85,13 @@ impl Log {
             extent.end = position;
             return refusal
                 .filter(|_| position == start)
-                .map_or(Ok(transactions), Err);
+                .map_or(Ok((transactions, position)), Err);
         }
-        Ok(transactions)
+        Ok((transactions, walk.bytes.start))
     }
 
     /// Whether the other replicas have to say which leader epoch the batch has.
+    #[inline]
     fn has_doubtful_epoch(&self, segment: &Segment, batch: &AnyBatch<'_>) -> bool {
         let header = batch.header();
         self.is_replicated()

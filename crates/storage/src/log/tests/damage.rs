@@ -8,6 +8,7 @@ use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access
 mod gaps;
 mod missing;
 mod serving;
+mod trust;
 
 const FIRST: &str = "00000000000000000000.log";
 const END: Offset = Offset(16);
@@ -36,7 +37,16 @@ fn changed(fs: &MemoryFileSystem, name: &str, edit: impl FnOnce(&mut Vec<u8>)) -
     fs
 }
 
+/// Changes a file as a failing disk would.
 fn change(fs: &MemoryFileSystem, name: &str, edit: impl FnOnce(&mut Vec<u8>)) {
+    change_cached(fs, name, edit).advise_unneeded(0, u64::MAX);
+}
+
+fn change_cached(
+    fs: &MemoryFileSystem,
+    name: &str,
+    edit: impl FnOnce(&mut Vec<u8>),
+) -> Arc<dyn crate::fs::File> {
     let mut bytes = file(fs, name);
     edit(&mut bytes);
     let file = fs
@@ -44,6 +54,7 @@ fn change(fs: &MemoryFileSystem, name: &str, edit: impl FnOnce(&mut Vec<u8>)) {
         .unwrap();
     file.set_len(0).unwrap();
     file.write_at(&[IoSlice::new(&bytes)], 0).unwrap();
+    file
 }
 
 const STATE: ReplicaState = ReplicaState {

@@ -153,9 +153,7 @@ impl Stage {
         let offsets: Vec<i64> = (expected.start..expected.end()).collect();
         if let Some(leader) = self.leader(index).filter(|_| !offsets.is_empty()) {
             let offset = self.choose(&offsets);
-            if let Err(failure) = self.read(leader, index, offset, 4096)
-                && self.now() >= self.partitions[index].may_mislead_until
-            {
+            if let Err(failure) = self.read(leader, index, offset, 4096) {
                 self.fail(&failure);
             }
         }

@@ -1,6 +1,6 @@
 //! Damages files, but never the last intact copy of a record.
 
-use std::{io::IoSlice, ops::Range, path::Path, time::Duration};
+use std::{io::IoSlice, ops::Range, path::Path};
 
 use ottla_storage::fs::{Access, FileSystem as _};
 
@@ -13,8 +13,6 @@ use crate::world::{layout::place_of, plant::CLEAN_SHUTDOWN};
 const SECTOR: usize = 512;
 /// A file system cannot read any part of a page with a bad sector.
 const PAGE: usize = 4096;
-/// The longest time for which a batch counts as just written.
-const FRESH_TIME: Duration = Duration::from_millis(200);
 const TXN_ENTRY: usize = 34;
 /// The fields of a batch that its checksum does not cover.
 const BASE_OFFSET: Range<usize> = 0..8;
@@ -76,7 +74,7 @@ fn overlap<T: Ord>(one: &Range<T>, other: &Range<T>) -> bool {
 }
 
 impl Stage {
-    /// Damages a file, both on the disk and in the page cache.
+    /// Damages a file on the disk, and drops it from the page cache.
     pub(super) fn apply(&mut self, id: i32, path: &Path, harm: Harm) {
         self.note(format!("{harm:?} in {} of node {id}", path.display()));
         self.count(harm.name());
@@ -94,6 +92,7 @@ impl Stage {
         };
         done.and_then(|()| file.sync_data())
             .expect("a working disk");
+        file.advise_unneeded(0, old.len() as u64);
     }
 
     fn within(&mut self, range: &Range<usize>) -> usize {
@@ -130,7 +129,6 @@ impl Stage {
     /// Damages a segment, an index or a producer snapshot of each replica on a broker.
     pub(super) fn harm_replicas(&mut self, id: i32) {
         for index in 0..self.partitions.len() {
-            self.partitions[index].may_mislead_until = self.now() + FRESH_TIME;
             let kind = self.below(6);
             if kind < 2 {
                 self.harm_derived_file(id, index);

@@ -60,8 +60,6 @@ pub(super) struct Tracked {
     pub(super) writer: Writer,
     /// The damaged offsets, each with its broker.
     pub(super) damaged: Vec<(i32, Range<i64>)>,
-    /// The time until which the damage may be in batches that were just written, which are served without a check.
-    pub(super) may_mislead_until: Mono,
 }
 
 pub(super) struct Stage {
@@ -94,7 +92,6 @@ impl Stage {
             },
             writer: Writer::new(index.saturate(), random.next()),
             damaged: Vec::new(),
-            may_mislead_until: Mono(0),
         };
         let mut stage = Self {
             cluster: Cluster { world },

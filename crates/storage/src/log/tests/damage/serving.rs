@@ -17,7 +17,7 @@ fn fetch(log: &Log, offset: i64, max_bytes: usize, seen: &mut Vec<i64>) -> Resul
         max_bytes,
         log.last_stable_offset(log.log_end_offset()),
     );
-    read.is_committed = true;
+    (read.is_committed, read.now) = (true, Some(at(0).mono));
     let (data, mut aborted) = log.read_checked(&read)?;
     let (mut next, mut aborting) = (offset, BTreeSet::new());
     for batch in batches(&data).map(Result::unwrap) {
@@ -39,7 +39,7 @@ fn fetch(log: &Log, offset: i64, max_bytes: usize, seen: &mut Vec<i64>) -> Resul
 }
 
 /// Reads the whole log, and gives up the holes that stop it. Returns the offsets that it got, and the lost ones.
-fn consume(log: &Log, max_bytes: usize) -> (Vec<i64>, Vec<i64>) {
+pub(super) fn consume(log: &Log, max_bytes: usize) -> (Vec<i64>, Vec<i64>) {
     let (mut offset, mut seen, mut lost) = (0, Vec::new(), Vec::new());
     for _ in 0..30 {
         if let Ok(next) = fetch(log, offset, max_bytes, &mut seen) {
@@ -97,6 +97,10 @@ fn damage_costs_only_the_records_that_it_hits() {
                 println!("{name}, byte {byte}, kind {kind}, state {state}");
                 let fs = intact.fork();
                 let running = (state == 0).then(|| sole(&fs, Some((true, END))));
+                if let Some(log) = &running {
+                    // The batches are trusted from now on.
+                    consume(log, 1000);
+                }
                 change(&fs, &name, |it| match kind {
                     0 => it[byte] ^= 2 << (byte % 7),
                     1 => it.truncate(byte),
@@ -107,20 +111,6 @@ fn damage_costs_only_the_records_that_it_hits() {
                 check(&fs, &log, [1, 200, 1000][byte / 3 % 3], kind == 0);
             }
         }
-    }
-}
-
-#[test]
-fn only_the_batches_that_were_just_written_are_served_unchecked() {
-    let fs = disk();
-    let log = open_small(&fs);
-    append(&log, &["a"]);
-    change(&fs, FIRST, |it| it[67] ^= 1);
-    let mut read = FetchRead::new(Offset(0), 1000, Offset(1));
-    for (ms, is_served) in [(99, true), (200, false)] {
-        read.now = Some(at(ms).mono);
-        assert_eq!(log.read_for_follower(&read).is_ok(), is_served);
-        assert_eq!(log.suspect_segment().is_none(), is_served);
     }
 }
 
