@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the README's chart and the manual's headline tables again, from the recorded runs of headline.py."""
+"""Writes the chart and the headline tables of the README and the manual again, from the recorded runs of headline.py."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def main() -> None:
     try:
         files = report.published()
     except (KeyError, OSError, ValueError) as error:
-        sys.exit(f"chart.py: cannot use {report.RESULTS} for {report.PAGE}: {error!r}")
+        sys.exit(f"chart.py: cannot use {report.RESULTS} for {report.PAGE} and {report.README}: {error!r}")
     for path, text in files.items():
         if not options.check:
             path.write_text(text, encoding="utf-8")

@@ -1,29 +1,33 @@
 #!/usr/bin/env python3
-"""Runs one load on Ottla and on the null broker, and prints the ratio of their CPU times and Ottla's hottest functions."""
+"""Runs one load on Ottla, and prints its CPU time and hottest functions. Loads of the load generator are compared with the null broker."""
 
 from __future__ import annotations
 
 import argparse
+import math
 import os
 import re
 import shutil
 import sys
 from contextlib import AbstractContextManager
-from functools import partial
 from pathlib import Path
 from statistics import median
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from lab.bench import command, headline, load, perf, servers
-from lab.bench.clusters import SYNCED
-from lab.bench.headline import LOADS, Load
+from lab.bench import command, headline, perf, report, servers
+from lab.bench.clusters import SYNCED, UNSYNCED
+from lab.bench.headline import LOADS, Load, Run
 from lab.bench.servers import NULL, Running
 from lab.process import Failure
 
 # The other loads need Apache Kafka's rate, or run two generators whose CPU times cannot be told apart.
 NAMED = {name: shape for name, shape in LOADS.items() if not shape.paced_by and not shape.beside}
 HOTTEST = 20
+# The loads with `work` use little CPU time, and so need the higher rate.
+SAMPLES_PER_SECOND, MANY_SAMPLES_PER_SECOND = 2000, 10_000
+COLUMNS = {"cpu": ("CPU µs/request", ".1f"), "cpu_per_gb": ("CPU s/GB", ".4f"), "requests": ("requests/s", ",.0f"), "megabytes": ("MB/s", ",.0f"),
+           "p99": ("p99 ms", ".2f")}
 # The options of `load` that this script sets.
 OWN_OPTIONS = ("--server", "--server-pid", "--topic", "--partitions", "--warm-up", "--seconds", "--limit-mib")
 
@@ -31,7 +35,7 @@ OWN_OPTIONS = ("--server", "--server-pid", "--topic", "--partitions", "--warm-up
 def started(server: str, shape: Load, options: argparse.Namespace) -> AbstractContextManager[Running]:
     if server == NULL:
         return servers.null_broker(options.tools / "null-broker", shape.is_acks_all and is_synced(options))
-    return servers.started(server, shape.nodes, options.ottla, options.set)
+    return servers.started(server, shape.nodes, options.ottla, options.set, shape.has_tls)
 
 
 def is_synced(options: argparse.Namespace) -> bool:
@@ -45,27 +49,41 @@ def refuse_unknown_settings(running: Running) -> None:
             raise Failure(", ".join(unknown))
 
 
-def measure(server: str, shape: Load, options: argparse.Namespace) -> load.Figures:
+def measure(server: str, shape: Load, options: argparse.Namespace) -> Run:
     # The null broker has no replication, so a cluster is compared with a single null broker.
     shape = shape._replace(nodes=1) if server == NULL else shape
     with started(server, shape, options) as running:
         refuse_unknown_settings(running)
-        return headline.measure(options.tools / "load", shape, headline.prepare(running, shape), options.seconds)
+        return headline.prepare_run(running, shape, options.tools / "load", options.seconds)()
 
 
-def print_ratio(shape: Load, options: argparse.Namespace) -> None:
-    runs: dict[str, list[load.Figures]] = {SYNCED: [], NULL: []}
+def summary(values: list[float], digits: int = 2) -> tuple[str, str]:
+    return f"{median(values):.{digits}f}", f"(rounds: {', '.join(f'{it:.{digits}f}' for it in values)})"
+
+
+def print_figures(shape: Load, options: argparse.Namespace) -> None:
+    runs: dict[str, list[Run]] = {SYNCED: []} if shape.work else {SYNCED: [], NULL: []}
+    if UNSYNCED in shape.servers and not shape.rate and is_synced(options):
+        runs[UNSYNCED] = []
     for number in range(options.rounds):
         for server in list(runs)[:: (-1) ** number]:
             runs[server].append(measure(server, shape, options))
-    if not all(it.cpu > 0 for figures in runs.values() for it in figures):
+    if not all(it.get(shape.cpu_key) for figures in runs.values() for it in figures):
         raise Failure("a run has used too little CPU time to measure. Raise --seconds or the rate")
-    ratios = [ottla.cpu / null.cpu for ottla, null in zip(runs[SYNCED], runs[NULL])]
-    print(f"Ottla needs {median(ratios):.2f} times the CPU of the null broker (rounds: {', '.join(f'{it:.2f}' for it in ratios)}).\n")
-    print(f"{'':12} {'CPU µs/request':>14} {'requests/s':>11} {'MB/s':>8} {'p99 ms':>8}")
-    for name, figures in zip(("Ottla", "Null broker"), runs.values()):
-        it = load.Figures._make(map(median, zip(*figures)))
-        print(f"{name:12} {it.cpu:14.1f} {it.requests:11,.0f} {it.megabytes:8,.0f} {it.p99:8.2f}", flush=True)
+
+    def ratios(other: str, key: str) -> list[float]:
+        return [own[key] / it[key] for own, it in zip(runs[SYNCED], runs[other])]
+
+    if NULL in runs:
+        print("Ottla needs {} times the CPU of the null broker {}.".format(*summary(ratios(NULL, "cpu"))))
+    else:
+        print("Ottla needs {} CPU seconds per GB {}.".format(*summary([it["cpu_per_gb"] for it in runs[SYNCED]], 4)))
+    if UNSYNCED in runs:
+        print("Syncing leaves {} of the unsynced throughput {}.".format(*summary(ratios(UNSYNCED, "megabytes"))))
+    columns = {key: it for key, it in COLUMNS.items() if key in runs[SYNCED][0]}
+    print(f"\n{'':15}", *(f"{title:>14}" for title, _ in columns.values()))
+    for server, figures in runs.items():
+        print(f"{report.NAMES[server]:15}", *(f"{median(it[key] for it in figures):14{form}}" for key, (_, form) in columns.items()), flush=True)
 
 
 def print_profile(shape: Load, options: argparse.Namespace) -> None:
@@ -75,13 +93,14 @@ def print_profile(shape: Load, options: argparse.Namespace) -> None:
         return
     file = options.tools / "perf.data"
     with started(SYNCED, shape, options) as running:
-        work = partial(headline.measure, options.tools / "load", shape, headline.prepare(running, shape), options.seconds)
-        functions = perf.profile(running.pids, work, options.seconds, file)
+        work = headline.prepare_run(running, shape, options.tools / "load", options.seconds)
+        rate, last_seconds = (MANY_SAMPLES_PER_SECOND, math.inf) if shape.work else (SAMPLES_PER_SECOND, options.seconds)
+        functions = perf.profile(running.pids, work, file, rate, last_seconds)
     kernel = sum(it.percent for it in functions if it.is_kernel)
     print(f"\nThe kernel has {kernel:.0f}% of the samples." if kernel else "\nThe kernel was not sampled; see kernel.perf_event_paranoid.")
     for it in functions[:HOTTEST]:
         print(f"{it.percent:6.1f}%  {'kernel' if it.is_kernel else '':6}  {it.name}")
-    print(f"\nThe whole recording, which includes the warm-up: perf report --input {os.path.relpath(file)}")
+    print(f"\nThe whole recording, which includes any warm-up: perf report --input {os.path.relpath(file)}")
 
 
 def setting(text: str) -> str:
@@ -94,7 +113,7 @@ def parse() -> tuple[Load, argparse.Namespace]:
     parser = command.parser(__doc__)
     parser.prog, parser.formatter_class = "cargo xtask tune", argparse.RawDescriptionHelpFormatter
     parser.usage = "%(prog)s LOAD [OPTION...] | [OPTION...] -- OPTIONS_OF_LOAD | --build"
-    parser.epilog = "loads:\n" + "".join(f"  {name:14} {it.label}, {it.detail}\n" for name, it in NAMED.items())
+    parser.epilog = "loads:\n" + "".join(f"  {name:30} {it.label}, {it.detail}\n" for name, it in NAMED.items())
     parser.epilog += "\nAny other load, with the options of benches' `load`:\n  %(prog)s -- --fetch 1048576 --connections 2"
     parser.add_argument("load", nargs="?", choices=NAMED, metavar="LOAD", help="one of the loads below")
     parser.add_argument("--rounds", type=int, default=3, help="the runs of each server (default %(default)s)")
@@ -106,7 +125,7 @@ def parse() -> tuple[Load, argparse.Namespace]:
     at = words.index("--") if "--" in words else len(words)
     options, custom = parser.parse_args(words[:at]), words[at + 1:]
     if bool(options.load) == bool(custom):
-        parser.error(f"give either a load ({', '.join(NAMED)}), or the options of `load` after --")
+        parser.error("give either one of the loads that --help lists, or the options of `load` after --")
     if own := [it for it in custom if it in OWN_OPTIONS]:
         parser.error(f"{own[0]} cannot follow --, because this command sets it")
     # The null broker syncs only for a load that spells it "all".
@@ -125,10 +144,11 @@ def main() -> None:
     # A fast machine writes 2 GB per second.
     setup = command.set_up(options, 2 * (options.seconds + headline.WARM_UP_S))
     mode = f", sync {'on' if is_synced(options) else 'off'}" if shape.is_acks_all else ""
-    print(f"Measuring `load {shape.options}`{mode}", *options.set, setup, sep=", ", file=sys.stderr)
+    what = f"{shape.label}, {shape.detail}" if shape.work else f"`load {shape.options}`"
+    print(f"Measuring: {what}{mode}", *options.set, setup, sep=", ", file=sys.stderr)
     if shape.nodes > 1:
         print(f"Each of Ottla's {shape.nodes} nodes gets that load, and their CPU times are added. There is only one null broker.", file=sys.stderr)
-    print_ratio(shape, options)
+    print_figures(shape, options)
     print_profile(shape, options)
 
 

@@ -40,6 +40,12 @@ def read(pids: Sequence[int], directory: Path) -> Counters:
     return Counters(time.monotonic(), sum(map(cpu_of, pids)), wake_ups, packets, disk[2] * SECTOR_BYTES, disk[4], disk[6] * SECTOR_BYTES, disk[15])
 
 
+def exact_cpu(pids: Sequence[int]) -> float:
+    """The CPU seconds of the processes, with a resolution of nanoseconds instead of the 10 ms of /proc."""
+    # The id that clock_getcpuclockid(3) returns, which Python lacks.
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
 def resident_megabytes(pids: Sequence[int]) -> float:
     return sum(_field(Path(f"/proc/{pid}"), "VmRSS") for pid in pids) * 1024 / 1e6
 

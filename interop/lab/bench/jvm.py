@@ -4,24 +4,33 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from typing import NamedTuple
 
-from ..timing import cpu_of
+from .counters import exact_cpu
 
 NICE_STEPS = 10
 
 
-def compiler_and_total_cpu(pids: Sequence[int]) -> tuple[float, float]:
-    """The CPU seconds of the compilers, and of all threads."""
-    return sum(_compiler_ticks(pids).values()) / os.sysconf("SC_CLK_TCK"), sum(map(cpu_of, pids))
+class Times(NamedTuple):
+    """The CPU seconds of the compilers and of all threads, and the elapsed seconds."""
+
+    compilers: float
+    total: float
+    elapsed: float
 
 
-def compiler_share(pids: Sequence[int], before: tuple[float, float]) -> float:
-    """The share of the compilers in the CPU time since `before`. It is 0 for a process that is not a JVM."""
-    compilers, total = (now - then for now, then in zip(compiler_and_total_cpu(pids), before))
-    return compilers / total
+def times(pids: Sequence[int]) -> Times:
+    return Times(sum(_compiler_seconds(pids).values()), exact_cpu(pids), time.monotonic())
+
+
+def compiler_use(pids: Sequence[int], before: Times) -> dict[str, float]:
+    """The compilers' share of the CPU time since `before`, and of one core. Both are 0 for a process that is not a JVM."""
+    used = Times(*(now - then for now, then in zip(times(pids), before)))
+    return {"compiler_share": used.compilers / used.total, "compiler_cores": used.compilers / used.elapsed}
 
 
 @contextmanager
@@ -34,7 +43,7 @@ def compilers_preferred(pids: Sequence[int]) -> Iterator[None]:
 
     with ExitStack() as raised:
         try:
-            for thread in _compiler_ticks(pids):
+            for thread in _compiler_seconds(pids):
                 nice = os.getpriority(os.PRIO_PROCESS, thread)
                 os.setpriority(os.PRIO_PROCESS, thread, nice - NICE_STEPS)
                 raised.callback(restore, thread, nice)
@@ -43,12 +52,11 @@ def compilers_preferred(pids: Sequence[int]) -> Iterator[None]:
         yield
 
 
-def _compiler_ticks(pids: Sequence[int]) -> dict[int, int]:
+def _compiler_seconds(pids: Sequence[int]) -> dict[int, float]:
     """The CPU time of each compiler thread, by its id."""
-    ticks = {}
+    seconds = {}
     for thread in (it for pid in pids for it in Path(f"/proc/{pid}/task").iterdir()):
         with suppress(FileNotFoundError, ProcessLookupError):
-            name, fields = (thread / "stat").read_text().rsplit(")", 1)
-            if "CompilerThre" in name:
-                ticks[int(thread.name)] = sum(map(int, fields.split()[11:13]))
-    return ticks
+            if "CompilerThre" in (thread / "comm").read_text():
+                seconds[int(thread.name)] = int((thread / "schedstat").read_text().split()[0]) / 1e9
+    return seconds

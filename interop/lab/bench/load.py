@@ -25,8 +25,8 @@ class Figures(NamedTuple):
     cpu: float
 
 
-def run(binary: Path, options: str, warm_up: float, seconds: float) -> Figures:
-    line = f"{options} --warm-up {warm_up} --seconds {seconds} --limit-mib {1 << 30}"
+def run(binary: Path, options: str, warm_up: float, seconds: float, limit_mib: int = 1 << 30) -> Figures:
+    line = f"{options} --warm-up {warm_up} --seconds {seconds} --limit-mib {limit_mib}"
     output = process.run([binary, *line.split()], warm_up + seconds + 300)
     found, cpu = OUTPUT.search(output), CPU.search(output)
     if not found:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import signal
 import subprocess
@@ -13,7 +14,8 @@ from typing import NamedTuple
 from .. import process
 from ..process import Failure
 
-SAMPLES_PER_SECOND = 2000
+# perf attaches to the threads in this time.
+ATTACH_S = 1
 # Further columns may follow the name, after at least two spaces.
 ROW = re.compile(r"^ *([\d.]+)% +\[(.)\] (\S+(?: \S+)*)", re.MULTILINE)
 
@@ -24,21 +26,23 @@ class Function(NamedTuple):
     name: str
 
 
-def profile(pids: Sequence[int], work: Callable[[], object], last_seconds: float, file: Path) -> list[Function]:
-    """Records the processes during `work`, and returns the functions of its last seconds, the hottest first.
+def profile(pids: Sequence[int], work: Callable[[], object], file: Path, samples_per_second: int, last_seconds: float = math.inf) -> list[Function]:
+    """Records the processes during `work`, and returns the functions of its last seconds or of all of it, the hottest first.
 
     A function's share does not include the functions that it calls.
     """
-    options = ["--freq", SAMPLES_PER_SECOND, "--pid", ",".join(map(str, pids)), "--clockid", "monotonic", "--no-buildid-cache"]
+    options = ["--freq", samples_per_second, "--pid", ",".join(map(str, pids)), "--clockid", "monotonic", "--no-buildid-cache"]
     recorder = process.start(["perf", "record", *options, "--output", file], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
     try:
+        time.sleep(ATTACH_S)
+        start = time.monotonic()
         work()
         end = time.monotonic()
         if recorder.poll() is not None:
             raise Failure(f"perf cannot record:{process.last_lines(recorder.stderr.read(), 20)}")
     finally:
         process.end(recorder, signal.SIGINT)
-    window = f"{end - last_seconds:.3f},{end:.3f}"
+    window = f"{max(start, end - last_seconds):.3f},{end:.3f}"
     if not (found := parse(process.run(["perf", "report", "--input", file, "--stdio", "--quiet", "--sort", "symbol", "--time", window], 300))):
         raise Failure(f"{file} has no samples")
     return found

@@ -1,44 +1,28 @@
-"""The tables and the chart of the headline loads."""
+"""The tables of the headline loads, and the files that contain them."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
-from html import escape
+from collections.abc import Iterable
 from pathlib import Path
 from statistics import median
-from typing import TypedDict
 
+from .chart import chart
 from .clusters import KAFKA, SYNCED, UNSYNCED
 from .command import ROOT
 from .disk import STALL_MS
-from .headline import LOADS
+from .headline import LOADS, Load, Run
 from .model import MODEL
+from .results import Comparison, Results, by_client, number, per_request
 from .servers import NULL
 
-RESULTS, PAGE, CHART = ROOT / "benches/results/headline.json", ROOT / "docs/reference/performance.md", ROOT / "docs/images/cpu-per-request.svg"
+RESULTS, CHART = ROOT / "benches/results/headline.json", ROOT / "docs/images/cpu-time.svg"
+PAGE, README = ROOT / "docs/reference/performance.md", ROOT / "README.md"
 BEGIN, END = "<!-- Written by interop/bench/headline.py -->\n", "<!-- End of the written part -->\n"
 NAMES = {SYNCED: "Ottla", UNSYNCED: "Ottla, unsynced", NULL: "Null broker", MODEL: "Model", KAFKA: "Apache Kafka"}
-COLUMNS = {"megabytes": "MB/s", "cpu": "CPU µs/request", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms"}
+PER_REQUEST = {"megabytes": "MB/s", "cpu": "CPU µs/request", "p50": "p50 ms", "p99": "p99 ms", "p999": "p99.9 ms"}
+PER_GB = {"megabytes": "MB/s", "cpu_per_gb": "CPU s/GB"}
 KEPT_UP = 0.95
-CHARTED = ("single-1k", "produce-16k", "fetch-64k", "all-16k", "open-16k-all", "three-low")
-BARS = {SYNCED: ("Ottla, which syncs acks=all", "#14507d"), KAFKA: ("Apache Kafka, which does not", "#9aa0a6")}
-WIDTH, MARGIN, TOP, LEFT, LONGEST, BAR, GAP = 760, 16, 92, 260, 430, 18, 16
-
-# The fields of load.Figures that were measured, `compiler_share`, the `wanted` requests per second, and `bare_write`: the milliseconds of the slowest bare write.
-Run = dict[str, float]
-
-
-class Results(TypedDict):
-    setup: str
-    # The resident megabytes of idle nodes.
-    idle: list[float]
-    # By load and server.
-    loads: dict[str, dict[str, list[Run]]]
-
-
-def number(value: float) -> str:
-    return f"{value:,.0f}" if value >= 10 else f"{value:.2g}"
 
 
 def spread(values: list[float]) -> str:
@@ -51,11 +35,11 @@ def row(cells: Iterable[str]) -> str:
 
 
 def cell(runs: dict[str, list[Run]], server: str, column: str) -> str:
-    own, kafka = ([run[column] for run in runs[it] if column in run] for it in (server, KAFKA))
+    own, kafka = ([run[column] for run in runs.get(it, []) if column in run] for it in (server, KAFKA))
     if not own:
         return ""
     sign = -1 if column == "megabytes" else 1
-    is_worse = sign * median(own) > sign * median(kafka) and number(median(own)) != number(median(kafka))
+    is_worse = kafka and sign * median(own) > sign * median(kafka) and number(median(own)) != number(median(kafka))
     return f"**{spread(own)}**" if is_worse and server in (SYNCED, UNSYNCED) else spread(own)
 
 
@@ -68,62 +52,59 @@ def marks(runs: list[Run]) -> str:
 def tables(results: Results) -> str:
     lines = [results["setup"], "",
              "Each cell has the median of the runs, and their range. Bold marks where Ottla is worse than Apache Kafka.",
+             "Ottla syncs `acks=all` writes unless its row says otherwise, and Apache Kafka does not.",
              f"A run is marked as *stalled* if a bare write to the disk took over {STALL_MS} ms, and as *behind* below {KEPT_UP:.0%} of its fixed rate.",
              "CPU time excludes the JVM's compiler threads, and is left out where two loads share a server."]
-    for is_acks_all in (False, True):
-        chosen = {name: runs for name, runs in results["loads"].items() if LOADS[name].is_acks_all == is_acks_all}
-        if chosen:
-            lines += ["", row(["Load", "Server", *COLUMNS.values(), "Marked runs"]), "|---|---|" + "---:|" * len(COLUMNS) + "---|"]
+    for table in sorted({_table_of(LOADS[name]) for name in results["loads"]}):
+        chosen = {name: runs for name, runs in results["loads"].items() if _table_of(LOADS[name]) == table}
+        columns = PER_GB if LOADS[next(iter(chosen))].work else PER_REQUEST
+        lines += ["", row(["Load", "Server", *columns.values(), "Marked runs"]), "|---|---|" + "---:|" * len(columns) + "---|"]
         for name, runs in chosen.items():
             for index, (server, own) in enumerate(runs.items()):
                 label = "" if index else f"{LOADS[name].label}, {LOADS[name].detail}"
-                lines.append(row([label, NAMES[server], *(cell(runs, server, it) for it in COLUMNS), marks(own)]))
+                lines.append(row([label, NAMES[server], *(cell(runs, server, it) for it in columns), marks(own)]))
     return "\n".join([*lines, "", f"An idle node with its console and schema registry has {spread(results['idle'])} MB resident.", ""])
 
 
-def chart(results: Results) -> str:
-    """The CPU times of all loads, or of a selection if there are many."""
-    loads = {name: runs for name, runs in results["loads"].items() if not LOADS[name].beside}
-    return "\n".join(_draw({name: runs for name, runs in loads.items() if name in CHARTED or len(loads) <= len(CHARTED)}))
+def summary(results: Results) -> str:
+    """The README's tables, and its chart if there are real clients."""
+    lines = []
+    if clients := by_client(results):
+        lines += [f"![The CPU time of Ottla and Apache Kafka with real clients]({CHART.relative_to(ROOT).as_posix()})", "",
+                  "| Broker CPU seconds per GB | Write, `acks=all`: Ottla, sync on | Apache Kafka | Read: Ottla | Apache Kafka |", "|---|---:|---:|---:|---:|"]
+        lines += [*(row([", ".join(label), *_pair(write), *_pair(read)]) for label, (write, read) in clients.items()), ""]
+    if requests := per_request(results):
+        lines += ["| Broker CPU µs per request | Ottla, sync on | Apache Kafka |", "|---|---:|---:|"]
+        lines += [*(row([", ".join(label), *_pair(it)]) for label, it in requests.items()), ""]
+    return "\n".join([*lines, results["setup"], "The figures are medians. Bold marks where Ottla needs more than Apache Kafka.", ""])
 
 
 def write(results: Results, directory: Path) -> None:
-    for name, text in ((RESULTS.name, json.dumps(results, indent=1) + "\n"), ("headline.md", tables(results)), (CHART.name, chart(results))):
+    texts = {RESULTS.name: json.dumps(results, indent=1) + "\n", "headline.md": tables(results), CHART.name: chart(results)}
+    for name, text in texts.items():
         (directory / name).write_text(text, encoding="utf-8")
 
 
 def published() -> dict[Path, str]:
-    """The contents of the manual's page and of the README's chart, for the recorded results."""
-    results, page = json.loads(RESULTS.read_text()), PAGE.read_text(encoding="utf-8")
-    return {PAGE: f"{page[:page.index(BEGIN)]}{BEGIN}\n{tables(results)}\n{page[page.index(END):]}", CHART: chart(results)}
+    """The contents of the manual's page, the README and the chart, for the recorded results."""
+    results = json.loads(RESULTS.read_text())
+    return {PAGE: _with_part(PAGE, tables(results)), README: _with_part(README, summary(results)), CHART: chart(results)}
 
 
-def _text(x: int, y: int, content: str, weight: str = "normal") -> str:
-    return f'<text x="{x}" y="{y}" font-weight="{weight}">{escape(content)}</text>'
+def _table_of(shape: Load) -> int:
+    """Real clients come first, then ready batches without and with acks=all, and then the reads after a restart."""
+    if shape.work:
+        return 0 if shape.client else 3
+    return 2 if shape.is_acks_all else 1
 
 
-def _bar(x: int, y: int, width: int, colour: str) -> str:
-    return f'<rect x="{x}" y="{y}" width="{width}" height="{BAR - 2}" fill="{colour}"/>'
+def _pair(times: Comparison | None) -> tuple[str, str]:
+    if not times:
+        return "", ""
+    own = number(median(times.ottla))
+    return f"**{own}**" if times.is_lost else own, number(median(times.kafka))
 
 
-def _draw(loads: dict[str, dict[str, list[Run]]]) -> Iterator[str]:
-    height = TOP + len(loads) * (len(BARS) * BAR + GAP)
-    yield (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}" '
-           'font-family="sans-serif" font-size="13" fill="#1f2328">')
-    yield '<rect width="100%" height="100%" fill="#fff"/>'
-    yield _text(MARGIN, 24, "Server CPU time per request in µs, with default settings (lower is better)", "bold")
-    yield _text(MARGIN, 42, "Bars are medians, and lines the range of the runs. Each load has its own scale. JIT compilation is not counted.")
-    for index, (label, colour) in enumerate(BARS.values()):
-        yield _bar(LEFT + index * 230, 58, BAR - 2, colour) + _text(LEFT + index * 230 + BAR + 4, 71, label)
-    y = TOP
-    for name, runs in loads.items():
-        yield _text(MARGIN, y + 13, LOADS[name].label, "bold") + _text(MARGIN, y + 13 + BAR, LOADS[name].detail)
-        scale = LONGEST / max(run["cpu"] for server in BARS for run in runs[server])
-        for server, (_, colour) in BARS.items():
-            values = [run["cpu"] for run in runs[server]]
-            low, middle, high = (round(it(values) * scale) for it in (min, median, max))
-            yield (_bar(LEFT, y, middle, colour) + f'<path d="M{LEFT + low} {y + 8}H{LEFT + high}" stroke="#e08a00" stroke-width="2"/>'
-                   + _text(LEFT + high + 6, y + 13, number(median(values))))
-            y += BAR
-        y += GAP
-    yield "</svg>\n"
+def _with_part(path: Path, part: str) -> str:
+    page = path.read_text(encoding="utf-8")
+    return f"{page[:page.index(BEGIN)]}{BEGIN}\n{part}\n{page[page.index(END):]}"
