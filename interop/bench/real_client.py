@@ -50,12 +50,24 @@ def write(run: Settings, settings: Settings, values: list[bytes]) -> tuple[int, 
     return records, size
 
 
+def await_coordinator(consumer: kafka.Consumer, partitions: list[kafka.TopicPartition]) -> None:
+    """librdkafka always looks for its coordinator, so a new node creates the offsets topic. That must not count for the run."""
+    deadline = time.monotonic() + PATIENCE_S
+    while True:
+        try:
+            consumer.committed(partitions, PATIENCE_S)
+            return
+        except kafka.KafkaException:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.1)
+
+
 def read(run: Settings, settings: Settings) -> tuple[int, int]:
     wanted, wanted_size = int(run["records"]), int(run["bytes"])
     with closing(kafka.Consumer(settings)) as consumer:
         starts = [kafka.TopicPartition(run["topic"], it, 0) for it in range(int(run["partitions"]))]
-        # librdkafka always looks for its coordinator, which makes a new node create the offsets topic.
-        consumer.committed(starts, PATIENCE_S)
+        await_coordinator(consumer, starts)
         end, passes = await_start(run), 0
         while time.monotonic() < end:
             consumer.assign(starts)

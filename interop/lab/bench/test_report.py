@@ -1,14 +1,30 @@
-"""The tables of the headline loads."""
+"""The headline loads, their tables and their chart."""
 
+import struct
 import unittest
+import zlib
+from statistics import mean
+from xml.etree import ElementTree
 
-from . import load, report
+from . import chart, events, first_read, load, report
+from .headline import LOADS, Run
+from .results import Results
+
+
+def results_of(times: dict[str, tuple[float, float]]) -> Results:
+    """One run of each load, with the CPU times of Ottla and of Apache Kafka."""
+    loads = {name: {server: [{LOADS[name].cpu_key: cpu, "megabytes": 100, "bare_write": 1}] for server, cpu in zip(("synced", "kafka"), pair)}
+             for name, pair in times.items()}
+    return {"setup": "", "idle": [1], "loads": loads}
+
+
+CLIENTS = results_of({"librdkafka-write-lz4": (0.2, 0.4), "librdkafka-read-lz4": (0.3, 0.15), "librdkafka-write-lz4-relaxed": (0.1, 0.4)})
 
 
 class Tables(unittest.TestCase):
     def test_losses_spreads_and_stalls_are_marked(self) -> None:
-        own: list[report.Run] = [{"megabytes": rate, "cpu": 5, "p99": 3, "bare_write": ms} for rate, ms in ((30, 1), (10, 101), (12, 100))]
-        kafka: list[report.Run] = [{"megabytes": 20, "cpu": 9, "p99": 2, "bare_write": 1, "requests": 94, "wanted": 100}]
+        own: list[Run] = [{"megabytes": rate, "cpu": 5, "p99": 3, "bare_write": ms} for rate, ms in ((30, 1), (10, 101), (12, 100))]
+        kafka: list[Run] = [{"megabytes": 20, "cpu": 9, "p99": 2, "bare_write": 1, "requests": 94, "wanted": 100}]
         text = report.tables({"setup": "", "idle": [1], "loads": {"all-16k": {"synced": own, "null": own, "kafka": kafka}}})
         self.assertIn("| Ottla | **12 (10–30)** | 5 |  | **3** |  | 1 stalled |", text)
         self.assertIn("| Null broker | 12 (10–30) |", text)
@@ -17,3 +33,43 @@ class Tables(unittest.TestCase):
     def test_the_cpu_time_of_all_nodes_is_divided_by_all_requests(self) -> None:
         parts = [load.Figures(1, 100, 1, 5, 6, 40), load.Figures(3, 300, 2, 3, 9, 20)]
         self.assertEqual(load.combined(parts), (4, 400, 2, 5, 9, 25))
+
+    def test_a_load_without_apache_kafka_is_only_in_the_manual(self) -> None:
+        results: Results = {"setup": "", "idle": [1], "loads": {"first-read": {"synced": [{"megabytes": 900, "cpu_per_gb": 0.4, "bare_write": 1}]}}}
+        self.assertIn("| Ottla | 900 | 0.4 |  |", report.tables(results))
+        self.assertNotIn("|", report.summary(results))
+        ElementTree.fromstring(chart.chart(results))
+
+    def test_the_readme_has_writing_and_reading_in_one_row(self) -> None:
+        self.assertIn("| librdkafka, lz4 | 0.2 | 0.4 | **0.3** | 0.15 |\n| librdkafka, lz4, relaxed | 0.1 | 0.4 |  |  |\n", report.summary(CLIENTS))
+
+    def test_the_readme_has_every_lost_load(self) -> None:
+        text = report.summary(results_of({name: (3 if name == "three-full" else 1, 2) for name in LOADS}))
+        self.assertIn("| Three nodes, 16 KiB, acks=all, 60 in flight | **3** | 2 |", text)
+        self.assertNotIn("128 KiB", text)
+
+
+class Chart(unittest.TestCase):
+    def test_a_lost_load_has_the_longer_bar_and_a_red_figure(self) -> None:
+        svg = ElementTree.fromstring(chart.chart(CLIENTS))
+        # The first of each colour is in the legend.
+        own, kafka = ([int(it.attrib["width"]) for it in svg.iterfind(f"*[@fill='{colour}']")][1:] for colour in (chart.OTTLA, chart.KAFKA))
+        self.assertEqual([round(it / other, 2) for it, other in zip(own, kafka)], [0.5, 2, 0.25])
+        self.assertEqual(own[1], kafka[0])
+        self.assertEqual([it.text for it in svg.iterfind(f"*[@fill='{chart.LOST}']")], ["0.3 (200%)"])
+
+
+class Loads(unittest.TestCase):
+    def test_synced_loads_at_a_fixed_rate_come_first(self) -> None:
+        is_moderate = [bool(it.is_acks_all and it.rate and not it.beside) for it in LOADS.values()]
+        self.assertEqual(is_moderate, sorted(is_moderate, reverse=True))
+
+    def test_values_have_a_realistic_size_and_compression(self) -> None:
+        values = events.generate(2000)
+        batch = "".join(values).encode()
+        self.assertAlmostEqual(mean(map(len, values)), 480, delta=10)
+        self.assertAlmostEqual(len(batch) / len(zlib.compress(batch)), 4, delta=1)
+
+    def test_an_incomplete_batch_does_not_count_as_read(self) -> None:
+        records = b"".join(struct.pack(">qi11xi73x", base, 88, 8) for base in (0, 9, 18))
+        self.assertEqual([first_read.whole_batches(records[:size]) for size in (99, 210, 299, 300)], [(0, 0), (200, 18), (200, 18), (300, 27)])
