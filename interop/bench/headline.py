@@ -30,6 +30,8 @@ from lab.bench.servers import NULL, Running
 from lab.process import Failure
 
 ROUNDS, SECONDS = 3, 10
+# The duration of a short run, as a share of --seconds.
+SHORT = 0.3
 # The JVM is warm if its compilers take less than this share of its CPU time, or of one core if it has little to do.
 WARM_SHARE, WARM_CORES = 0.1, 0.03
 WARM_UP_STEP_S = 8
@@ -121,14 +123,14 @@ class Session:
                 with cleaned(kafka):
                     before = jvm.times(kafka.pids)
                     # The preparation of a real client's reads is a load too.
-                    headline.prepare_run(kafka, shape, self._options.tools / "load", WARM_UP_STEP_S / (2 if shape.work else 1))()
+                    headline.prepare_run(kafka, shape, self._options.tools / "load", WARM_UP_STEP_S * (SHORT if shape.work else 1))()
                     use = jvm.compiler_use(kafka.pids, before)
                 print(f"{name} warm-up: the JVM's compilers take {use['compiler_share']:.0%} of its CPU time", file=sys.stderr)
                 if not is_cold(use):
                     return
 
     def _run(self, shape: Load, server: str, kafkas: dict[int, Running]) -> Run:
-        seconds = self._options.seconds / (2 if shape.is_short else 1)
+        seconds = self._options.seconds * (SHORT if shape.is_short else 1)
         if server == MODEL:
             os.sync()
             rate, slowest = disk.watched(lambda: model(Shape(16 << 10, shape.nodes * shape.partitions), seconds))
@@ -169,7 +171,7 @@ def parse() -> argparse.Namespace:
                         help=f"some of: {', '.join(LOADS)}. paced-128k needs produce-128k, and adds it. By default, all that --output lacks, "
                              f"except {', '.join(name for name, it in LOADS.items() if it.is_optional)}")
     parser.add_argument("--rounds", type=int, default=ROUNDS, help="the runs of each load and server (default %(default)s)")
-    parser.add_argument("--seconds", type=int, default=SECONDS, help="the duration of a run; some loads take half of it (default %(default)s)")
+    parser.add_argument("--seconds", type=int, default=SECONDS, help=f"the duration of a run; some loads take {SHORT} times that (default %(default)s)")
     parser.add_argument("--publish", action="store_true", help="also replace the tables and the chart of the manual and the README")
     options = parser.parse_args()
     if options.output.is_file():

@@ -27,7 +27,7 @@ def _draw(title: str, columns: Sequence[str], rows: Mapping[Label, Sequence[Comp
            'font-family="sans-serif" font-size="13">')
     yield '<rect width="100%" height="100%" fill="#fff"/>'
     yield _text(MARGIN, 24, f"{title} (lower is better)", "bold")
-    yield _text(MARGIN, 42, "Bars are medians, and lines the range of the runs. Each pair has its own scale. JIT compilation is not counted.")
+    yield _text(MARGIN, 42, "Bars are medians, and lines the range of the runs. Each pair has its own scale. Kafka is 100%.")
     for index, (name, colour) in enumerate((("Ottla, which syncs acks=all", OTTLA), ("Apache Kafka, which does not", KAFKA))):
         yield _bar(MARGIN + index * 230, 56, BAR - 2, colour) + _text(MARGIN + index * 230 + BAR + 4, 69, name)
     yield from (_text(left + index * width, TOP - 10, it, "bold") for index, it in enumerate(columns) if it)

@@ -42,7 +42,7 @@ class Load(NamedTuple):
     beside: str = ""
     # Replaces the load generator. Its CPU time is given per GB.
     work: ClientWork | ReadAfterRestart | None = None
-    # Whether headline.py halves its runs, because neither the disk's steady state nor rare latencies matter.
+    # Whether headline.py shortens its runs, because neither the disk's steady state nor rare latencies matter.
     is_short: bool = False
     # Whether headline.py measures it only if --only names it.
     is_optional: bool = False

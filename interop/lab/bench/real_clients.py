@@ -32,7 +32,7 @@ WRITE, READ = "write", "read"
 TURN = 2000
 # No batch has a value twice.
 VALUES = 11 * TURN
-WARM_UP_RECORDS, READ_RECORDS = 60 * TURN, 360 * TURN
+WARM_UP_RECORDS, READ_RECORDS = 60 * TURN, 240 * TURN
 # The time between the last write and the first read.
 LAG_S = 2
 SMALL_BYTES = 16384

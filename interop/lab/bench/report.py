@@ -43,6 +43,12 @@ def cell(runs: dict[str, list[Run]], server: str, column: str) -> str:
     return f"**{spread(own)}**" if is_worse and server in (SYNCED, UNSYNCED) else spread(own)
 
 
+def ratio(runs: dict[str, list[Run]], server: str, column: str) -> str:
+    """The server's median, divided by that of Apache Kafka."""
+    own, kafka = ([run[column] for run in runs.get(it, []) if column in run] for it in (server, KAFKA))
+    return f"{median(own) / median(kafka):.2f}" if own and kafka and server != KAFKA else ""
+
+
 def marks(runs: list[Run]) -> str:
     counts = {"stalled": [run["bare_write"] > STALL_MS for run in runs],
               "behind": [run.get("requests", 0) < run.get("wanted", 0) * KEPT_UP for run in runs]}
@@ -57,12 +63,13 @@ def tables(results: Results) -> str:
              "CPU time excludes the JVM's compiler threads, and is left out where two loads share a server."]
     for table in sorted({_table_of(LOADS[name]) for name in results["loads"]}):
         chosen = {name: runs for name, runs in results["loads"].items() if _table_of(LOADS[name]) == table}
-        columns = PER_GB if LOADS[next(iter(chosen))].work else PER_REQUEST
-        lines += ["", row(["Load", "Server", *columns.values(), "Marked runs"]), "|---|---|" + "---:|" * len(columns) + "---|"]
+        shape = LOADS[next(iter(chosen))]
+        columns = PER_GB if shape.work else PER_REQUEST
+        lines += ["", row(["Load", "Server", "CPU, of Kafka's", *columns.values(), "Marked runs"]), "|---|---|---:|" + "---:|" * len(columns) + "---|"]
         for name, runs in chosen.items():
             for index, (server, own) in enumerate(runs.items()):
                 label = "" if index else f"{LOADS[name].label}, {LOADS[name].detail}"
-                lines.append(row([label, NAMES[server], *(cell(runs, server, it) for it in columns), marks(own)]))
+                lines.append(row([label, NAMES[server], ratio(runs, server, shape.cpu_key), *(cell(runs, server, it) for it in columns), marks(own)]))
     return "\n".join([*lines, "", f"An idle node with its console and schema registry has {spread(results['idle'])} MB resident.", ""])
 
 
