@@ -21,6 +21,7 @@ from ..process import Failure
 T = TypeVar("T")
 BLOCK_BYTES, INTERVAL_S = 4096, 0.05
 STALL_MS = 100
+MAX_TOUCHED_BYTES, MIB = 2 << 30, 1 << 20
 
 
 def use(directory: Path, gigabytes: float) -> str:
@@ -38,6 +39,17 @@ def use(directory: Path, gigabytes: float) -> str:
         raise Failure(f"{directory} has less than {gigabytes:.0f} GB free. Choose another disk with --dir")
     tempfile.tempdir = str(directory.resolve())
     return kind
+
+
+def touch_page_cache(size: float) -> None:
+    """Writes a file and deletes it, so that a server's next writes get pages that were just in use.
+
+    A virtual machine may return free pages to its host within seconds. Their next use can triple a server's CPU time per byte.
+    """
+    block = bytes(MIB)
+    with tempfile.TemporaryFile(prefix="ottla-bench-") as file:
+        for _ in range(int(min(size, MAX_TOUCHED_BYTES)) // MIB):
+            file.write(block)
 
 
 def watched(work: Callable[[], T], warm_up_s: float = 0) -> tuple[T, float]:

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from . import counters, load
+from . import counters, disk, load
 from .clusters import KAFKA, SYNCED, UNSYNCED, led_by
 from .first_read import ReadAfterRestart
 from .model import CONNECTIONS, IN_FLIGHT, MODEL
@@ -119,6 +119,9 @@ def prepare_run(running: Running, shape: Load, generator: Path, seconds: float) 
     """Prepares any load on new topics, and returns the function that measures it."""
     if not shape.work:
         lines = prepare(running, shape)
+        if batch := re.search(r"--batch (\d+)", shape.beside or shape.options):
+            # Nothing at full speed, where a run may write more than the page cache holds.
+            disk.touch_page_cache(shape.rate * int(batch[1]) * shape.nodes * (WARM_UP_S + seconds))
         return lambda: {key: it for key, it in measure(generator, shape, lines, seconds)._asdict().items() if not math.isnan(it)}
     work = shape.work.prepare(running, next(_topics), shape.partitions, generator, seconds)
 

@@ -9,7 +9,6 @@ and the bytes of their values. Any error ends it.
 from __future__ import annotations
 
 import functools
-import mmap
 import os
 import subprocess
 import time
@@ -23,7 +22,7 @@ from ..apache import HERE, Apache, cache_folder
 from ..default_cluster import PATIENCE_S
 from ..probes import Broker
 from ..process import Failure
-from . import events
+from . import disk, events
 from .servers import Running
 
 LIBRDKAFKA, JAVA = "librdkafka", "Java"
@@ -36,8 +35,8 @@ WARM_UP_RECORDS, READ_RECORDS = 60 * TURN, 240 * TURN
 # The time between the last write and the first read.
 LAG_S = 2
 SMALL_BYTES = 16384
-# About what a producer writes without compression.
-TOUCHED_BYTES_PER_S = 400_000_000
+# More than a producer adds to the log on a small machine, without and with compression.
+PLAIN_BYTES_PER_S, COMPRESSED_BYTES_PER_S = 700e6, 250e6
 
 Settings = Mapping[str, object]
 # librdkafka limits a batch before its compression, and Java after it.
@@ -81,14 +80,6 @@ def _program(client: str) -> Program:
     return Program(client)
 
 
-def _touch_memory(size: int) -> None:
-    """In a virtual machine, the first use of a free page is slow. That time would count for the server that fills the page cache."""
-    size = min(size, os.sysconf("SC_AVPHYS_PAGES") * mmap.PAGESIZE // 2)
-    with mmap.mmap(-1, size, mmap.MAP_PRIVATE) as memory:
-        for at in range(0, size, mmap.PAGESIZE):
-            memory[at] = 1
-
-
 class ClientWork(NamedTuple):
     client: str
     action: str
@@ -117,7 +108,7 @@ class ClientWork(NamedTuple):
         os.sync()
         if self.action == WRITE:
             work = program.connect({**producer, "run.records": 0, "run.seconds": seconds})
-            _touch_memory(int(TOUCHED_BYTES_PER_S * seconds * (1 if self.codec == "none" else 0.5)))
+            disk.touch_page_cache(seconds * (PLAIN_BYTES_PER_S if self.codec == "none" else COMPRESSED_BYTES_PER_S))
         else:
             work = program.connect({**common, "run.action": READ, "run.records": written.records, "run.bytes": written.value_bytes, "run.seconds": seconds,
                                     **CONSUMERS[self.client], **({"max.partition.fetch.bytes": SMALL_BYTES} if self.is_small else {})})
