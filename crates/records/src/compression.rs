@@ -14,7 +14,7 @@ mod snappy;
 mod zstandard;
 
 pub use decompressor::Decompressor;
-pub(crate) use decompressor::Framing;
+pub(crate) use decompressor::{Framing, Stream};
 
 /// A codec for the records of a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

@@ -23,7 +23,7 @@ use ottla_types::{Offset, Saturate, WallMs, effort};
 use crate::{
     BatchBuilder, BatchError, BatchHeader, BatchView, Compression, Decompressor, HEADER_LEN,
     RecordFault, RecordView, Records, TimestampType,
-    compression::Framing,
+    compression::{Framing, Stream},
     cursor::{Cursor, Input},
     header::{MAGIC_OFFSET, SIZE_FIELD_END},
     record::{Skimmed, read_record, skim_record},
@@ -210,12 +210,12 @@ pub fn validate_with_record_limit<'a>(
     check_header(&batch)?;
     let mut walk = Walk::new(&batch, rules, now, sent);
     if sent == Compression::None {
-        walk.run(&mut Cursor::new(batch.payload()), u64::MAX)?;
+        walk.run(&mut Cursor::new(batch.payload()), skim_record, u64::MAX)?;
     } else {
         let mut stream = decompressor
             .stream(sent, Framing::Standard, batch.payload())
             .map_err(BatchError::Compression)?;
-        walk.run(&mut stream, max_record_bytes)?;
+        walk.run(&mut stream, Stream::skim_record, max_record_bytes)?;
     }
     let max_timestamp = walk.finish()?;
     let validated = if rules.compression.keeps(sent) {
@@ -375,9 +375,14 @@ impl<'r> Walk<'r> {
         }
     }
 
-    fn run(&mut self, input: &mut impl Input, limit: u64) -> Result<(), Refusal> {
+    fn run<I: Input>(
+        &mut self,
+        input: &mut I,
+        skim: impl Fn(&mut I) -> Result<Skimmed, RecordFault>,
+        limit: u64,
+    ) -> Result<(), Refusal> {
         for index in 0..self.count {
-            let record = skim_record(input).map_err(|fault| self.place(fault, index))?;
+            let record = skim(input).map_err(|fault| self.place(fault, index))?;
             if record.length > limit {
                 let size = record.length;
                 return Err(Refusal::RecordTooLarge { size, limit });

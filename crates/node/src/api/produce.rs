@@ -14,6 +14,7 @@
 //! first batch of a transaction waits for the transaction coordinator, and one with an unknown schema id for the schema
 //! registry. It holds up the requests after it, since batches of a producer must not overtake one another.
 
+mod decompressor;
 mod pacing;
 mod request_checks;
 mod restore;
@@ -32,13 +33,14 @@ use ottla_protocol::{
         produce_response::{PartitionProduceResponse, TopicProduceResponse},
     },
 };
-use ottla_records::{BatchHeader, Decompressor};
+use ottla_records::BatchHeader;
 use ottla_types::{
     ErrorCode, Mono, Now, RequestToken, Saturate, TopicId, effort, extensions::client_ids,
 };
 pub(crate) use state::ProduceState;
 
 use self::{
+    decompressor::LentDecompressor,
     state::{ResponsePosition, refused, refused_by},
     transaction::VerifiedBatches,
     waiting::{Answers, Held},
@@ -59,7 +61,7 @@ pub(crate) struct ProduceRequests<'a> {
     connection: Caller<'a>,
     /// Id and name of the topic that was authorized last. Requests that arrive together mostly share their topic.
     authorized: Option<Admitted<(TopicId, Cow<'a, str>)>>,
-    decompressor: Decompressor,
+    decompressor: LentDecompressor,
     requests: Vec<CheckedRequest<'a>>,
     appends: Vec<PendingAppend<'a>>,
     restores: Vec<restore::PendingRestore>,
@@ -123,7 +125,7 @@ impl<'a> ProduceRequests<'a> {
             now,
             connection,
             authorized: None,
-            decompressor: Decompressor::with_limit(node.context().output_limit()),
+            decompressor: LentDecompressor::default(),
             requests: Vec::new(),
             appends: Vec::new(),
             restores: Vec::new(),
@@ -209,9 +211,9 @@ impl<'a> ProduceRequests<'a> {
         if !self.requests.is_empty() {
             if effort::has_turn() {
                 effort::advance(&mut self.now);
-                // The buffers of a large batch must not outlast its turn.
-                self.decompressor = Decompressor::with_limit(self.node.context().output_limit());
             }
+            // The buffers of a large batch must not outlast its turn.
+            self.decompressor.give_back();
             effort::finish();
         }
         self.append(out, dispatch_early);
@@ -351,20 +353,21 @@ impl<'a> ProduceRequests<'a> {
         let acks = acks.ok_or_else(|| bare(ErrorCode::INVALID_REQUIRED_ACKS))?;
         system_topics::check_client(partition.topic(), origin.client_id, access).map_err(bare)?;
         effort::check().map_err(interrupted)?;
+        let decompressor = self.decompressor.get(self.node.context().output_limit());
         let check = || {
             partition.check(
                 self.now,
                 version,
                 bytes_of(data),
                 findings.schemas,
-                &mut self.decompressor,
+                decompressor,
             )
         };
         let (batch, schemas) = effort::metered(check).map_err(|refusal| match effort::check() {
             Ok(()) => refused_by(&partition, refusal),
             Err(reason) => interrupted(reason),
         })?;
-        let (producer, decompressor) = (batch.header().producer_id(), &mut self.decompressor);
+        let producer = batch.header().producer_id();
         system_topics::check_batch(
             self.node,
             &partition,

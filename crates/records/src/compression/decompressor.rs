@@ -10,7 +10,8 @@ use super::{
 };
 use crate::{
     RecordFault,
-    cursor::{Input, widen},
+    cursor::{Cursor, Input, widen},
+    record::{Skimmed, skim_record},
 };
 
 /// The variant of a codec's framing, which depends on the format of the batch.
@@ -63,6 +64,15 @@ impl Decompressor {
     /// Changes the limit, from the next batch on.
     pub fn set_limit(&mut self, limit: OutputLimit) {
         self.limit = limit;
+    }
+
+    /// The size of the buffers and of Zstandard's window, in bytes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        let zstd = self.codecs.zstd.as_ref().map_or(0, Zstandard::memory_bytes);
+        let buffers = self.chunk.capacity().saturating_add(self.plain.capacity());
+        buffers.saturating_add(zstd)
     }
 
     /// Decompresses `bytes`. The result borrows from a buffer, which the next call overwrites.
@@ -177,6 +187,26 @@ impl Stream<'_> {
     /// The decompressed bytes that have not been read yet.
     fn ready(&self) -> &[u8] {
         self.out.get(self.ready.clone()).unwrap_or_default()
+    }
+
+    /// [`skim_record`], which is faster on a slice. Most records lie within one piece.
+    #[inline]
+    pub(crate) fn skim_record(&mut self) -> Result<Skimmed, RecordFault> {
+        let mut piece = Cursor::new(self.ready());
+        match skim_record(&mut piece) {
+            Ok(record) => {
+                self.ready.start = self.ready.end.wrapping_sub(piece.rest().len());
+                Ok(record)
+            }
+            // The record continues in the next piece, or the second attempt finds its fault too.
+            Err(_) => self.skim_across_pieces(),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn skim_across_pieces(&mut self) -> Result<Skimmed, RecordFault> {
+        skim_record(self)
     }
 
     /// Replaces the current piece by the next one. False at the end of the batch.

@@ -86,9 +86,13 @@ fn decode_block(
     if declared > left {
         return Err(CompressionError::Limit(limit));
     }
-    out.resize(declared, 0);
+    if out.len() < declared {
+        // A doubled capacity could be too large to keep for the next batch.
+        out.reserve_exact(declared.saturating_sub(out.len()));
+        out.resize(declared, 0);
+    }
     let written = snap::raw::Decoder::new()
-        .decompress(block, out)
+        .decompress(block, out.get_mut(..declared).unwrap_or_default())
         .map_err(|_| malformed("block"))?;
     Ok(0..written)
 }

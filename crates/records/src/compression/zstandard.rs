@@ -26,7 +26,7 @@ impl Zstandard {
     pub(crate) fn start(kept: &mut Option<Self>) -> Result<&mut Self, CompressionError> {
         if kept
             .as_ref()
-            .is_some_and(|kept| kept.context.sizeof() > KEPT_MEMORY)
+            .is_some_and(|kept| kept.memory_bytes() > KEPT_MEMORY)
         {
             *kept = None;
         }
@@ -44,6 +44,10 @@ impl Zstandard {
             .reset(ResetDirective::SessionOnly)
             .map_err(|_| malformed("context"))?;
         Ok(this)
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.context.sizeof()
     }
 
     pub(crate) fn fill(
