@@ -12,7 +12,7 @@ use crate::log::{Piece, Segment};
 
 /// The unit of writeback in bytes, which starts at multiples of it in a file. A commit may wait for one step, and each
 /// step costs a system call.
-pub const WRITE_BEHIND_BYTES: u64 = 64 << 10;
+pub const WRITE_BEHIND_BYTES: u64 = 128 << 10;
 
 /// The segments in which a commit has completed a step. A segment may be listed several times.
 #[derive(Debug, Default)]
