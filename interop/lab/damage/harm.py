@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from random import Random
 
-from ..soak.batches import RECORDS_AT, Batch
+from ..soak.batches import RECORDS_AT, Batch, drop_from_cache
 
 SECTOR = 512
 # The checksum of a batch covers only the bytes after it.
@@ -43,6 +43,7 @@ def apply(action: str, target: str, log: list[Batch], random: Random) -> tuple[P
         with path.open("r+b") as file:
             old = os.pread(file.fileno(), SECTOR, at)
             os.pwrite(file.fileno(), bytes(len(old)) if action == "zero" else bytes([old[0] ^ 1 << bit]), at)
+            drop_from_cache(file.fileno())
     return path, f"{action}{f' bit {bit}' if action == 'flip' else ''} at byte {at} of {path.name} ({target})"
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import struct
 from collections.abc import Iterable, Iterator
 from functools import lru_cache, reduce
@@ -86,3 +87,10 @@ def _records(batch: Batch) -> Iterator[tuple[bytes | None, bytes | None]]:
 def _nullable(reader: Reader) -> bytes | None:
     length = reader.varint()
     return None if length < 0 else reader.take(length)
+
+
+def drop_from_cache(descriptor: int) -> None:
+    """Makes the next read of a changed file go to the disk, as after real damage. A broker trusts recent batches in the page cache."""
+    os.fsync(descriptor)
+    if hasattr(os, "posix_fadvise"):
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)

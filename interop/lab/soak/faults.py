@@ -166,7 +166,7 @@ class Round:
                 if os.pread(file.fileno(), len(batch.data), batch.position) != batch.data:
                     return False
                 os.pwrite(file.fileno(), bytes([batch.data[at] ^ 1 << self._random.randrange(8)]), batch.position + at)
-                os.fsync(file.fileno())
+                batches.drop_from_cache(file.fileno())
             self._damaged.add((partition, batch.base_offset))
             self._timeline.note(f"    node {id}: byte {at} of the batch at offset {batch.base_offset} in {partition}/{batch.file.name}")
             return True

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import time
 from pathlib import Path
 from typing import Any
 
+from ...soak.batches import drop_from_cache
 from ..broker import Broker, eventually
 from ..bucket import Bucket
 from ..reading import Log, shape, written
@@ -45,7 +45,7 @@ def damage(writer: Writer) -> Path:
     with batch.file.open("r+b", buffering=0) as file:
         file.seek(batch.position + batch.data.index(b"r13 "))
         file.write(b"?")
-        os.fsync(file.fileno())
+        drop_from_cache(file.fileno())
     return batch.file
 
 
