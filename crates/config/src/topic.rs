@@ -85,6 +85,8 @@ pub struct TopicConfig {
     pub unclean_leader_election: bool,
     /// `ottla.acks.all.sync`
     pub acks_all_sync: bool,
+    /// Whether `ottla.produce.validation` is `relaxed`
+    pub relaxes_validation: bool,
     /// `leader.replication.throttled.replicas`
     pub leader_throttled_replicas: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`
@@ -151,6 +153,7 @@ impl TopicConfig {
             max_compaction_lag_ms: values.get("max.compaction.lag.ms"),
             unclean_leader_election: values.get("unclean.leader.election.enable"),
             acks_all_sync: values.get("ottla.acks.all.sync"),
+            relaxes_validation: values.get::<String>("ottla.produce.validation") == "relaxed",
             leader_throttled_replicas: ThrottledReplicas::of(
                 values,
                 "leader.replication.throttled.replicas",

@@ -87,6 +87,9 @@ pub enum RecordFault {
     /// The batch cannot be decompressed up to the end of the record.
     #[error(transparent)]
     Compression(#[from] CompressionError),
+    /// The record's offset is outside those of its batch, or not above that of the previous record.
+    #[error("its offset is out of order")]
+    Offset,
 }
 
 impl RecordFault {

@@ -55,6 +55,7 @@ mod cursor;
 mod error;
 mod header;
 mod legacy;
+mod malformed;
 mod record;
 mod stamp;
 pub mod validate;

@@ -9,7 +9,7 @@
 //! - V2: a compressed batch is decompressed in pieces. All of its records are in memory at once
 //!   only if it has to be compressed with another codec, or for [`validate_and_visit`].
 //! - V3: an accepted batch is complete, its checksum is right, its last offset is the number of its
-//!   records less one, and its records can be read.
+//!   records less one, and its records can be read. [`validate_relaxed`] does not promise the last.
 //!
 //! Like Apache Kafka, it accepts an uncompressed batch whose records have wrong relative offsets,
 //! and a batch of type `LogAppendTime` for a topic of type `CreateTime`, whose type it changes.
@@ -31,8 +31,10 @@ use crate::{
 };
 
 mod refusal;
+mod relaxed;
 
 pub use refusal::{MAX_RECORD_ERRORS, RecordError, RecordErrorKind, Refusal};
+pub use relaxed::validate_relaxed;
 
 /// The settings of the topic and the version of the request, on which the checks depend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -208,7 +210,20 @@ pub fn validate_with_record_limit<'a>(
     let batch = the_only_batch(bytes)?;
     let sent = check_envelope(&batch, rules)?;
     check_header(&batch)?;
-    let mut walk = Walk::new(&batch, rules, now, sent);
+    check_records(&batch, sent, rules, max_record_bytes, now, decompressor)
+}
+
+/// The checks that follow those of the header.
+#[inline(always)]
+fn check_records<'a>(
+    batch: &BatchView<'a>,
+    sent: Compression,
+    rules: &Rules,
+    max_record_bytes: u64,
+    now: WallMs,
+    decompressor: &mut Decompressor,
+) -> Result<ValidatedBatch<'a>, Refusal> {
+    let mut walk = Walk::new(batch, rules, now, sent);
     if sent == Compression::None {
         walk.run(&mut Cursor::new(batch.payload()), skim_record, u64::MAX)?;
     } else {
@@ -219,9 +234,9 @@ pub fn validate_with_record_limit<'a>(
     }
     let max_timestamp = walk.finish()?;
     let validated = if rules.compression.keeps(sent) {
-        keep(&batch, rules, now, max_timestamp)
+        keep(batch, rules, now, max_timestamp)
     } else {
-        rebuild(&batch, rules, now, batch.records(decompressor)?)?
+        rebuild(batch, rules, now, batch.records(decompressor)?)?
     };
     check_stored_size(&validated, rules)?;
     Ok(validated)

@@ -140,15 +140,13 @@ fn records_of(
     let mut decompressor = Decompressor::new();
     let (view, _) = AnyBatch::parse(&batch.bytes)?;
     let mut found: Vec<FoundRecord> = Vec::new();
-    for record in view.records(&mut decompressor)? {
-        let record = record?;
-        let is_larger = found
-            .last()
-            .is_none_or(|it| record.timestamp > it.timestamp.0);
-        if is_larger && record.timestamp >= timestamp.0 && offsets.contains(&record.offset) {
+    for record in view.timestamps(&mut decompressor)? {
+        let (offset, time) = record?;
+        let is_larger = found.last().is_none_or(|it| time > it.timestamp.0);
+        if is_larger && time >= timestamp.0 && offsets.contains(&offset) {
             found.push(FoundRecord {
-                offset: record.offset,
-                timestamp: WallMs(record.timestamp),
+                offset,
+                timestamp: WallMs(time),
                 leader_epoch,
             });
         }

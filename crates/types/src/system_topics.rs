@@ -367,7 +367,7 @@ impl OwnSetting {
             | "confluent.value.subject.name.strategy"
             | "ottla.key.schema.data.validation"
             | "ottla.value.schema.data.validation" => Some(Self::Validation),
-            "ottla.acks.all.sync" => Some(Self::Portable),
+            "ottla.acks.all.sync" | "ottla.produce.validation" => Some(Self::Portable),
             _ => None,
         }
     }

@@ -177,9 +177,9 @@ pub(super) fn visit_times(
     for batch in any_batches(block) {
         let batch = batch?;
         let is_marker = matches!(batch, AnyBatch::V2(it) if it.is_control());
-        for record in batch.records(decompressor)? {
-            let record = record?;
-            visit(record.offset.0, record.timestamp, is_marker);
+        for record in batch.timestamps(decompressor)? {
+            let (offset, timestamp) = record?;
+            visit(offset.0, timestamp, is_marker);
         }
     }
     Ok(())
@@ -248,5 +248,27 @@ mod tests {
             visit_times(&prepared, decompressor, visit).unwrap();
             assert_eq!(found, Vec::from_iter(expected.map(|it| (it, it + 90))));
         }
+    }
+
+    #[test]
+    fn a_batch_that_its_producer_has_malformed_is_restored_with_the_time_of_its_header() {
+        let mut builder = BatchBuilder::new().compression(Compression::Lz4);
+        for time in [100, 101] {
+            builder.append(&RecordDraft::new(WallMs(time), None, None));
+        }
+        let mut bytes = builder.build().unwrap();
+        let (header, payload) = bytes.split_first_chunk_mut().unwrap();
+        payload.fill(0xff);
+        ottla_records::recompute_crc(header, payload);
+        assert_eq!(check_batches(&bytes, &mut -1, 2).unwrap(), bytes.len());
+        let (decompressor, mut found) = (&mut Decompressor::new(), Vec::new());
+        visit_times(&bytes, decompressor, |offset, time, _| {
+            found.push((offset, time))
+        })
+        .unwrap();
+        assert_eq!(found, [(0, 101), (1, 101)]);
+        let (batch, _) = AnyBatch::parse(&bytes).unwrap();
+        let prepared = prepare(&batch, &(0..2), decompressor).unwrap();
+        assert_eq!(prepared.as_ref(), Some(&bytes));
     }
 }

@@ -43,6 +43,7 @@ const DERIVED: &[(&str, &str)] = &[
         "ottla.deleted.topic.retention.ms",
         ".deleted_topic_retention_ms",
     ),
+    ("ottla.produce.validation", ".relaxes_validation"),
     ("ottla.protected.topics.pattern", ".deletion_refusal"),
     ("ottla.scrub.interval.ms", ".scrub_interval"),
     ("ottla.topic.policy.configs", "policy.check_config"),

@@ -6,7 +6,9 @@ use ottla_client::relay::{
     exact::{abort_marker, prepare},
     joiner::{Joiner, LastBatch, SEPARATOR_PRODUCER, is_far},
 };
-use ottla_records::{AnyBatch, BatchHeader, Decompressor, RecordView, any_batches};
+use ottla_records::{
+    AnyBatch, BatchHeader, BatchView, Decompressor, Offset, RecordView, any_batches,
+};
 
 use crate::{Context as _, Failure, OpenTransaction};
 
@@ -189,6 +191,13 @@ pub(super) fn compare_last(own: &[u8], fetched: &[u8]) -> Result<Comparison, Fai
     if theirs.header().last_offset() != last && matches!(theirs, AnyBatch::V2(_)) {
         return Ok(Comparison::Differs(base.0));
     }
+    // Equal bytes need no decompression, which fails if their producer has malformed them.
+    if let (AnyBatch::V2(own), AnyBatch::V2(theirs)) = (&own, &theirs)
+        && own.records_count() > 0
+        && content(own) == content(theirs)
+    {
+        return Ok(Comparison::Equal);
+    }
     let own: Result<Vec<_>, _> = own.records(&mut first).context(action)?.collect();
     let (own, mut comparison) = (own.context(action)?, Comparison::Unknown);
     for record in theirs.records(&mut second).context(action)? {
@@ -201,6 +210,13 @@ pub(super) fn compare_last(own: &[u8], fetched: &[u8]) -> Result<Comparison, Fai
         }
     }
     Ok(comparison)
+}
+
+/// The fields that determine the records of a batch.
+fn content<'a>(batch: &BatchView<'a>) -> (Offset, i16, i32, [i64; 2], &'a [u8]) {
+    let times = [batch.base_timestamp(), batch.max_timestamp()];
+    let (base, count) = (batch.base_offset(), batch.records_count());
+    (base, batch.attributes(), count, times, batch.payload())
 }
 
 fn is_same(a: &RecordView<'_>, b: &RecordView<'_>) -> bool {
@@ -320,5 +336,19 @@ mod tests {
         ] {
             assert_eq!(compare_last(&own, &theirs).unwrap(), expected);
         }
+    }
+
+    #[test]
+    fn a_batch_that_its_producer_has_malformed_is_copied_and_recognized() {
+        let mut theirs = batch(4, &["a", "b"]);
+        let (header, payload) = theirs.split_first_chunk_mut().unwrap();
+        // The attributes now claim LZ4.
+        header[22] = 3;
+        ottla_records::recompute_crc(header, payload);
+        let own = prepared(std::slice::from_ref(&theirs), &tail(0..4), i64::MAX).unwrap();
+        assert_eq!(
+            compare_last(&own.bytes, &theirs).unwrap(),
+            Comparison::Equal
+        );
     }
 }

@@ -139,7 +139,7 @@ impl Excerpt {
             builder = builder.log_append_time(header.max_timestamp());
         }
         let (mut wanted, mut removed) = (offsets.iter().copied().peekable(), Vec::new());
-        for record in batch.records(decompressor)? {
+        for record in AnyBatch::V2(batch).checked_records(decompressor)? {
             let record = record?;
             removed.extend(std::iter::from_fn(|| {
                 wanted.next_if(|it| *it < record.offset)

@@ -39,7 +39,7 @@ impl SharePartitions {
         for (batch, place) in read.batches.iter().filter(|it| it.0.last_offset >= first) {
             if !batch.is_aborted {
                 match effort::metered(|| {
-                    keys_of(&read.data.slice(place.clone()), &mut decompressor)
+                    keys_of(shared, &read.data.slice(place.clone()), &mut decompressor)
                 }) {
                     Ok(records) => keys.records.extend(records),
                     // The next read begins at this batch, and reports the error.
@@ -69,6 +69,7 @@ impl SharePartitions {
 }
 
 fn keys_of(
+    shared: &SharedPartition,
     bytes: &[u8],
     decompressor: &mut Decompressor,
 ) -> Result<Vec<(Offset, Option<u64>)>, BatchError> {
@@ -78,9 +79,26 @@ fn keys_of(
     if matches!(&batch, AnyBatch::V2(batch) if batch.header().is_control()) {
         return Ok(Vec::new());
     }
+    let records = match (batch.checked_records(decompressor), &batch) {
+        (Err(error), AnyBatch::V2(view)) if batch.is_malformed(error) => {
+            let offsets = view.base_offset().0..=view.last_offset().0;
+            // A leader accepts no batch unread that claims more offsets than it has bytes.
+            if offsets.clone().nth(bytes.len()).is_some() {
+                return Err(error);
+            }
+            warn!(
+                "Share group {} gets the batch at offset {} of {} without key order, because its producer has malformed it: {error}",
+                Quoted(&shared.key.group),
+                offsets.start(),
+                shared.partition.name()
+            );
+            return Ok(offsets.map(|it| (Offset(it), None)).collect());
+        }
+        (records, _) => records?,
+    };
     let hasher = BuildHasherDefault::<DefaultHasher>::new();
     let mut keys = Vec::new();
-    for record in batch.records(decompressor)? {
+    for record in records {
         let record = record?;
         keys.push((record.offset, record.key.map(|key| hasher.hash_one(key))));
     }

@@ -32,6 +32,7 @@ mod pacing;
 mod private_messages;
 mod produce;
 mod recreated;
+mod relaxed;
 mod replicas;
 mod restore;
 mod retention;

@@ -1,9 +1,9 @@
 //! The functions that the fuzz targets of this crate run, one for each target.
 
 use ottla_records::{
-    BatchView, Compression, Decompressor, HEADER_LEN, LegacyBatch, OutputLimit, any_batches,
-    batches, recompute_crc,
-    validate::{Rules, TargetCompression, validate_produce_batch},
+    AnyBatch, BatchView, Compression, Decompressor, HEADER_LEN, LegacyBatch, OutputLimit,
+    any_batches, batches, recompute_crc,
+    validate::{Rules, TargetCompression, validate_produce_batch, validate_relaxed},
 };
 use ottla_types::WallMs;
 
@@ -11,7 +11,7 @@ use ottla_types::WallMs;
 const LIMIT: OutputLimit = OutputLimit(1 << 20);
 
 /// Reads batches of magic 2. Then validates the first one, with a right checksum, for a topic that
-/// keeps the producer's codec and for one with another codec.
+/// keeps the producer's codec and for one with another codec, both fully and relaxed.
 pub(crate) fn batch_view(data: &[u8]) {
     let mut decompressor = Decompressor::with_limit(LIMIT);
     let mut walked = 0;
@@ -46,11 +46,38 @@ pub(crate) fn batch_view(data: &[u8]) {
         };
         let now = WallMs(1_700_000_000_000);
         let validated = validate_produce_batch(&sealed, &rules, now, &mut decompressor);
-        if let Ok(batch) = validated {
+        if let Ok(batch) = &validated {
             let stored = [batch.header_bytes(), batch.payload()].concat();
             check_stored(&stored);
         }
+        match validate_relaxed(&sealed, &rules, u64::MAX, now, &mut decompressor) {
+            Ok(batch) if validated.as_ref() == Ok(&batch) => {}
+            Ok(batch) => {
+                let stored = [batch.header_bytes(), batch.payload()].concat();
+                check_unread(&stored, &mut decompressor);
+            }
+            Err(_) => assert!(validated.is_err(), "only the relaxed check refuses it"),
+        }
     }
+}
+
+/// Checks that a batch which passed only by its header is not taken for damage, and that its records never have other
+/// offsets than its header.
+fn check_unread(stored: &[u8], decompressor: &mut Decompressor) {
+    let (view, rest) = BatchView::parse(stored).expect("a stored batch is whole");
+    assert!(rest.is_empty());
+    assert_eq!(view.check_crc(), Ok(()));
+    assert_ne!(view.compression(), Ok(Compression::None));
+    let batch = AnyBatch::V2(view);
+    if let Err(error) = batch.checked_records(decompressor) {
+        assert!(batch.is_malformed(error), "{error}");
+    }
+    let times = batch.timestamps(decompressor).expect("a search goes on");
+    let times: Vec<_> = times.map(|it| it.expect("a search goes on")).collect();
+    assert!(times.len() <= stored.len());
+    let offsets = 0..i64::from(view.records_count());
+    assert!(times.iter().map(|it| it.0.0).eq(offsets));
+    assert!(times.iter().any(|it| it.1 >= view.max_timestamp()));
 }
 
 /// Checks that a batch which passed the validation is complete and can be read to its last record.

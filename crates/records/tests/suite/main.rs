@@ -4,5 +4,6 @@
 mod corpus;
 mod golden;
 mod properties;
+mod relaxed;
 #[path = "../vectors/mod.rs"]
 mod vectors;

@@ -15,6 +15,8 @@
 //!     so a segment may end before the next one begins, as in Apache Kafka
 //! C7  the last batch of the log keeps its last record, since readers wait for that offset
 //! C8  an unfinished replay or iterator finds the last record of each key within its offsets
+//! C9  a batch that its producer has malformed supersedes nothing, and stays whole unless it is aborted. The tombstones
+//!     and markers after it do not expire, since it may hold a value of any key
 //!
 //! No lock is held while batches are read and written. The replacement checks whether the log was
 //! truncated meanwhile.

@@ -67,9 +67,7 @@ impl Log {
                 }
                 let size = view.size_of(index);
                 let position = segment.position_before(timestamp, start).map_err(fail)?;
-                let found = segment.find(position, size, timestamp, |record| {
-                    record.timestamp >= timestamp && record.offset >= start
-                });
+                let found = segment.find(position, size, timestamp, start);
                 if let Some(found) = found.map_err(fail)? {
                     return Ok(Some(found));
                 }
@@ -95,9 +93,7 @@ impl Log {
             let fail = |error| scan_failed(segment, error);
             let from = Offset(segment.base());
             let position = segment.position_before(timestamp, from).map_err(fail)?;
-            let found = segment.find(position, view.size_of(index), timestamp, |record| {
-                record.timestamp == timestamp
-            });
+            let found = segment.find(position, view.size_of(index), timestamp, Offset(i64::MIN));
             found.map_err(fail)
         })
     }
@@ -352,28 +348,28 @@ impl Segment {
         Ok(self.floor_position(offset.max(start.0))?)
     }
 
-    /// The first wanted record from `position` on, outside the holes that readers pass.
+    /// The first record from `position` and `start` on with `timestamp` or a later one, outside the holes that readers pass.
     fn find(
         &self,
         position: u64,
         end: u64,
         timestamp: i64,
-        is_wanted: impl Fn(&ottla_records::RecordView<'_>) -> bool,
+        start: Offset,
     ) -> Result<Option<TimestampedOffset>, ScanError> {
         let parts = self.health.around_bridges(end).into_iter();
         parts
-            .map(|it| self.find_within(it.start.max(position), it.end, timestamp, &is_wanted))
+            .map(|it| self.find_within(it.start.max(position), it.end, timestamp, start))
             .find_map(Result::transpose)
             .transpose()
     }
 
-    /// The first wanted record. Batches whose records are all older than `timestamp` are not decompressed.
+    /// The same within one part. Batches whose records are all older than `timestamp` are not decompressed.
     fn find_within(
         &self,
         position: u64,
         end: u64,
         timestamp: i64,
-        is_wanted: impl Fn(&ottla_records::RecordView<'_>) -> bool,
+        start: Offset,
     ) -> Result<Option<TimestampedOffset>, ScanError> {
         let file = self.log()?;
         let mut scan = Scan::new(&*file, position, end);
@@ -392,17 +388,17 @@ impl Segment {
                 ottla_records::AnyBatch::V2(batch) => batch.partition_leader_epoch(),
                 ottla_records::AnyBatch::Legacy(_) => LeaderEpoch::NONE,
             };
-            let records = match batch.records(&mut decompressor) {
+            let records = match batch.timestamps(&mut decompressor) {
                 // An error would mark the segment as damaged. `effort::metered_later` discards this result.
                 Err(BatchError::Compression(CompressionError::Interrupted)) => return Ok(None),
                 records => records.map_err(bad)?,
             };
             for record in records {
-                let record = record.map_err(bad)?;
-                if is_wanted(&record) {
+                let (offset, time) = record.map_err(bad)?;
+                if time >= timestamp && offset >= start {
                     return Ok(Some(TimestampedOffset {
-                        offset: record.offset,
-                        timestamp: record.timestamp,
+                        offset,
+                        timestamp: time,
                         leader_epoch,
                     }));
                 }

@@ -171,3 +171,20 @@ fn a_segment_that_ends_inside_a_batch_is_damaged() {
         assert_eq!(partition.store.fetch(query).unwrap_err().kind(), Corrupt);
     }
 }
+
+#[test]
+fn a_batch_that_its_producer_has_malformed_is_no_damage() {
+    let mut partition = Partition::default();
+    partition.append_malformed(10);
+    partition.append_malformed(20);
+    partition.roll();
+    let query = partition.query(0, 1000);
+    let expected = joined(partition.expected(&query));
+    assert_eq!(partition.store.fetch(query).unwrap().records, expected);
+    for (time, start, expected) in [(5, 0, (0, 10)), (5, 1, (1, 10)), (15, 0, (2, 20))] {
+        let query = partition.search_query(time, start, i64::MAX);
+        let found = partition.store.search(query).unwrap().unwrap();
+        assert_eq!((found.offset.0, found.timestamp.0), expected);
+        assert_eq!(partition.store.calls().forgets, 0);
+    }
+}

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, mem, sync::Arc};
 
 use bytes::Bytes;
-use ottla_records::{BatchBuilder, Compression, RecordDraft, control::EndTxnMarker, crc32c, stamp};
+use ottla_records::{
+    BatchBuilder, Compression, RecordDraft, control::EndTxnMarker, crc32c, recompute_crc, stamp,
+};
 use ottla_tiering::{FetchQuery, RemoteSegment, SearchQuery, SegmentIndexes};
 use ottla_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallMs};
 
@@ -145,6 +147,20 @@ impl Partition {
             let state = self.producers.entry(id).or_default();
             *state = (self.next - 1, state.1.or(Some(first)));
         }
+    }
+
+    /// Appends a batch of two offsets, with a right checksum, that cannot be decompressed.
+    pub(crate) fn append_malformed(&mut self, time: i64) {
+        let builder = BatchBuilder::new().compression(Compression::Lz4);
+        let mut builder = builder.base_offset(Offset(self.next)).leader_epoch(EPOCH);
+        let record = RecordDraft::new(WallMs(time), None, None);
+        builder.append(&record);
+        builder.append(&record);
+        let mut bytes = builder.build().unwrap();
+        let (header, payload) = bytes.split_first_chunk_mut().unwrap();
+        payload.fill(0xff);
+        recompute_crc(header, payload);
+        self.push(bytes, &[time; 2], EPOCH, None);
     }
 
     /// Appends one record of a transaction.

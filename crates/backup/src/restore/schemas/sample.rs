@@ -80,7 +80,12 @@ impl Sample {
                 if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
                     continue;
                 }
-                for record in batch.records(&mut decompressor).map_err(corrupt)? {
+                let records = match batch.checked_records(&mut decompressor) {
+                    // The object is intact, and the batch has no ids that a consumer could use.
+                    Err(error) if batch.is_malformed(error) => continue,
+                    records => records.map_err(corrupt)?,
+                };
+                for record in records {
                     let record = record.map_err(corrupt)?;
                     if piece.offsets.contains(&record.offset.0) {
                         self.ids

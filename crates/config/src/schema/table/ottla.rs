@@ -5,6 +5,8 @@ use super::rows;
 rows! {
     Boolean "ottla.acks.all.sync" = "true", Unchecked, High ClusterWide hidden,
         "Whether a write with `acks=all` is acknowledged only after it is synced to disk; `false` gives Apache Kafka's behaviour.";
+    String "ottla.produce.validation" = "full", OneOf(&["full", "relaxed"]), Medium ClusterWide hidden,
+        "With `relaxed`, a leader checks only the checksum and header of a compressed batch, unless another setting needs its records. A faulty producer can then write batches that consumers cannot read.";
     Int "ottla.unauthenticated.request.max.bytes" = "65536", AtLeast(1024), Medium ReadOnly hidden,
         "Maximum request size before a peer has authenticated, on listeners that require authentication.";
     Int "ottla.authentication.timeout.ms" = "10000", AtLeast(1), Medium ReadOnly hidden,
@@ -114,6 +116,8 @@ rows! {
 rows! { TOPIC;
     Boolean "ottla.acks.all.sync" = "true", Unchecked, Medium ClusterWide hidden ["ottla.acks.all.sync"],
         "Whether a write with `acks=all` is acknowledged only after it is synced to disk; `false` gives Apache Kafka's behaviour.";
+    String "ottla.produce.validation" = "full", OneOf(&["full", "relaxed"]), Medium ClusterWide hidden ["ottla.produce.validation"],
+        "With `relaxed`, a leader checks only the checksum and header of a compressed batch, unless another setting needs its records. A faulty producer can then write batches that consumers cannot read.";
     Boolean "ottla.restore.in.progress" = "false", Unchecked, Low ClusterWide hidden,
         "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
     String "ottla.restore.source" = "", Unchecked, Low ClusterWide hidden,

@@ -8,13 +8,15 @@ use ottla_records::{
     BatchBuilder, Compression, Decompressor, RecordDraft, RecordView, TimestampType,
     control::EndTxnMarker,
     validate::{
-        Rules, TargetCompression, ValidatedBatch, validate_and_visit, validate_with_record_limit,
+        Rules, TargetCompression, ValidatedBatch, validate_and_visit, validate_relaxed,
+        validate_with_record_limit,
     },
 };
 use ottla_storage::{AppendError, Appended, Verification};
 use ottla_transactions::{Producer, TransactionVersion};
 use ottla_types::{
     ErrorCode, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RequestToken, Saturate, WallMs,
+    system_topics::SystemTopic,
 };
 
 use super::{
@@ -167,12 +169,13 @@ impl Partition {
         decompressor: &mut Decompressor,
     ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
         self.admit(Writer::Producer)?;
-        let (rules, limit, validation) = {
+        let (rules, limit, validation, is_relaxed) = {
             let config = self.config.load();
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),
                 config.schema_validation,
+                config.relaxes_validation,
             )
         };
         let checked = if validation.is_on() {
@@ -182,6 +185,10 @@ impl Partition {
                 let outcome = check.finish(self, &batch);
                 (batch, outcome)
             })
+        } else if is_relaxed && SystemTopic::named(self.topic()).is_none() {
+            // The system topics without a fixed name are compacted, so their records are checked too.
+            validate_relaxed(records, &rules, limit, now.wall, decompressor)
+                .map(|batch| (batch, SchemaOutcome::Passed))
         } else {
             validate_with_record_limit(records, &rules, limit, now.wall, decompressor)
                 .map(|batch| (batch, SchemaOutcome::Passed))

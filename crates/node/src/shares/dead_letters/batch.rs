@@ -159,7 +159,7 @@ impl Writer<'_> {
             self.missing_copies = missing;
             return Ok(());
         }
-        for record in batch.records(decompressor)? {
+        for record in batch.checked_records(decompressor)? {
             let record = record?;
             self.add_up_to(record.offset, Some(&record));
         }

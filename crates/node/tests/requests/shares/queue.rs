@@ -9,6 +9,7 @@ use ottla_types::ErrorCode;
 use super::{
     ACCEPT, Member, OK, RELEASE, abort, acquired, node, offsets, produce, produce_in_transaction,
 };
+use crate::relaxed::{VALIDATION, malformed};
 
 const GROUP: (i8, &str) = (32, "g");
 const BACKOFF: &str = "ottla.share.retry.backoff.ms";
@@ -98,4 +99,26 @@ fn a_consumer_that_runs_only_briefly_gets_its_retry() {
     assert_eq!(member.fetch(&mut node, &[]), []);
     node.advance(Duration::from_secs(1));
     assert_eq!(member.fetch(&mut node, &[]), [(0, 0, 3)]);
+}
+
+#[test]
+fn a_malformed_batch_uses_up_its_deliveries_and_holds_up_no_key() {
+    for ordering in ["none", "key"] {
+        let (_disk, mut node) = node();
+        assert_eq!(node.configure((2, "orders"), VALIDATION, "relaxed"), OK);
+        assert_eq!(node.configure(GROUP, ORDERING, ordering), OK);
+        let bytes = malformed(node.now().wall);
+        assert_eq!(node.produce("orders", 0, bytes).error_code, OK);
+        produce_keys(&mut node, &["a"]);
+        let mut member = Member::join(&mut node, "first");
+        assert_eq!(member.fetch(&mut node, &[]), [(0, 2, 1)]);
+        assert_eq!(member.acknowledge(&mut node, &[(2, 2, ACCEPT)]), [OK]);
+        let mut held = vec![(0, 1, RELEASE)];
+        for _ in 0..10 {
+            let acquired = member.fetch(&mut node, &held);
+            held = acquired.iter().map(|it| (it.0, it.1, RELEASE)).collect();
+        }
+        let (_, lag) = offsets(&mut node);
+        assert_eq!((held, lag), (vec![], 0), "{ordering}");
+    }
 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ottla_records::{
-    AnyBatch, AnyHeader, BatchBuilder, BatchError, BatchView, BuildError, Decompressor, RecordView,
-    Records, TimestampType, rebuild_legacy,
+    AnyBatch, AnyHeader, AnyRecords, BatchBuilder, BatchError, BatchView, BuildError, Decompressor,
+    RecordView, TimestampType, rebuild_legacy,
 };
 use ottla_types::{Now, Offset, Saturate};
 
@@ -42,6 +42,8 @@ pub(super) struct Rewrite<'a> {
     kept: Vec<bool>,
     /// Scratch space for looking up the keys of a batch.
     homes: Vec<usize>,
+    /// Only the first malformed batch of a compaction is reported.
+    has_met_malformed: bool,
 }
 
 /// The part of a batch that is kept.
@@ -107,6 +109,7 @@ impl<'a> Rewrite<'a> {
             decompressor: Decompressor::with_limit(tools.limit),
             kept: Vec::new(),
             homes: Vec::new(),
+            has_met_malformed: false,
         })
     }
 
@@ -265,7 +268,11 @@ impl<'a> Rewrite<'a> {
                 (true, false) => build(builder_of(batch)?, batch).map(Remainder::Some),
             };
         }
-        let records = batch.records(&mut self.decompressor)?;
+        let any = AnyBatch::V2(*batch);
+        let records = match any.checked_records(&mut self.decompressor) {
+            Err(error) if any.is_malformed(error) => return Ok(self.keep_malformed(batch, error)),
+            records => records?,
+        };
         let keys = records.clone().flatten().filter_map(|record| record.key);
         self.filter.map.approach(keys, &mut self.homes);
         let mut has_tombstone = false;
@@ -310,11 +317,28 @@ impl<'a> Rewrite<'a> {
         append(&mut builder, records, &self.kept)?;
         build(builder, batch).map(Remainder::Some)
     }
+
+    /// Keeps a batch whose keys are unknown (C9).
+    fn keep_malformed(&mut self, batch: &BatchView<'_>, error: BatchError) -> Remainder {
+        if !std::mem::replace(&mut self.has_met_malformed, true) {
+            tracing::warn!(
+                "Compaction cannot read the batch at offset {} of {}: {error}. Its producer wrote it like that. It stays, \
+                 and so do all later tombstones. To remove it, delete the records before offset {}",
+                batch.base_offset(),
+                self.log.dir.display(),
+                batch.next_offset()
+            );
+        }
+        self.filter.keep_from = self.filter.keep_from.min(batch.base_offset());
+        let declared: u64 = batch.records_count().saturate();
+        self.cleaned.records_kept += declared;
+        Remainder::All
+    }
 }
 
 fn append(
     builder: &mut BatchBuilder,
-    records: Records<'_>,
+    records: AnyRecords<'_>,
     kept: &[bool],
 ) -> Result<(), BatchError> {
     for (record, stays) in records.zip(kept) {

@@ -147,8 +147,12 @@ impl Survey {
             AnyBatch::V2(view) => self.transactions.meet_batch(view),
             AnyBatch::Legacy(_) => false,
         };
-        if !is_skipped {
-            let records = batch.records(&mut self.decompressor)?;
+        let records = match (!is_skipped).then(|| batch.checked_records(&mut self.decompressor)) {
+            // C9. The rewrite reports it.
+            Some(Err(error)) if batch.is_malformed(error) => None,
+            records => records.transpose()?,
+        };
+        if let Some(records) = records {
             let keys = records.clone().flatten().filter_map(|record| record.key);
             map.approach(keys, &mut self.homes);
             for record in records {

@@ -6,6 +6,7 @@ use crate::{CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError}
 mod batches;
 mod empty_batches;
 pub(super) mod legacy;
+mod malformed;
 mod power;
 mod set_aside;
 

@@ -153,9 +153,16 @@ impl Log {
             return Ok(None);
         }
         let epoch = epoch_of(&batch.header());
-        let mut records = batch
-            .records(decompressor)?
-            .collect::<Result<Vec<_>, _>>()?;
+        let mut records = match batch.checked_records(decompressor) {
+            Err(error) if batch.is_malformed(error) => {
+                tracing::debug!(
+                    "A malformed batch that {} has set aside stays: {error}",
+                    self.dir.display()
+                );
+                return Ok(None);
+            }
+            records => records?.collect::<Result<Vec<_>, _>>()?,
+        };
         let count = records.len();
         records.retain(|record| {
             let last = record.key.and_then(|key| map.get(key)).map(Offset);
