@@ -29,8 +29,6 @@ from .case import Case
 VICTIM = 1
 # The time for each step of the recovery from damage.
 RECOVERY_S = 60
-# A broker serves batches unchecked for 200 ms after it has written them.
-FRESH_S = 0.3
 SETTINGS = [
     "ottla.scrub.interval.ms=-1", "replica.high.watermark.checkpoint.interval.ms=1000", "log.cleaner.backoff.ms=500",
     "log.initial.task.delay.ms=0", "log.cleaner.min.cleanable.ratio=0", f"log.cleaner.dedupe.buffer.size={4 << 20}",
@@ -105,7 +103,6 @@ class Drill:
     def damage(self, cases: list[Case], end: Callable[[int], None] | None) -> None:
         for case in cases:
             process.wait_until(partial(self._is_settled, case), PATIENCE_S, f"{case.topic} is replicated, cleaned and checkpointed")
-        time.sleep(FRESH_S)
         if end:
             end(VICTIM)
         for case, (action, target) in zip(cases, self._random.sample(harm.HARMS, len(cases))):

@@ -38,7 +38,7 @@ pub(crate) fn first_segment(side: &Side) -> PathBuf {
     }
 }
 
-/// Flips one bit of the value `word`, or flips it back.
+/// Flips one bit of the value `word`, or flips it back. A fetch notices that after a restart, also on tmpfs.
 fn flip(side: &Side, word: &str) {
     use std::os::unix::fs::FileExt as _;
     let path = first_segment(side);
@@ -153,6 +153,7 @@ fn damage_stops_one_partition_until_it_is_repaired_or_given_up() {
     for word in ["repaired", "first", "second"] {
         flip(&source, word);
     }
+    source.kafka.restart_node(1).unwrap();
     target.link(&source, "");
     target.wait_for_text("batch at offset 1 of t-0 is damaged");
     write_to(&source, 1, "x=1");
@@ -230,10 +231,11 @@ fn deletions_that_a_pause_has_hidden_stop_the_copy_and_its_promote() {
 
 #[test]
 fn verify_leaves_out_skipped_damage() {
-    let source = Side::of(builder().topic(TOPIC, 1).set("ottla.scrub.interval.ms", -1));
+    let mut source = Side::of(builder().topic(TOPIC, 1).set("ottla.scrub.interval.ms", -1));
     let target = Side::of(builder());
     source.write("a=1 b=damaged c=1");
     flip(&source, "damaged");
+    source.kafka.restart_node(1).unwrap();
     target.link(&source, "");
     target.wait_for_text("batch at offset 1 of t-0 is damaged");
     wait::until("the copy is committed", || {

@@ -99,6 +99,8 @@ fn lost_offsets_hold_up_only_their_own_partition() {
     let segment = format!("{directory}/hurt-0/00000000000000000000.log");
     let file = fs::File::options().write(true).open(segment).unwrap();
     file.write_all_at(b"damage", 1500).unwrap();
+    // The broker trusts its recent batches while they are in the page cache, which on tmpfs is always.
+    cluster.control("restart 2");
 
     let result = block_on(cluster.admin().execute_plan(&plan, None, drop));
     assert!(
