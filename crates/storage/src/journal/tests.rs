@@ -132,6 +132,25 @@ fn one_commit_makes_many_logs_durable() {
 }
 
 #[test]
+fn a_commit_that_reads_earlier_batches_from_the_disk_ends_their_trust() {
+    use crate::{FetchRead, fs::Access};
+    let home = Home::new(SMALLEST);
+    let log = home.make("t-0");
+    append(&log, "a");
+    let (mut now, record) = (Now::default(), RecordDraft::default());
+    now.mono.0 += 1_000_000_000;
+    log.append(now, &[record]).unwrap();
+    let path = log.dir().join("00000000000000000000.log");
+    let file = home.fs.open(&path, Access::Write).unwrap();
+    file.write_at(&[IoSlice::new(b"?")], 67).unwrap();
+    file.advise_unneeded(0, u64::MAX);
+    assert_eq!(home.commit(&[&log]), [Some(Offset(2))]);
+    let mut read = FetchRead::new(Offset(0), 1, Offset(2));
+    read.now = Some(now.mono);
+    assert!(log.read_for_consumer(&read).is_err());
+}
+
+#[test]
 fn a_commit_includes_synced_bytes_whose_file_name_is_not_durable() {
     let home = Home::new(0x10_0000);
     let log = home.make("a-0");

@@ -408,12 +408,19 @@ impl Segment {
             0 => None,
             _ => Some(self.file(kind)?),
         };
-        if let (Kind::TxnIndex, Some(file)) = (kind, &file) {
-            let all = self.aborted.lock().on_disk();
-            self.trust()
-                .watch_aborts(&**file, all, (all * TxnEntry::SIZE).saturate());
+        if let Some(file) = &file {
+            self.watch_index(kind, &**file);
         }
         Ok(OnDisk { file, count })
+    }
+
+    /// To be called before an index file is read or written. A write reads the rest of its page from the disk.
+    pub(super) fn watch_index(&self, kind: Kind, file: &dyn File) {
+        if kind == Kind::TxnIndex {
+            let all = self.aborted.lock().on_disk();
+            self.trust()
+                .watch_aborts(file, all, (all * TxnEntry::SIZE).saturate());
+        }
     }
 
     /// The position of a batch at or before `offset`, with no known damage between the two.

@@ -26,8 +26,8 @@ const LIFETIME: Duration = Duration::from_secs(5 * 60);
 const GROWTH: Duration = Duration::from_secs(60);
 /// The most spans of a segment. The writer and each reader of old records need up to five.
 const MOST_SPANS: usize = 32;
-/// After this time without an append, the last page of the file may have left the cache.
-const PAUSE: Duration = Duration::from_millis(100);
+/// For this time after their append, bytes are taken to be in the page cache without asking.
+const FRESH: Duration = Duration::from_millis(10);
 const LARGEST_PAGE: u64 = 64 << 10;
 
 /// What is known about the aborted transactions among some batches.
@@ -65,7 +65,8 @@ impl Span {
 struct Spans {
     /// Oldest first.
     all: Vec<Span>,
-    last_append: Option<Mono>,
+    /// The time of the append at [`Trust::fresh_from`].
+    fresh_since: Option<Mono>,
 }
 
 /// The trusted bytes of one segment.
@@ -74,6 +75,8 @@ pub(super) struct Trust {
     spans: Mutex<Spans>,
     /// No span ends after this position.
     end: AtomicU64,
+    /// The bytes from this position on were written at most [`FRESH`] before the last append.
+    fresh_from: AtomicU64,
     revocations: AtomicU64,
     /// The number of entries of the transaction index that may have come from the disk.
     cold_aborts: AtomicUsize,
@@ -90,10 +93,18 @@ pub(super) struct Grant {
 impl Trust {
     /// To be called before an append at `position`. To complete a page that has left the cache, a write reads the disk.
     pub(super) fn prepare_append(&self, now: Mono, file: &dyn File, position: u64) {
-        let last = self.spans.lock().last_append.replace(now);
-        if last.is_none_or(|it| now.since(it) >= PAUSE) {
+        let mut spans = self.spans.lock();
+        if spans.fresh_since.is_none_or(|it| now.since(it) >= FRESH) {
+            spans.fresh_since = Some(now);
+            drop(spans);
+            self.fresh_from.store(position, Ordering::Release);
             self.watch(file, position, 0);
         }
+    }
+
+    /// Whether the bytes from `position` on were written just before the last append.
+    pub(super) fn is_fresh(&self, position: u64) -> bool {
+        position >= self.fresh_from.load(Ordering::Acquire)
     }
 
     /// Trusts batches that were just written or checked.
@@ -179,7 +190,7 @@ impl Trust {
         }
     }
 
-    /// To be called before a read of the transaction index, whose file has `count` entries in `len` bytes.
+    /// To be called before a read or a write of the transaction index, whose file has `count` entries in `len` bytes.
     pub(super) fn watch_aborts(&self, file: &dyn File, count: usize, len: u64) {
         if self.cold_aborts.load(Ordering::Acquire) < count && !file.is_cached(0, len) {
             self.cold_aborts.fetch_max(count, Ordering::AcqRel);

@@ -75,10 +75,11 @@ impl Piece {
 
     /// Appends the bytes to `to`.
     pub(crate) fn read(&self, to: &mut Vec<u8>) -> io::Result<()> {
-        // Bytes that wait for a commit were just written, so they are in the page cache.
+        // A commit follows an append at once, but also covers earlier appends that asked for none.
         let file = self.segment.log()?;
         let read = file
             .unwatched()
+            .filter(|_| self.segment.trust().is_fresh(self.from))
             .unwrap_or(&*file)
             .read_at(to, self.len(), self.from)?;
         if read == self.len() {

@@ -159,11 +159,7 @@ impl Log {
     ) -> Result<bool, Fault> {
         let path = segment.path(kind);
         let index = match self.fs.open(&path, Access::Write) {
-            Ok(file) => IndexFile {
-                log: self,
-                path,
-                file,
-            },
+            Ok(file) => IndexFile::new(self, segment, kind, file),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
                 self.index_file(segment, kind)?
             }
@@ -212,11 +208,7 @@ impl Log {
         let opened = self.fs.open(&path, Access::Create);
         let file = opened.map_err(|error| self.failed("open", &path, error))?;
         self.syncs.note_new_name();
-        Ok(IndexFile {
-            log: self,
-            path,
-            file,
-        })
+        Ok(IndexFile::new(self, segment, kind, file))
     }
 }
 
@@ -227,7 +219,13 @@ struct IndexFile<'a> {
     file: Arc<dyn File>,
 }
 
-impl IndexFile<'_> {
+impl<'a> IndexFile<'a> {
+    fn new(log: &'a Log, segment: &Segment, kind: Kind, file: Arc<dyn File>) -> Self {
+        segment.watch_index(kind, &*file);
+        let path = segment.path(kind);
+        Self { log, path, file }
+    }
+
     /// Makes the file equal to the index.
     fn write(&self, pending: &MissingEntries) -> Result<(), Fault> {
         if pending.bytes.is_empty() {

@@ -95,6 +95,33 @@ fn a_transaction_index_that_comes_from_the_disk_is_compared_with_the_markers() {
 }
 
 #[test]
+fn an_append_to_a_transaction_index_does_not_hide_that_it_came_from_the_disk() {
+    use crate::fs::{FileSystem as _, OsFileSystem};
+    let directory = tempfile::tempdir().unwrap();
+    let (fs, path) = (Arc::new(OsFileSystem), directory.path().join("t-0"));
+    let (log, _) = Log::open(fs, path, LogConfig::default(), OpenState::default()).unwrap();
+    let abort = |producer| {
+        let batch = transactional(producer, 0, 0, &["a"]);
+        try_append(&log, &batch, LeaderEpoch(0)).unwrap();
+        end_transaction(&log, producer, 0, false).unwrap();
+        log.checkpoint().unwrap();
+    };
+    abort(1);
+    let path = log.dir().join("00000000000000000000.txnindex");
+    let index = OsFileSystem.open(&path, Access::Write).unwrap();
+    index.write_at(&[IoSlice::new(&[9])], 9).unwrap();
+    index.sync_data().unwrap();
+    log.release_files();
+    index.advise_unneeded(0, 1 << 20);
+    // The files of tmpfs never leave the cache.
+    if !index.is_cached(0, 1) {
+        abort(2);
+        append(&log, &["b"]);
+        assert_eq!(consume(&log, 1000).0, [4]);
+    }
+}
+
+#[test]
 fn the_check_of_a_follower_confirms_no_transaction() {
     let fs = stored();
     let expected = consume(&sole(&fs.fork(), Some((true, END))), 1000).0;
