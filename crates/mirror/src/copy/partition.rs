@@ -461,6 +461,7 @@ impl Partition {
     /// Notes that a write to this partition has failed the transaction, so that the others get their turn.
     pub(super) fn spoil(&mut self, error: &ClientError) {
         self.spoiled = self.spoiled.saturating_add(1);
+        self.lessons.learn_from_failure(error);
         let cause = format!(
             "writing to {} on {}: {error}",
             self.target,

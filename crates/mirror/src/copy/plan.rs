@@ -39,6 +39,8 @@ pub(super) struct Limits {
     pub(super) max_records: i32,
     pub(super) max_batches: usize,
     pub(super) merges_tiny: bool,
+    /// Whether a batch may be sent as it is, without reading its records.
+    pub(super) may_pass: bool,
     pub(super) check_crcs: bool,
 }
 
@@ -191,7 +193,8 @@ impl Planner<'_> {
             return Ok(false);
         };
         let codec = batch.compression().map_err(fault)?;
-        let is_allowed = batch.base_offset().0 >= self.from
+        let is_allowed = limits.may_pass
+            && batch.base_offset().0 >= self.from
             && limits.codec.is_none_or(|wanted| wanted == codec)
             && batch.records_count() <= limits.max_records
             && (batch.bytes().len() <= limits.max_bytes || batch.records_count() == 1);
@@ -229,7 +232,7 @@ impl Planner<'_> {
         let limits = self.limits;
         let codec = batch.header().compression().map_err(fault)?;
         let max_bytes = limits.max_bytes.min(limits.merged_bytes);
-        for record in batch.records(decompressor).map_err(fault)? {
+        for record in batch.checked_records(decompressor).map_err(fault)? {
             let record = record.map_err(fault)?;
             if record.offset.0 < self.from {
                 continue;

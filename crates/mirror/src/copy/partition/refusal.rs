@@ -23,6 +23,9 @@ const MERGED_BYTES: usize = 256 << 10;
 /// The time after which larger batches are tried again, in case the topic's limit was raised.
 const SIZE_MEMORY: Duration = Duration::from_secs(600);
 
+/// The time for which no batch passes through, after an error that a malformed one may have caused.
+const DOUBT: Duration = Duration::from_secs(120);
+
 /// The limits that a target partition has revealed.
 #[derive(Debug, Default)]
 pub(super) struct Lessons {
@@ -31,6 +34,8 @@ pub(super) struct Lessons {
     /// The source offset below which a record was refused, and the number of records to try at once. Each refusal halves
     /// it, which finds the record and copies those before it.
     search: Option<(i64, i32)>,
+    /// The time of the last error that a malformed batch may have caused. For a while, the records of all batches are read.
+    doubted_at: Option<Instant>,
     refuses_codec: bool,
 }
 
@@ -65,6 +70,7 @@ impl Lessons {
                 _ => WINDOW,
             },
             merges_tiny: false,
+            may_pass: self.doubted_at.is_none_or(|at| at.elapsed() >= DOUBT),
             check_crcs: flow.source.consumer.config.check_crcs,
         }
     }
@@ -99,6 +105,14 @@ impl Lessons {
                 count > 1
             }
             _ => false,
+        }
+    }
+
+    /// Notes the error of a write that has failed the transaction.
+    pub(super) fn learn_from_failure(&mut self, error: &ClientError) {
+        // Leaders have no other code for records that cannot be read, or that have wrong offsets.
+        if error.code() == Some(ErrorCode::UNKNOWN_SERVER_ERROR) {
+            self.doubted_at = Some(Instant::now());
         }
     }
 }

@@ -16,6 +16,7 @@ const OPEN: Limits = Limits {
     max_records: i32::MAX,
     max_batches: usize::MAX,
     merges_tiny: false,
+    may_pass: true,
     check_crcs: true,
 };
 
@@ -273,6 +274,28 @@ fn a_corrupt_batch_ends_the_plan_after_the_records_before_it() {
     let plan = plan_all(&log.into(), &OPEN);
     assert!(matches!(plan.end, End::Fault(_)), "{:?}", plan.end);
     assert_eq!((plan.batches.len(), plan.after.next), (1, 3));
+}
+
+#[test]
+fn a_malformed_batch_ends_a_plan_that_reads_the_records() {
+    let shape = |count| Shape(Kind::Plain, Compression::Gzip, vec![Some(1); count]);
+    let (mut log, first) = (
+        log_of(&[shape(1), shape(2)]).to_vec(),
+        log_of(&[shape(1)]).len(),
+    );
+    // The header of the second batch claims one offset for its two records.
+    log[first + 26] = 0;
+    let (header, payload) = log[first..].split_first_chunk_mut().unwrap();
+    ottla_records::recompute_crc(header, payload);
+    let plan = plan_all(
+        &log.into(),
+        &Limits {
+            may_pass: false,
+            ..OPEN
+        },
+    );
+    assert!(matches!(plan.end, End::Fault(_)));
+    assert_eq!((plan.batches.len(), plan.after.next), (1, 1));
 }
 
 #[test]
