@@ -205,6 +205,13 @@ impl PartitionBatches {
             for record in records {
                 let record =
                     record.map_err(|error| self.corrupt(Some(last), &error.to_string()))?;
+                // A position beyond the batch would skip the records of other batches.
+                if let AnyBatch::V2(batch) = &batch
+                    && !(batch.base_offset()..=last).contains(&record.offset)
+                {
+                    let text = format!("it has a record with the offset {}", record.offset);
+                    return Err(self.corrupt(Some(last), &text));
+                }
                 if record.offset.0 < self.from {
                     continue;
                 }
@@ -286,5 +293,32 @@ impl<'a> OpenAborts<'a> {
             return false;
         }
         batch.is_transactional() && self.open.contains(&producer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_records::{BatchBuilder, RecordDraft, recompute_crc};
+
+    use super::*;
+
+    #[test]
+    fn a_record_with_an_offset_outside_its_batch_is_an_error() {
+        let mut builder = BatchBuilder::new();
+        builder.append_at(Offset(0), &RecordDraft::default());
+        builder.append_at(Offset(100), &RecordDraft::default());
+        let mut bytes = builder.build().unwrap();
+        // The header's last offset delta.
+        bytes[26] = 1;
+        let (header, payload) = bytes.split_first_chunk_mut().unwrap();
+        recompute_crc(header, payload);
+        let batches = PartitionBatches::unfiltered(TopicPartition::new("t", 0), bytes.into());
+        let mut offsets = Vec::new();
+        let read = batches.for_each(&mut Decompressor::new(), |it| {
+            offsets.push(it.record.offset.0);
+            ControlFlow::Continue(())
+        });
+        assert!(read.unwrap_err().to_string().contains("offset 100"));
+        assert_eq!(offsets, [0]);
     }
 }

@@ -13,7 +13,7 @@ use ottla_client::{
     PartitionBatches, TopicPartition,
     relay::{BatchFetcher, PartitionReader, writer::retry_if},
 };
-use ottla_records::{AnyBatch, RecordView};
+use ottla_records::{AnyBatch, BatchError, RecordView};
 use ottla_types::{Saturate, text::counted};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
@@ -117,6 +117,27 @@ struct Digest {
 }
 
 impl Digest {
+    /// The digests of a batch's records. A malformed batch counts as one record, which is compared by its bytes.
+    fn all(
+        batch: &AnyBatch<'_>,
+        is_visible: bool,
+        decompressor: &mut Decompressor,
+    ) -> Result<Vec<Self>, BatchError> {
+        match (batch.checked_records(decompressor), batch) {
+            (Err(error), AnyBatch::V2(unread)) if batch.is_malformed(error) => {
+                let content = xxh3_128(unread.payload());
+                Ok(vec![Self {
+                    offset: unread.last_offset().0,
+                    content,
+                    key: content,
+                    is_visible,
+                    is_tombstone: false,
+                }])
+            }
+            (records, _) => records?.map(|it| Ok(Self::of(&it?, is_visible))).collect(),
+        }
+    }
+
     fn of(record: &RecordView<'_>, is_visible: bool) -> Self {
         let mut hash = Xxh3::new();
         hash.update(&record.timestamp.to_be_bytes());
@@ -178,13 +199,13 @@ impl Digests<'_> {
                 if matches!(batch, AnyBatch::V2(it) if it.is_control()) {
                     continue;
                 }
-                for record in batch.records(&mut decompressor).context(&action)? {
-                    let record = record.context(&action)?;
+                let digests = Digest::all(&batch, is_visible, &mut decompressor);
+                for digest in digests.context(&action)? {
                     if (batches.from().max(self.offsets.start)..self.offsets.end)
-                        .contains(&record.offset.0)
-                        && self.after_lost(record.offset.0) == record.offset.0
+                        .contains(&digest.offset)
+                        && self.after_lost(digest.offset) == digest.offset
                     {
-                        self.ready.push_back(Digest::of(&record, is_visible));
+                        self.ready.push_back(digest);
                     }
                 }
             }

@@ -61,6 +61,10 @@ impl Decompressor {
         }
     }
 
+    pub(crate) const fn limit(&self) -> OutputLimit {
+        self.limit
+    }
+
     /// Changes the limit, from the next batch on.
     pub fn set_limit(&mut self, limit: OutputLimit) {
         self.limit = limit;

@@ -6,7 +6,7 @@ use super::{
     Refusal, Rules, ValidatedBatch, check_envelope, check_header, check_records, check_stored_size,
     keep, the_only_batch,
 };
-use crate::{BatchView, Compression, Decompressor, TimestampType};
+use crate::{BatchView, Compression, Decompressor, OutputLimit, TimestampType};
 
 /// The default of `max.decompressed.message.bytes`, which stands for no limit.
 const UNLIMITED_RECORD_BYTES: u64 = 2_147_483_639;
@@ -18,6 +18,7 @@ const UNLIMITED_RECORD_BYTES: u64 = 2_147_483_639;
 ///
 /// - The batch is not compressed, or has to be compressed with another codec.
 /// - The topic is compacted, or `max_record_bytes` is below Kafka's default of 2,147,483,639.
+/// - The limit of the `decompressor` is below its default.
 /// - The topic has `CreateTime`, and limits the age of records. The header does not have the smallest timestamp.
 /// - The topic has `CreateTime`, and the header's largest timestamp is missing, below its first one, or too late.
 /// - The header declares more records than compressed bytes, or has an attribute that only brokers set.
@@ -38,6 +39,7 @@ pub fn validate_relaxed<'a>(
         && rules.compression.keeps(sent)
         && !rules.compacted
         && max_record_bytes >= UNLIMITED_RECORD_BYTES
+        && decompressor.limit() >= OutputLimit::default()
         && is_ordinary(&batch)
         && has_valid_timestamps(&batch, rules, now);
     if !is_header_enough {

@@ -112,6 +112,13 @@ fn rules_that_need_the_records_get_the_full_check() {
 }
 
 #[test]
+fn a_lowered_limit_of_the_decompressed_size_gets_the_full_check() {
+    let mut decompressor = Decompressor::with_limit(OutputLimit(1));
+    let (bytes, rules) = (batch(Compression::Gzip), Rules::default());
+    assert!(validate_relaxed(&bytes, &rules, u64::MAX, NOW, &mut decompressor).is_err());
+}
+
+#[test]
 fn a_doubtful_header_gets_the_full_check() {
     let lz4 = || garbage(Compression::Lz4);
     let time = |position, time: i64| with(lz4(), position, &time.to_be_bytes());

@@ -261,15 +261,18 @@ impl<'a> Rewrite<'a> {
         let declared: u64 = batch.records_count().saturate();
         self.cleaned.records_read += declared;
         let is_empty = batch.records_count() == 0;
+        let without_records = || match (fate.keeps_place, is_empty) {
+            (false, _) => Ok(Remainder::Nothing),
+            (true, true) => Ok(Remainder::All),
+            (true, false) => build(builder_of(batch)?, batch).map(Remainder::Some),
+        };
         if fate.drops_records || is_empty {
-            return match (fate.keeps_place, is_empty) {
-                (false, _) => Ok(Remainder::Nothing),
-                (true, true) => Ok(Remainder::All),
-                (true, false) => build(builder_of(batch)?, batch).map(Remainder::Some),
-            };
+            return without_records();
         }
         let any = AnyBatch::V2(*batch);
+        let is_deleted = batch.next_offset() <= self.log.log_start_offset();
         let records = match any.checked_records(&mut self.decompressor) {
+            Err(error) if any.is_malformed(error) && is_deleted => return without_records(),
             Err(error) if any.is_malformed(error) => return Ok(self.keep_malformed(batch, error)),
             records => records?,
         };
@@ -292,10 +295,7 @@ impl<'a> Rewrite<'a> {
         }
         self.cleaned.records_kept += left;
         if left == 0 {
-            return match fate.keeps_place {
-                true => build(builder_of(batch)?, batch).map(Remainder::Some),
-                false => Ok(Remainder::Nothing),
-            };
+            return without_records();
         }
         // C8. A tombstone must not age while the values before it are still there.
         has_tombstone &= batch.last_offset() < self.filter.mapped_end || !self.log.is_standalone();
@@ -323,7 +323,7 @@ impl<'a> Rewrite<'a> {
         if !std::mem::replace(&mut self.has_met_malformed, true) {
             tracing::warn!(
                 "Compaction cannot read the batch at offset {} of {}: {error}. Its producer wrote it like that. It stays, \
-                 and so do all later tombstones. To remove it, delete the records before offset {}",
+                 and so do all later tombstones, until the log starts at offset {}. See guide/relaxed-validation.md",
                 batch.base_offset(),
                 self.log.dir.display(),
                 batch.next_offset()

@@ -86,6 +86,16 @@ fn compaction_keeps_a_malformed_batch_and_the_tombstones_after_it() {
         assert_eq!(base_offsets(&log), [2, 5, 6, 7, 8]);
         assert_eq!(bytes_at(&log, 2), stored);
         assert!(log.damaged_segments().is_empty());
+
+        log.delete_records_before(Offset(4)).unwrap();
+        put(&log, &[("f", Some("1"))]);
+        roll(&log);
+        assert_eq!(clean(&log, 4 * RETENTION_MS, 9), 10);
+        let first = BatchView::parse(&bytes_at(&log, 4))
+            .unwrap()
+            .0
+            .base_offset();
+        assert_eq!(first, Offset(6), "the tombstone has expired");
     }
 }
 
