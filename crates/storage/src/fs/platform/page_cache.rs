@@ -17,6 +17,8 @@ const CACHESTAT: libc::c_long = 451;
 const ZFS: i128 = 0x2fc1_2fc1;
 /// Up to this size, a read costs less than a mapping.
 const SMALL: usize = 16 << 10;
+/// The most pages of one mapping.
+const MAPPED_PAGES: usize = 512;
 
 /// Whether the kernel or a sandbox has refused `cachestat`.
 static LACKS_CACHESTAT: AtomicBool =
@@ -71,10 +73,19 @@ fn reads_at_once(file: &fs::File, offset: u64, len: usize) -> bool {
 
 /// Whether `mincore` finds all `count` pages from the position `start` on.
 fn are_resident(file: &fs::File, start: u64, count: usize, page: usize) -> bool {
-    let (mut states, len) = (vec![0_u8; count], count.saturating_mul(page));
+    (0..count).step_by(MAPPED_PAGES).all(|first| {
+        let offset: u64 = first.saturating_mul(page).saturate();
+        let states = &mut [0; MAPPED_PAGES][..MAPPED_PAGES.min(count - first)];
+        find_resident(file, start + offset, page, states) && states.iter().all(|it| it & 1 == 1)
+    })
+}
+
+/// Fills `states` for the pages from the position `start` on. Returns whether the system has answered.
+fn find_resident(file: &fs::File, start: u64, page: usize, states: &mut [u8]) -> bool {
+    let len = states.len() * page;
     #[expect(unsafe_code, reason = "neither rustix nor nix has mincore")]
     // SAFETY: the mapping is new, is never accessed, and ends here. `states` has a byte for each of its pages.
-    let is_answered = unsafe {
+    unsafe {
         let (anywhere, descriptor) = (std::ptr::null_mut(), file.as_raw_fd());
         let address = libc::mmap(
             anywhere,
@@ -88,8 +99,7 @@ fn are_resident(file: &fs::File, start: u64, count: usize, page: usize) -> bool 
             let result = libc::mincore(address, len, states.as_mut_ptr());
             libc::munmap(address, len) == 0 && result == 0
         }
-    };
-    is_answered && states.iter().all(|it| it & 1 == 1)
+    }
 }
 
 /// ZFS has a cache of its own, and a checksum for each block.
