@@ -64,6 +64,7 @@ def _choose_bit(target: str, log: list[Batch], random: Random) -> tuple[Batch, i
 
 def may_be_refused(path: Path) -> bool:
     """Whether the replica may stay offline, since a damaged file may belong to another topic or to a later release."""
-    data = path.read_bytes() if path.exists() else b""
+    # Reading a segment would bring its damage into the page cache, which the broker trusts.
+    data = path.read_bytes() if path.exists() and path.suffix != ".log" else b""
     return (path.name == "partition.metadata" or (path.name == "leader-epoch-checkpoint" and data.startswith(b"1"))
             or (path.suffix == ".txnindex" and data.startswith(b"\0\1")))
