@@ -282,7 +282,7 @@ impl Quorum {
     ) -> Result<(), MetadataLogError> {
         match context {
             RequestContext::Raft(id, request, from) => {
-                self.on_answered(now, id, &request, &from, &result)
+                self.on_answered(now, id, &request, &from, &result)?;
             }
             RequestContext::Command(pending) => self.on_command_answered(now, pending, result),
             RequestContext::ClusterCheck(purpose, address) => {

@@ -17,6 +17,7 @@ mod active_controller;
 pub mod alter_partition;
 mod command;
 mod compat;
+mod continuity;
 mod decisions;
 mod end_mark;
 mod envelope;

@@ -18,6 +18,7 @@ use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid};
 use tracing::{info, warn};
 
 use super::{
+    continuity::Continuity,
     lifecycle::Lifecycle,
     liveness::Liveness,
     log::{MetadataLog, MetadataLogError},
@@ -128,6 +129,7 @@ impl Quorum {
             voter_change_at: Mono(0),
             unprobed_since: None,
             reported_in_epoch: LeaderEpoch::NONE,
+            continuity: Continuity::load(&*start.fs, &log)?,
             fs: start.fs,
             end_mark,
             lacked_records: false,

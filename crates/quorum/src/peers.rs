@@ -101,13 +101,23 @@ impl Quorum {
 
     /// Sends a request of `Raft`. It sends a second one to the same member only after the first has timed out, so
     /// a connection that still waits for a response is closed.
-    pub(crate) fn send(&mut self, now: Now, id: RequestId, to: Destination, request: Request) {
+    pub(crate) fn send(
+        &mut self,
+        now: Now,
+        id: RequestId,
+        to: Destination,
+        mut request: Request,
+    ) -> Result<(), MetadataLogError> {
         let Some(address) = self.members.find(to) else {
             self.raft.handle(now.mono, Input::RequestFailed { id });
-            return;
+            return Ok(());
         };
         if self.links.is_busy(Purpose::Raft, &address) {
             self.links.close(Purpose::Raft, &address);
+            self.continuity.doubt();
+        }
+        if let Request::Fetch(fetch) = &mut request {
+            self.overlap(fetch)?;
         }
         let limit = u64::try_from(self.controller_config.broker.quorum.request_timeout_ms);
         let limit = Duration::from_millis(limit.unwrap_or(0));
@@ -115,6 +125,7 @@ impl Quorum {
         let context = RequestContext::Raft(id, request, address.clone());
         let to = (Purpose::Raft, &address);
         self.links.send(now.mono, to, outgoing, context, limit);
+        Ok(())
     }
 
     /// Passes the result of a request to `Raft`.
@@ -125,17 +136,26 @@ impl Quorum {
         request: &Request,
         from: &Address,
         result: &RequestResult,
-    ) {
+    ) -> Result<(), MetadataLogError> {
         let input = match result {
             RequestResult::Answered(answer) => match raft_wire::read(request, answer) {
                 Some(received) => {
                     for (member, address) in received.members {
                         self.members.learn(member, address);
                     }
-                    self.received = Some((id, received.records));
-                    let response = received.response;
+                    let (mut response, mut records) = (received.response, received.records);
                     self.check_response(now.mono, from, Some(&response));
-                    Input::Response { id, response }
+                    let is_usable = match (request, &mut response) {
+                        (Request::Fetch(fetch), Response::Fetch(fetched)) => {
+                            self.check_fetched(fetch, fetched, &mut records)?
+                        }
+                        _ => true,
+                    };
+                    self.received = Some((id, records));
+                    match is_usable {
+                        true => Input::Response { id, response },
+                        false => Input::RequestFailed { id },
+                    }
                 }
                 None => {
                     self.check_response(now.mono, from, None);
@@ -160,7 +180,14 @@ impl Quorum {
             }
             _ => Input::RequestFailed { id },
         };
+        if matches!(
+            (request, &input),
+            (Request::Fetch(_), Input::RequestFailed { .. })
+        ) {
+            self.continuity.doubt();
+        }
         self.raft.handle(now.mono, input);
+        Ok(())
     }
 
     fn take_received(&mut self, id: RequestId) -> Vec<u8> {
@@ -244,6 +271,7 @@ self.log.log().log_end_offset()));
             }
             checked => checked?,
         }
+        self.give_up_from(Offset(0))?;
         self.lower_end_mark(now, (snapshot.epoch, snapshot.end_offset))?;
         self.log
             .forget_removals_from(self.committed.position().offset.plus(1));

@@ -13,8 +13,9 @@ use tracing::{info, warn};
 use super::{Quorum, QuorumOutput};
 
 /// The likely cause of metadata logs that contradict each other, and the remedy.
-pub(crate) const DIVERGED: &str = "A majority of the voters may have been formatted again, and have started a second \
-    metadata log. Stop all nodes, and see \"Lost metadata\" in the operations manual";
+pub(crate) const DIVERGED: &str = "A majority of the voters may have been reverted to an older copy, or formatted again. \
+    To keep this node's metadata, stop all nodes, and see \"Lost metadata\" in operate/disks.md. To give it up, move this \
+    node's __cluster_metadata-0 out of its log directory, and start the node again";
 
 const REPEAT: Duration = Duration::from_secs(60);
 /// The most problems that are remembered. Other nodes choose their ids and addresses.

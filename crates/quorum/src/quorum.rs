@@ -15,6 +15,7 @@ use ottla_types::{BrokerEpoch, BrokerId, LeaderEpoch, Mono, Now, Offset, Request
 
 use super::{
     command::MetadataReply,
+    continuity::Continuity,
     end_mark::EndMark,
     forwarding::{PendingCommand, RequestContext, Requester},
     lifecycle::Lifecycle,
@@ -55,6 +56,7 @@ pub struct Quorum {
     /// Whether the log lacked lost records after the previous turn.
     pub(crate) lacked_records: bool,
     pub(crate) log: MetadataLog,
+    pub(crate) continuity: Continuity,
     /// Whether `raft` has asked for a sync of the log.
     pub(crate) is_sync_due: bool,
     pub(crate) reserve: ReservedSpace,
@@ -166,6 +168,7 @@ impl Quorum {
     pub fn link_event(&mut self, now: Now, link: LinkId, event: LinkEvent) {
         if matches!(event, LinkEvent::Closed) {
             self.heartbeat_now(now);
+            self.continuity.doubt();
         }
         self.links.on_event(now.mono, link, event);
     }

@@ -34,6 +34,7 @@ impl Quorum {
             RaftOutput::SyncLog => self.is_sync_due = true,
             RaftOutput::HighWatermark(end) => self.commit(now, end)?,
             RaftOutput::BecameLeader { .. } => {
+                self.accept_leader(self.raft.epoch())?;
                 self.note_leader(self.controller_config.node_id());
                 self.leader_found(self.controller_config.node_id());
             }
@@ -51,6 +52,7 @@ impl Quorum {
                 self.append_fetched(now, id, max_epoch)?;
             }
             RaftOutput::Truncate { to } => {
+                self.give_up_from(to)?;
                 self.replayed = None;
                 self.lower_end_mark(now, self.log.end_at(to))?;
                 let end = with_reserve(&mut self.reserve, now, || self.log.truncate(now, to))?;
@@ -62,9 +64,12 @@ impl Quorum {
                 position,
             } => self.store_snapshot_part(now, id, snapshot, position)?,
             RaftOutput::InstallSnapshot { snapshot } => self.install_snapshot(now, snapshot)?,
-            RaftOutput::Send { id, to, request } => self.send(now, id, to, request),
+            RaftOutput::Send { id, to, request } => self.send(now, id, to, request)?,
             RaftOutput::Respond { token, response } => self.respond(token, response)?,
-            RaftOutput::Fault(fault @ RaftFault::TruncationBelowHighWatermark { .. }) => {
+            RaftOutput::Fault(
+                fault @ RaftFault::TruncationBelowHighWatermark { to, high_watermark },
+            ) => {
+                self.refuse_truncation(to, high_watermark);
                 return Err(MetadataLogError::Quorum(fault));
             }
             RaftOutput::Fault(fault @ RaftFault::ConflictingLeader { .. }) => {

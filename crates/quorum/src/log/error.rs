@@ -43,6 +43,8 @@ pub enum MetadataLogError {
     OnlyCopyDamaged { path: PathBuf, reason: String },
     #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
+    #[error("the active controller lacks records of the metadata log in {}. {DIVERGED}", path.display())]
+    OtherHistory { path: PathBuf },
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
     #[deprecated(note = "never returned: a quorum may have several voters")]
