@@ -36,6 +36,7 @@ mod text;
 mod topic;
 mod transactions;
 mod until;
+mod whole;
 
 use ottla_client::relay::Endpoint;
 use ottla_objects::{Bucket, Segments};

@@ -9,14 +9,16 @@ use ottla_types::{
 };
 
 use super::{
+    Source,
     choice::{Pin, Request},
     earlier, marks, reach,
     series::{Point, Series, Unreadable},
     text::backup_option,
+    whole::{Objects, Search},
 };
 use crate::{
     Context, Error,
-    archive::Archive,
+    archive::{Archive, is_lasting},
     state::{Mark, MarkKind, State, Topic, Version},
     utc,
 };
@@ -37,6 +39,8 @@ pub(super) struct Backup {
     pub(super) is_late: bool,
     /// Whether `--backup` has a time.
     pub(super) is_named: bool,
+    /// Whether a part of the manifest that concerns no single topic is missing, such as the ACLs.
+    pub(super) lacks_parts: bool,
     /// The time by which a working job would have written another backup.
     pub(super) overdue_at: i64,
     /// The time that a restore with `--until` must reach to be complete.
@@ -69,6 +73,7 @@ impl Backup {
 
     /// Loads the restore point to use. `found` is the one that the options select, whatever its marks are.
     pub(super) async fn load(
+        source: &Source,
         series: &mut Series<'_>,
         request: Request<'_>,
         mut found: Arc<Point>,
@@ -90,13 +95,23 @@ impl Backup {
             Pin::Named(time) => time,
             _ => series.times.last().copied().unwrap_or(point.time),
         };
-        let (base, later_only) = load_base(series, request, &point, notes).await?;
+        let loaded = async {
+            let base = load_base(series, request, &point, notes).await?;
+            Ok::<_, Error>((load_newest(series, &base.state, last).await?, base))
+        };
+        let (newest, base) = match loaded.await {
+            Err(error) if pin == Pin::Newest => {
+                return Err(with_offer(error, source, series, request, &point).await);
+            }
+            loaded => loaded?,
+        };
         let following = following(series, request, found.time, last).await?;
         let marks = marks::describe(request, &point).into_iter();
         let mut backup = Self {
             archive: series.archive.clone(),
-            newest: load_newest(series, &base, last).await?,
-            base,
+            newest,
+            base: base.state,
+            lacks_parts: base.lacks_parts,
             next: None,
             following,
             required: None,
@@ -107,7 +122,7 @@ impl Backup {
                 .saturating_add(series.interval(&point).saturating_mul(4)),
             missing: marks
                 .map(|(id, text)| (id, format!("The backup is marked {text}.")))
-                .chain(later_only.into_iter().map(|text| (None, text)))
+                .chain(base.later_only.into_iter().map(|text| (None, text)))
                 .collect(),
         };
         if point.time != found.time {
@@ -300,13 +315,44 @@ async fn following(
     })
 }
 
-/// Also returns a sentence for each topic that an erasure has left only in later restore points.
+/// Adds the newest whole restore point to the error of one that cannot be loaded.
+async fn with_offer(
+    error: Error,
+    source: &Source,
+    series: &mut Series<'_>,
+    request: Request<'_>,
+    point: &Point,
+) -> Error {
+    let search = Search {
+        source,
+        series,
+        request,
+        point,
+        objects: Objects::default(),
+    };
+    match Box::pin(search.offer(point.time)).await {
+        Ok(Some(offer)) => error.reworded(format!("{error}\n{offer}")),
+        Ok(None) => error,
+        Err(second) => error.reworded(format!(
+            "{error}\nIt is unknown which backup is whole. {second}"
+        )),
+    }
+}
+
+/// The result of [`load_base`].
+struct Base {
+    state: State,
+    /// A sentence for each topic that an erasure has left only in later restore points.
+    later_only: Vec<String>,
+    lacks_parts: bool,
+}
+
 async fn load_base(
     series: &Series<'_>,
     request: Request<'_>,
     point: &Point,
     notes: &mut Vec<String>,
-) -> Result<(State, Vec<String>), Error> {
+) -> Result<Base, Error> {
     let (archive, options) = (&series.archive, request.options);
     let erased = archive
         .erased(point.time)
@@ -350,11 +396,16 @@ async fn load_base(
             .iter()
             .map(|it| format!("Cannot read {}: {}.", it.what, it.error)),
     );
+    let lacks_parts = unreadable.iter().any(|it| is_lasting(&it.error));
     let Some(part) = unreadable
         .into_iter()
         .find(|it| it.topic.is_some() || lacks_groups)
     else {
-        return Ok((state, later_only));
+        return Ok(Base {
+            state,
+            later_only,
+            lacks_parts,
+        });
     };
     let topic = point.topics.iter().find(|it| Some(it.id) == part.topic);
     let option = topic.map_or_else(

@@ -14,6 +14,7 @@ use super::{
     series::{Point, Series, Unreadable},
     target::Target,
     text::backup_option,
+    whole::{Objects, Search},
 };
 use crate::{
     BackupId, Context, Error,
@@ -209,6 +210,7 @@ impl Cluster<'_> {
 /// The backups in a bucket.
 #[derive(Debug)]
 pub(super) struct Chooser<'a> {
+    source: &'a Source,
     clusters: Vec<Cluster<'a>>,
     target: &'a Target,
     options: &'a Options,
@@ -216,7 +218,7 @@ pub(super) struct Chooser<'a> {
 
 impl<'a> Chooser<'a> {
     pub(super) async fn open(
-        source: &Source,
+        source: &'a Source,
         target: &'a Target,
         options: &'a Options,
     ) -> Result<Self, Error> {
@@ -243,6 +245,7 @@ impl<'a> Chooser<'a> {
             });
         }
         Ok(Self {
+            source,
             clusters,
             target,
             options,
@@ -287,9 +290,48 @@ impl<'a> Chooser<'a> {
             },
         };
         let Cluster { series, request } = &mut self.clusters[index];
-        Box::pin(Backup::load(series, *request, point, pin, notes))
-            .await
-            .map(Some)
+        Box::pin(Backup::load(
+            self.source,
+            series,
+            *request,
+            point,
+            pin,
+            notes,
+        ))
+        .await
+        .map(Some)
+    }
+
+    /// The obstacle for a `backup` that lacks `objects`, if an earlier restore point is whole.
+    pub(super) async fn offer_whole(
+        &mut self,
+        backup: &Backup,
+        objects: Objects,
+    ) -> Result<Option<String>, Error> {
+        let mut clusters = self.clusters.iter_mut();
+        let Some(Cluster { series, request }) =
+            clusters.find(|it| it.series.archive.id == backup.archive.id)
+        else {
+            return Ok(None);
+        };
+        let time = backup.base.time;
+        // A point in time also takes records from the point that follows.
+        let last = backup.next.as_ref().map_or(time, |it| it.time);
+        let (as_it_is, point) = (series.option(last), series.point(time).await?);
+        let search = Search {
+            source: self.source,
+            series,
+            request: *request,
+            point: &point,
+            objects,
+        };
+        let offer = search.offer(time - 1).await?;
+        Ok(offer.map(|offer| {
+            format!(
+                "The bucket lacks objects of this backup. If it is a replica, they may still arrive. Otherwise add {as_it_is} to \
+                 go on without them, or choose an earlier backup. {offer}"
+            )
+        }))
     }
 
     /// Fails if some restore point has a topic that the chosen one lacks. Its segments alone would come without its ACLs.

@@ -52,6 +52,15 @@ fn is_sound(request: Request<'_>, point: &Point) -> bool {
     marks.iter().all(|it| it.kind == MarkKind::Incomplete)
 }
 
+/// Whether `other` has the topics of `point` that the options name, or any of them if the options name none.
+pub(super) fn has_topics_of(request: Request<'_>, point: &Point, other: &Point) -> bool {
+    let topics = request.topics(point);
+    match request.options.topics.is_empty() {
+        true => topics.is_empty() || topics.iter().any(|it| other.has(it.id)),
+        false => topics.iter().all(|it| other.has(it.id)),
+    }
+}
+
 /// A clause for each kind of mark of each topic.
 pub(super) fn describe(request: Request<'_>, point: &Point) -> Vec<(Option<TopicId>, String)> {
     let mut groups = BTreeMap::new();
@@ -134,10 +143,7 @@ pub(super) async fn settle(
     if is_sound(request, point) {
         return Ok(Arc::clone(point));
     }
-    let has_topics = |other: &Point| match request.options.topics.is_empty() {
-        true => topics.is_empty() || topics.iter().any(|it| other.has(it.id)),
-        false => topics.iter().all(|it| other.has(it.id)),
-    };
+    let has_topics = |other: &Point| has_topics_of(request, point, other);
     let test = |it: &Point| has_topics(it) && is_sound(request, it);
     let sound = series.last(point.time, Unreadable::Skip, test).await?;
     let test = |it: &Point| has_topics(it) && !is_damaged(request, it);

@@ -109,6 +109,8 @@ pub(super) struct PartitionPlan {
     pub(super) reached: Option<i64>,
     /// Sentences about objects that cannot be used, and other losses.
     pub(super) damage: Vec<String>,
+    /// The names of the objects that are left out because they are missing or damaged.
+    pub(super) lost: Vec<String>,
     /// Whether more records may be lost than `missing` names.
     pub(super) has_unknown_loss: bool,
     /// The segments among the pieces that are known to be damaged, each with the reason. The copy fails at the first.
@@ -275,6 +277,7 @@ impl PartitionPlan {
                 piece.name(),
                 piece.offsets.start
             );
+            self.lost.push(piece.name());
             if facts.is_compacted {
                 // The lost object may have had the tombstones for records before it.
                 self.damage.push(format!("{text} Later records are left out too. An earlier backup may have another copy."));

@@ -19,6 +19,7 @@ use super::{
     target::{self, ExistingTopic, Target},
     topic::SourceTopic,
     transactions::Unfinished,
+    whole::Objects,
 };
 use crate::{
     Error,
@@ -115,7 +116,6 @@ impl Plan {
         if selected.is_empty() && backup.is_none() {
             return Err(nothing_to_restore(&chooser, &stored, &target));
         }
-        drop(chooser);
         let planner = Planner {
             source: &source,
             options,
@@ -155,7 +155,32 @@ impl Plan {
             plan.notes
                 .push(inference::lost_output(&plan.topics, backup).await?);
         }
+        if let Some(backup) = backup {
+            Box::pin(plan.check_whole(&mut chooser, backup)).await?;
+        }
         Ok(plan)
+    }
+
+    /// Adds an obstacle if objects are missing and an earlier restore point has all of its own. A restore replaces no topic, so
+    /// the user must choose before any is created.
+    async fn check_whole(
+        &mut self,
+        chooser: &mut Chooser<'_>,
+        backup: &Backup,
+    ) -> Result<(), Error> {
+        let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);
+        let lacks_objects = partitions.any(|it| !it.lost.is_empty())
+            || backup.lacks_parts && (self.has_obstacles() || self.has_damage());
+        if !lacks_objects || backup.is_named || self.topics.iter().any(|it| it.is_resumed) {
+            return Ok(());
+        }
+        let mut objects = Objects::default();
+        for topic in &self.topics {
+            (topic.partitions.iter()).for_each(|it| objects.note(topic.origin.topic, it));
+        }
+        self.obstacles
+            .extend(chooser.offer_whole(backup, objects).await?);
+        Ok(())
     }
 
     /// Whether something prevents the run. The text of the plan says what.

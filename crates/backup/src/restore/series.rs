@@ -24,7 +24,7 @@ const MAX_UNRECORDED_INTERVAL_MS: i64 = 300_000;
 /// The number of restore points from which an interval is estimated.
 const SAMPLED_POINTS: usize = 16;
 /// The number of restore points that a search reads in a row, and the length of its steps after those.
-const STRIDE: usize = 64;
+pub(super) const STRIDE: usize = 64;
 
 /// The outline of a restore point.
 #[derive(Clone, Debug)]

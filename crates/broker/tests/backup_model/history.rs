@@ -2,6 +2,7 @@
 
 use std::{
     cell::Cell,
+    collections::BTreeSet,
     fs,
     future::poll_fn,
     path::{Path, PathBuf},
@@ -55,6 +56,10 @@ pub(crate) enum Step {
     Purge,
     /// At the end, a restore reports that it does not reach its point in time.
     FallShort,
+    /// At the end, recent objects are withheld, and the restore of the newest backup goes on.
+    Withhold,
+    /// Then the restore stops, and offers an earlier backup.
+    Offer,
 }
 
 const WEIGHTS: [(Step, usize); 15] = [
@@ -84,6 +89,14 @@ struct Point {
     model: Option<Model>,
     /// Whether the plan must report damage; `None` if either answer is right.
     is_damaged: Option<bool>,
+    /// The objects of the bucket at that time.
+    objects: BTreeSet<PathBuf>,
+}
+
+impl Point {
+    fn name(&self) -> String {
+        format!("{}/{}", self.id, self.time)
+    }
 }
 
 struct History {
@@ -187,7 +200,12 @@ impl History {
                 return self.restart(step).await;
             }
             Step::LoseCluster => return self.restart(step).await.recover().await,
-            Step::Check | Step::Pruned | Step::Purge | Step::FallShort => {
+            Step::Check
+            | Step::Pruned
+            | Step::Purge
+            | Step::FallShort
+            | Step::Withhold
+            | Step::Offer => {
                 unreachable!("not among the choices")
             }
         }
@@ -295,12 +313,14 @@ impl History {
             time,
             model,
             is_damaged,
+            objects: self.store.objects(),
         });
     }
 
     async fn check(mut self, steps: &mut Vec<Step>) {
         let newest = self.points.last().unwrap().time;
         let limits = Vec::from_iter(self.points.iter().map(|_| self.work.below(150)));
+        let dice = Vec::from_iter((0..64).map(|_| self.work.below(6)));
         drop(self.work);
         let source = self.store.source();
         for (point, limit) in self.points.iter().zip(limits) {
@@ -324,12 +344,74 @@ impl History {
             }
             model.assert_matches(site.contents().await, &plan.to_string());
         }
+        Box::pin(check_lagging_replica(
+            &self.store,
+            &self.points,
+            &dice,
+            steps,
+        ))
+        .await;
     }
+}
+
+/// Removes random objects that are newer than a sound backup, as a replica of the bucket may lack them. A restore that names no
+/// time must then take a backup with all its objects, or offer one that is no older than the sound one.
+async fn check_lagging_replica(
+    store: &Store,
+    points: &[Point],
+    dice: &[i64],
+    steps: &mut Vec<Step>,
+) {
+    let (newest, earlier) = points.split_last().unwrap();
+    let (kept, mut dice) = (store.times(&newest.id), dice.iter().cycle());
+    let is_sound = |it: &&Point| {
+        let names = |it: &Point| {
+            BTreeSet::from_iter(it.model.iter().flat_map(|it| it.topics.keys().cloned()))
+        };
+        it.id == newest.id
+            && it.is_damaged == Some(false)
+            && kept.contains(&it.time)
+            && !names(it).is_disjoint(&names(newest))
+    };
+    let sound = earlier.iter().rev().filter(is_sound);
+    let Some(sound) = sound.take(1 + usize::from(dice.next() < Some(&3))).last() else {
+        return;
+    };
+    for file in store.objects().difference(&sound.objects) {
+        if !file.parent().unwrap().ends_with("states") && dice.next() < Some(&3) {
+            fs::remove_file(file).unwrap();
+        }
+    }
+    let (source, site) = (store.source(), Site::start(store, None, false));
+    let mut options = Options::default();
+    options.backup = Some(newest.id.clone());
+    let (text, stops) = match Box::pin(Plan::make(source.clone(), &site.admin, &options)).await {
+        Ok(plan) => (plan.to_string(), plan.has_obstacles()),
+        Err(error) => (error.to_string(), true),
+    };
+    if text.contains("is marked") {
+        return;
+    }
+    steps.push(if stops { Step::Offer } else { Step::Withhold });
+    let start = if stops {
+        "The newest whole backup"
+    } else {
+        "Backup: "
+    };
+    let line = text.lines().find_map(|it| it.split_once(start));
+    let point = points
+        .iter()
+        .find(|it| line.expect(&text).1.contains(&it.name()));
+    let point = point.expect(&text);
+    assert!(point.time >= sound.time, "{text}");
+    assert!(stops || !text.contains("is unreadable"), "{text}");
+    restore(&source, &site, point, |_, _| false).await;
+    (point.model.clone().unwrap()).assert_matches(site.contents().await, &text);
 }
 
 async fn plan(source: &Source, admin: &Admin, point: &Point) -> Plan {
     let mut options = Options::default();
-    options.backup = Some(format!("{}/{}", point.id, point.time));
+    options.backup = Some(point.name());
     Box::pin(Plan::make(source.clone(), admin, &options))
         .await
         .unwrap()

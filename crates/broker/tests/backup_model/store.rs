@@ -1,7 +1,7 @@
 //! A bucket in a directory, and its key pairs.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -94,6 +94,26 @@ impl Store {
     pub(crate) fn source(&self) -> Source {
         let bucket = self.bucket();
         Source::new(bucket.clone(), Segments::new(bucket, &self.settings()))
+    }
+
+    /// The files of all objects.
+    pub(crate) fn objects(&self) -> BTreeSet<PathBuf> {
+        let (mut files, mut folders) = (BTreeSet::new(), vec![self.directory.clone()]);
+        while let Some(folder) = folders.pop() {
+            // The broker may delete a folder meanwhile.
+            for path in fs::read_dir(folder)
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|it| it.path())
+            {
+                match path.is_dir() {
+                    true => folders.push(path),
+                    false => drop(files.insert(path)),
+                }
+            }
+        }
+        files
     }
 
     /// The times of the kept backups of one cluster, in ascending order.

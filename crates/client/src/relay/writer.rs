@@ -309,7 +309,7 @@ impl<'a> Writer<'a> {
         let before = [(self.partition.clone(), self.offsets.start)];
         match self
             .client
-            .delete_records(&before)
+            .try_delete_records(&before)
             .await
             .remove(&self.partition)
         {

@@ -23,7 +23,7 @@ pub(crate) struct LeaderCall {
     pub(crate) name: &'static str,
     /// Name of the API in that text.
     pub(crate) api: &'static str,
-    /// The class of Apache's clients that reports its failures.
+    /// The class of Apache's clients that reports its failures. If it is empty, they are only returned.
     pub(crate) logger: &'static str,
     /// Whether an unknown topic may still appear. Otherwise its partitions fail at once.
     pub(crate) waits_for_topics: bool,
@@ -32,6 +32,9 @@ pub(crate) struct LeaderCall {
 impl LeaderCall {
     /// Reports a leader's refusal, in the words of Apache's clients.
     fn log_failure(self, config: &ClientConfig, partition: &TopicPartition, code: ErrorCode) {
+        if self.logger.is_empty() {
+            return;
+        }
         let class = self.logger.rsplit('.').next().unwrap_or_default();
         let (request, code) = (class.trim_end_matches("Handler"), code.name());
         let text = format_args!(

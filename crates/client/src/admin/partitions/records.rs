@@ -29,9 +29,29 @@ impl Admin {
     /// A partition that does not exist or has no leader fails with [`ClientError::Timeout`], after
     /// the API timeout.
     pub async fn delete_records(&self, before: &[(TopicPartition, i64)]) -> PartitionResults<i64> {
+        self.delete_as(DELETE_RECORDS, before).await
+    }
+
+    /// Like [`Self::delete_records`], for a caller that expects refusals. They are not logged.
+    pub(crate) async fn try_delete_records(
+        &self,
+        before: &[(TopicPartition, i64)],
+    ) -> PartitionResults<i64> {
+        let call = LeaderCall {
+            logger: "",
+            ..DELETE_RECORDS
+        };
+        self.delete_as(call, before).await
+    }
+
+    async fn delete_as(
+        &self,
+        call: LeaderCall,
+        before: &[(TopicPartition, i64)],
+    ) -> PartitionResults<i64> {
         let timeout_ms = self.timeout_ms();
         let partitions = before.iter().cloned().collect();
-        self.ask_partition_leaders(DELETE_RECORDS, partitions, move |leader, batch| {
+        self.ask_partition_leaders(call, partitions, move |leader, batch| {
             delete(leader, batch, timeout_ms)
         })
         .await
