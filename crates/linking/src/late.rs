@@ -1,51 +1,209 @@
-//! Finds the records that a source has beyond the forks of its former copies.
+//! Finds the records that a source has beyond the forks of its former copies, and records them as losses.
+//!
+//! A partition has at most one open [`Loss`] of this kind, which grows while the source's producers run. Acknowledged offsets
+//! are not reported again.
 
-use std::{collections::BTreeSet, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    sync::Arc,
+};
 
-use ottla_client::{Admin, ClusterMetadata, Isolation, OffsetSpec, TopicPartition};
+use ottla_client::{
+    Admin, AlterConfig, ClusterMetadata, ConfigResource, Isolation, OffsetSpec, TopicPartition,
+};
+use ottla_types::{
+    LeaderEpoch, Offset, TopicId, WallMs,
+    cluster_mirror::MirrorState,
+    loss::{Loss, cause},
+};
 
 use crate::{Context as _, Failure, report, store::Store};
 
-/// The offsets of the source that the promoted and stopped topics of `link` lack. `metadata` has all topics of the source.
+/// The most open records of one link. The cluster's room for records is shared with other losses.
+const MAX_OPEN: usize = 1000;
+
+/// Consecutive offsets of a partition.
+pub(crate) type Span = (TopicPartition, Range<i64>);
+
+/// The result of [`find`].
+#[derive(Default)]
+pub(crate) struct Late {
+    /// The offsets that this cluster lacks, and that no operator has acknowledged.
+    pub(crate) spans: Vec<Span>,
+    /// Those of topics that are sealed here, which may have moved back to the source. They are no losses.
+    pub(crate) of_sealed: Vec<Span>,
+    /// The changes that make the cluster's records agree with `spans`. Those of one partition belong in one request.
+    changes: Vec<Vec<AlterConfig>>,
+}
+
+/// The offsets that a source has beyond the fork of one partition.
+struct Excess {
+    partition: TopicPartition,
+    offsets: Range<i64>,
+    /// The id of this cluster's topic.
+    id: TopicId,
+    epoch: LeaderEpoch,
+}
+
+impl Late {
+    /// The spans that a broker has found, and has recorded itself.
+    pub(crate) fn of(spans: Vec<Span>) -> Self {
+        Self {
+            spans,
+            ..Self::default()
+        }
+    }
+
+    /// Stores the losses in `target`.
+    pub(crate) async fn record(&self, target: &Admin) -> Result<(), Failure> {
+        for batch in self.changes.chunks(Loss::PER_REQUEST) {
+            let written = target.alter_configs(&cluster(), &batch.concat()).await;
+            written.context_at(target, "record the loss")?;
+        }
+        Ok(())
+    }
+
+    /// Adds `excess`, whose partition has the records `stored`. `is_lost` is `false` if the offsets are this cluster's own.
+    fn add(&mut self, excess: Excess, stored: &[&Loss], is_lost: bool, now: WallMs) {
+        let acknowledged = stored.iter().filter(|it| !it.is_open()).map(|it| it.end.0);
+        let offsets = acknowledged.fold(excess.offsets.start, i64::max)..excess.offsets.end;
+        let open = Vec::from_iter(stored.iter().filter(|it| it.is_open()));
+        let mut changes = Vec::from_iter(open.iter().map(|it| AlterConfig::delete(it.key())));
+        if is_lost && offsets.is_empty() {
+            return;
+        } else if is_lost {
+            let id = (excess.id, excess.partition.partition);
+            let range = Offset(offsets.start)..Offset(offsets.end);
+            self.spans.push((excess.partition, offsets));
+            if open.iter().any(|it| it.end >= range.end) || self.spans.len() > MAX_OPEN {
+                return;
+            }
+            // The new time keeps an acknowledgement of what `health` has shown from covering the later offsets.
+            let loss = Loss::new(id, range, excess.epoch, cause::LATE, now);
+            changes.push(AlterConfig::set(loss.key(), Loss::VALUE));
+        }
+        self.changes
+            .extend((!changes.is_empty()).then_some(changes));
+    }
+}
+
+fn cluster() -> ConfigResource {
+    ConfigResource::new(ConfigResource::BROKER, "")
+}
+
+/// The losses that `target` has recorded.
+pub(crate) async fn recorded(target: &Admin) -> Result<Vec<Loss>, Failure> {
+    let stored = target.describe_configs(&[cluster()]).await;
+    let stored = stored.context_at(target, "read the recorded losses")?;
+    Ok(Loss::all(
+        stored.into_iter().flat_map(|it| it.1).map(|it| it.name),
+    ))
+}
+
+/// Compares the promoted and stopped topics of `link` with their source. `metadata` has the source's topics.
 pub(crate) async fn find(
-    source: &Admin,
+    clusters: [&Admin; 2],
     metadata: &ClusterMetadata,
     store: &Store,
     link: &str,
-) -> Result<Vec<(TopicPartition, Range<i64>)>, Failure> {
-    let (mut forks, mut recreated) = (Vec::new(), BTreeSet::new());
-    {
-        let records = store.read();
-        for (name, binding) in records.bindings().filter(|it| it.1.link == link) {
-            let Some((fork, topic)) = records.fork(&binding.run).zip(metadata.topics.get(name))
-            else {
-                continue;
-            };
-            // A forgotten producer may create a deleted topic again.
-            let is_same = topic.id.to_string() == binding.source_id;
-            recreated.extend((!is_same).then(|| name.to_owned()));
-            for (index, place) in (0..).zip(0..topic.partitions.len()) {
-                let end = fork.ends.get(place).filter(|_| is_same);
-                forks.push((TopicPartition::new(name, index), end.copied().unwrap_or(0)));
-            }
+    now: WallMs,
+) -> Result<Late, Failure> {
+    let [source, target] = clusters;
+    let (mut all, recreated) = forks(metadata, store, link);
+    if !all.is_empty() {
+        let partitions = Vec::from_iter(all.iter().map(|it| it.partition.clone()));
+        let ends = source
+            .list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted)
+            .await
+            .context_at(source, "read the ends of the source's topics")?;
+        for excess in &mut all {
+            excess.offsets.end = ends.get(&excess.partition).copied().unwrap_or(0);
         }
+        all.retain(|it| !it.offsets.is_empty());
     }
-    if forks.is_empty() {
-        return Ok(Vec::new());
-    }
-    let partitions = Vec::from_iter(forks.iter().map(|it| it.0.clone()));
-    let ends = source
-        .list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted)
-        .await
-        .context_at(source, "read the ends of the source's topics")?;
-    let mut late = Vec::from_iter(forks.into_iter().filter_map(|(partition, fork)| {
-        let end = *ends.get(&partition)?;
-        (end > fork).then_some((partition, fork..end))
-    }));
-    if late.is_empty() {
+    let mut late = Late::default();
+    if all.is_empty() {
         return Ok(late);
     }
-    // After a reverse, the source's later records are this cluster's. Apache Kafka gives no reports, and has no reverse.
+    let reversed = reversed(source, store, &recreated).await?;
+    let names = BTreeSet::from_iter(all.iter().map(|it| Arc::clone(&it.partition.topic)));
+    let names = Vec::from_iter(names);
+    let here = target.describe_partitions(&names).await;
+    let here = here.context_at(target, "list the topics")?.topics;
+    let texts = Vec::from_iter(names.iter().map(|it| &**it));
+    let states = names.iter().zip(target.mirror_states(&texts).await);
+    let sealed = states.filter(|it| matches!(it.1, Ok(MirrorState::Sealed)));
+    let sealed = BTreeSet::from_iter(sealed.map(|it| it.0));
+    let (losses, mut stored) = (recorded(target).await?, BTreeMap::<_, Vec<_>>::new());
+    for loss in losses.iter().filter(|it| it.cause == cause::LATE) {
+        stored.entry((loss.id, loss.epoch)).or_default().push(loss);
+    }
+    for mut excess in all {
+        let (name, index) = (&excess.partition.topic, excess.partition.partition);
+        let Some(topic) = here.get(name).filter(|it| !it.id.is_zero()) else {
+            continue;
+        };
+        excess.id = topic.id;
+        if reversed.contains(&**name) {
+            // A reverse may have replaced the source's topic, so the records of any epoch are withdrawn.
+            let id = (topic.id, index);
+            let all = stored.range((id, LeaderEpoch(i32::MIN))..=(id, LeaderEpoch::NONE));
+            late.add(
+                excess,
+                &Vec::from_iter(all.flat_map(|it| it.1).copied()),
+                false,
+                now,
+            );
+        } else if sealed.contains(name) {
+            late.of_sealed.push((excess.partition, excess.offsets));
+        } else {
+            let own = stored.get(&((topic.id, index), excess.epoch));
+            late.add(excess, own.map_or(&[], Vec::as_slice), true, now);
+        }
+    }
+    Ok(late)
+}
+
+/// An empty [`Excess`] at the fork of each partition, and the topics that the source has created again.
+fn forks(metadata: &ClusterMetadata, store: &Store, link: &str) -> (Vec<Excess>, BTreeSet<String>) {
+    let (records, mut forks, mut recreated) = (store.read(), Vec::new(), BTreeSet::new());
+    for (name, binding) in records.bindings().filter(|it| it.1.link == link) {
+        let Some((fork, topic)) = records.fork(&binding.run).zip(metadata.topics.get(name)) else {
+            continue;
+        };
+        // A forgotten producer may create a deleted topic again.
+        let source_id = topic.id.to_string();
+        let is_same = source_id == binding.source_id;
+        recreated.extend((!is_same).then(|| name.to_owned()));
+        for (index, place) in (0..).zip(0..topic.partitions.len()) {
+            let end = fork.ends.get(place).filter(|_| is_same).map_or(0, |it| *it);
+            forks.push(Excess {
+                partition: TopicPartition::new(name, index),
+                offsets: end..end,
+                id: TopicId::ZERO,
+                epoch: epoch_of(&binding.run, &source_id),
+            });
+        }
+    }
+    (forks, recreated)
+}
+
+/// The number that tells the records of one switch and source topic from those of earlier ones with the same offsets.
+fn epoch_of(run: &str, source_id: &str) -> LeaderEpoch {
+    let bytes = run.bytes().chain(source_id.bytes());
+    let hash = bytes.fold(0_i32, |hash, byte| {
+        hash.wrapping_mul(31).wrapping_add(byte.into())
+    });
+    LeaderEpoch(-2 - (hash & 0x3fff_ffff))
+}
+
+/// The topics whose later records at the source are this cluster's. Apache Kafka gives no reports, and has no reverse.
+async fn reversed(
+    source: &Admin,
+    store: &Store,
+    recreated: &BTreeSet<String>,
+) -> Result<BTreeSet<String>, Failure> {
     let answers = report::collect(source).await?;
     if let Some(Err(problem)) = answers.first()
         && !problem.is_failure()
@@ -59,7 +217,5 @@ pub(crate) async fn find(
         let run = records.binding(&it.name).map(|it| &it.run);
         it.state().is_copy() || it.reverses.as_ref() == run || recreated.contains(&it.name)
     });
-    let reversed = BTreeSet::from_iter(reversed.map(|it| &*it.name));
-    late.retain(|it| !reversed.contains(&*it.0.topic));
-    Ok(late)
+    Ok(reversed.map(|it| it.name.clone()).collect())
 }

@@ -124,7 +124,7 @@ fn inherit(round: &mut Round, complete: &Round) {
     }
 }
 
-/// A problem for each topic that has records beyond its fork at the source. The text stays the same while more arrive.
+/// A note for each topic that has records beyond its fork at the source. The text stays the same while more arrive.
 fn late_writes(round: &Round) -> Vec<Remark> {
     let mut topics = BTreeMap::<_, Vec<_>>::new();
     for (topic, index, start, _) in round.late.iter().flatten() {
@@ -135,11 +135,11 @@ fn late_writes(round: &Round) -> Vec<Remark> {
     }
     let remarks = topics.into_iter().map(|(topic, places)| {
         let text = format!(
-            "The old cluster has records that were not copied before the switch: {}. Stop its producers, and send those records \
-             again. --reverse saves those of an Ottla cluster.",
+            "The old cluster has records that were not copied before the switch: {}. Stop its producers, send those records \
+             again, and acknowledge the loss as `ottla health` shows. --reverse saves those of an Ottla cluster.",
             listed(&places)
         );
-        Remark::problem(Subject::Topic(topic.clone()), text)
+        Remark::note(Subject::Topic(topic.clone()), text)
     });
     remarks.collect()
 }

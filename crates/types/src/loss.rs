@@ -25,6 +25,9 @@ pub mod cause {
     pub const REPLICA: &str = "replica";
     /// An operator has given up records with a command of a link between clusters.
     pub const LINK: &str = "link";
+    /// The source of a link has received records after the switch. The offsets are the source's, and the epoch is a negative
+    /// number that identifies the switch and the source's topic.
+    pub const LATE: &str = "late";
     /// Stands for the losses that only the backup has noticed until the record's time. It exists only as an acknowledgement.
     pub const BACKUP: &str = "backup";
 }
@@ -94,7 +97,7 @@ impl Loss {
     /// Whether the partition's log was cut, so that new records get the offsets.
     #[must_use]
     pub fn reuses_offsets(&self) -> bool {
-        !self.is_hole() && ![cause::TRANSACTION, cause::LINK].contains(&&*self.cause)
+        !self.is_hole() && ![cause::TRANSACTION, cause::LINK, cause::LATE].contains(&&*self.cause)
     }
 
     /// Whether the offsets cannot be read and stay unused, so that the records can come back.
@@ -180,6 +183,7 @@ impl fmt::Display for Loss {
             cause::ELECTION => "the elected leader lacked them",
             cause::REPLICA => "the last replica was lost",
             cause::LINK => "given up with cluster-links --accept-loss",
+            cause::LATE => "written to the old cluster after the switch",
             other => other,
         };
         write!(f, " ({cause}; found {})", utc(self.time.0))

@@ -38,8 +38,113 @@ fn describe_shows_what_a_switch_would_find_and_what_was_written_after_it() {
             .contains("ended at 2")
     );
     source.write("late=1");
-    wait_for_health(&target, &["Degraded", "t-0 from offset 2"]);
+    wait_for_health(
+        &target,
+        &[
+            "Degraded",
+            "t-0 has lost offset 2 (written to the old cluster",
+        ],
+    );
+    target.wait_for_text("t-0 from offset 2");
     assert_eq!(target.status(TOPIC)["late"], json!([[0, 2, 3]]));
+}
+
+#[test]
+fn late_records_are_a_loss_that_can_be_acknowledged_and_holds_up_no_other_topic() {
+    let (source, target) = pair();
+    source.tool("topics --create --topic second");
+    source.write("a=1");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --topics t --execute");
+    for (records, offsets) in [("b=1", "offset 1 "), ("c=1", "offsets 1 to 2 ")] {
+        source.write(records);
+        wait_for_health(
+            &target,
+            &["Degraded", &format!("Partition t-0 has lost {offsets}")],
+        );
+    }
+    target.wait_for_text("Ready to switch.");
+    assert!(
+        target
+            .tool("health --acknowledge-losses")
+            .contains("Acknowledged 1 recorded loss")
+    );
+    wait_for_health(&target, &["Healthy"]);
+    target.mirrors("--verify");
+    source.write("d=1");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offset 3 "]);
+    target.tool("health --acknowledge-losses");
+
+    // The acknowledgements do not cover the same offsets of another topic.
+    source.tool("topics --delete --topic t");
+    wait::until("the name is free", || {
+        source
+            .try_tool("topics --create --topic t --partitions 1")
+            .0
+            == 0
+    });
+    source.write("e=1");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offset 0 "]);
+    source.tool("topics --delete --topic t");
+    target.mirrors("--stop --execute");
+    target.mirrors("--delete");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offset 0 "]);
+}
+
+#[test]
+fn the_plan_of_a_promote_names_open_transactions_and_the_other_topics_of_its_groups() {
+    let (source, target) = pair();
+    for topic in [
+        "app-s-changelog",
+        "app-s-repartition",
+        "app2-s-changelog",
+        "side",
+    ] {
+        source.tool(&format!("topics --create --topic {topic} --partitions 1"));
+    }
+    source.write("a=1");
+    commit(&source, "app", 1);
+    source.tool("consumer-groups --reset-offsets --group app --topic side --to-earliest --execute");
+    let _open = source.begin("job", "b=1");
+    target.link(&source, "topics.exclude=side");
+    for topic in [TOPIC, "app-s-changelog", "app-s-repartition"] {
+        target.catch_up(&source, topic);
+    }
+    let plan = target.mirrors("--promote --topics t");
+    for text in [
+        "The group app also uses topics that stay read-only here. Add them to --topics: app-s-changelog, app-s-repartition.",
+        "The group app also uses topics that the link does not copy: side.",
+        "t-0 from offset 1, transactional id job, last record ",
+    ] {
+        assert!(plan.contains(text), "{text}: {plan}");
+    }
+    let plan = target.mirrors("--promote --topics app-s-changelog");
+    assert!(
+        plan.contains("--topics: app-s-repartition, t.") && !plan.contains("transaction"),
+        "{plan}"
+    );
+}
+
+#[test]
+fn a_reverse_takes_the_topics_that_its_link_selects() {
+    let (source, target) = pair();
+    source.tool("topics --create --topic logs");
+    target.link(&source, "");
+    for topic in [TOPIC, "logs"] {
+        target.catch_up(&source, topic);
+    }
+    target.mirrors("--promote --execute");
+    source.link(&target, "topics.include=t");
+    source.refuses(
+        "--reverse --topics logs --execute",
+        "logs would not be copied",
+    );
+    let output = source.mirrors("--reverse --execute");
+    assert!(
+        output.contains("stay as they are: logs.") && output.contains("Reversed 1 topic"),
+        "{output}"
+    );
 }
 
 #[test]

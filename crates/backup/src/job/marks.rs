@@ -177,7 +177,8 @@ impl<'a> Marks<'a> {
             !(mark.detail.starts_with(RECORDED)
                 || is_earlier && acknowledged.iter().any(|it| covers(it, mark)))
         });
-        for loss in open {
+        // Late records were never in this cluster, so its restore points lack nothing.
+        for loss in open.into_iter().filter(|it| it.cause != cause::LATE) {
             let (topic, index) = loss.id;
             let protected = state.topic(topic).filter(|it| !it.is_unprotected());
             let partition =

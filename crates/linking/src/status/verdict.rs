@@ -1,5 +1,7 @@
 //! The answer to "can I switch now, and what would I lose?".
 
+use std::collections::BTreeSet;
+
 use ottla_types::text::counted;
 use serde::Serialize;
 
@@ -95,7 +97,11 @@ impl LinkStatus {
             let count = self.copies().filter(|it| applies(it)).count();
             (count > 0).then(|| format!("{start} {}", counted(count, "topic")))
         };
-        let problems = self.remarks.iter().filter(|it| it.is_problem).count();
+        // A topic that has been switched does not hold up the others.
+        let stopped = self.topics.iter().filter(|it| it.state == State::Stopped);
+        let stopped = BTreeSet::from_iter(stopped.map(|it| Subject::Topic(it.name.clone())));
+        let problems = self.remarks.iter().filter(|it| it.is_problem);
+        let problems = problems.filter(|it| !stopped.contains(&it.subject)).count();
         let reasons = [
             of_topics("copying has failed for", |it| it.state == State::Failed),
             of_topics("a switch is unfinished for", |it| {

@@ -1,6 +1,7 @@
 //! Copies the ACLs of the link's topics, and those of their users on groups and transactional ids.
 
 mod guard;
+mod left_out;
 mod open;
 mod plan;
 
@@ -165,9 +166,11 @@ pub(super) async fn sync(
     let mut closed = open::closed(&facts, &plan);
     closed.remove(&*view.registry_topic);
     report_closed(&closed, users, view, round);
+    let left_out = left_out::note(&facts, &plan, &context.settings);
+    let notes = plan.notes.iter().chain(&left_out);
     round
         .remarks
-        .extend(plan.notes.iter().map(|it| Remark::note(Subject::Link, it)));
+        .extend(notes.map(|it| Remark::note(Subject::Link, it)));
     round
         .remarks
         .extend(missing_users(source.admin, context.target, &plan.wanted).await);

@@ -3,16 +3,17 @@
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ConfigResource, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec,
-    TopicPartition,
+    Admin, ConsumerConfig, Decompressor, ErrorCode, Isolation, OffsetSpec, TopicPartition,
     relay::{BatchFetcher, PartitionReader},
 };
 use ottla_records::batches;
-use ottla_types::loss::{Loss, cause};
+use ottla_types::loss::cause;
 use tracing::debug;
 
 use super::topics::Topics;
-use crate::{Context as _, Failure, Remark, Subject, copy::may_stand_in, listed, service::Context};
+use crate::{
+    Context as _, Failure, Remark, Subject, copy::may_stand_in, late, listed, service::Context,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Finding {
@@ -143,10 +144,7 @@ async fn is_accepted(
     range: (i64, i64),
 ) -> Result<bool, Failure> {
     let (start, end) = range;
-    let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
-    let stored = context.target.describe_configs(&cluster).await;
-    let stored = stored.context_at(context.target, "read the recorded losses")?;
-    let losses = Loss::all(stored.into_iter().flat_map(|it| it.1).map(|it| it.name));
+    let losses = late::recorded(context.target).await?;
     Ok(losses.iter().any(|it| {
         (&*it.cause, it.id.1.0, it.start.0, it.end.0) == (cause::LINK, index, start, end)
             && it.id.0.to_string() == id

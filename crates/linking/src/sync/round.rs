@@ -6,7 +6,7 @@ use ottla_client::{
     Admin, ClusterMetadata, ConfigResource,
     admin::{acls::AclOperation, groups::GroupListing},
 };
-use ottla_types::system_topics::SystemTopic;
+use ottla_types::{WallMs, system_topics::SystemTopic};
 use tokio::time::Instant;
 use tracing::debug;
 
@@ -20,7 +20,10 @@ use super::{
     topics::Topics,
 };
 use crate::{
-    Context as _, Failure, Remark, Subject, View, copy::other_cluster, late, report::Round,
+    Context as _, Failure, Remark, Subject, View,
+    copy::other_cluster,
+    late::{self, Late, Span},
+    report::Round,
     service::Context,
 };
 
@@ -339,10 +342,12 @@ impl Comparison<'_> {
         self.memory.pace.bytes += stopped
             .map(|it| it.partitions.len() * 2 * ENTRY_BYTES)
             .sum::<usize>();
-        match late::find(self.source, self.metadata, context.store, &context.name).await {
-            Ok(mut found) => {
-                found.retain(|it| self.topics.view.ids.contains_key(&it.0.topic));
-                let ranges = found.into_iter().map(|(it, range)| {
+        let (clusters, now) = ([self.source, context.target], WallMs(context.now_ms()));
+        match late::find(clusters, self.metadata, context.store, &context.name, now).await {
+            Ok(found) => {
+                let failure = found.record(context.target).await.err();
+                self.round.remarks.extend(late_remarks(&found, failure));
+                let ranges = found.spans.into_iter().map(|(it, range)| {
                     (it.topic.to_string(), it.partition.0, range.start, range.end)
                 });
                 self.round.late = Some(ranges.collect());
@@ -357,6 +362,27 @@ impl Comparison<'_> {
             }
         }
     }
+}
+
+/// The remarks on late records that are not recorded as losses, so that `health` would not show them otherwise.
+fn late_remarks(late: &Late, failure: Option<Failure>) -> Vec<Remark> {
+    let topics =
+        |spans: &[Span]| BTreeSet::from_iter(spans.iter().map(|it| it.0.topic.to_string()));
+    let sealed = topics(&late.of_sealed).into_iter().map(|topic| {
+        let text = format!(
+            "The topic {topic} is sealed here, and the old cluster has later records. Unless it has moved back there, send them to \
+             its new cluster."
+        );
+        Remark::blind_spot(Subject::Topic(topic), text)
+    });
+    let unrecorded = failure.iter().flat_map(|failure| {
+        topics(&late.spans).into_iter().map(move |topic| {
+            let text =
+                format!("The old cluster has records of {topic} that this one lacks. {failure}");
+            Remark::problem(Subject::Topic(topic), text)
+        })
+    });
+    sealed.chain(unrecorded).collect()
 }
 
 fn sides<'a>(context: &Context<'a>, source: &'a Admin, pass: groups::Pass) -> groups::Sides<'a> {

@@ -442,7 +442,7 @@ impl Tool<'_> {
             }
         }
         let late = self.late(&source, options).await;
-        let late = late.and_then(|it| losses::check_none(&it));
+        let late = late.and_then(|it| losses::check_none(&it.spans));
         if let (Err(failure), 1..) = (&late, failed) {
             self.say(failure);
         }

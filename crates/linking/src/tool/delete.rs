@@ -1,13 +1,11 @@
 //! Deletes a link.
 
+use std::collections::BTreeSet;
+
 use ottla_client::TopicPartition;
 
-use super::{
-    Switch, Tool, glance, listed,
-    losses::{self, Span},
-    names_of, require_execute,
-};
-use crate::{Cause, Context as _, Failure, State, store::Key};
+use super::{Switch, Tool, glance, listed, losses, names_of, require_execute};
+use crate::{Cause, Context as _, Failure, State, Subject, late::Late, store::Key};
 
 impl Tool<'_> {
     /// Deletes a link whose topics are all stopped. They stay, with their ACLs and groups.
@@ -37,7 +35,7 @@ impl Tool<'_> {
         let mut changes = vec![(Key::Link(self.name.clone()), None)];
         {
             let records = self.store.read();
-            let shown = std::collections::BTreeSet::from_iter(names_of(&topics));
+            let shown = BTreeSet::from_iter(names_of(&topics));
             let mut hidden = records
                 .bindings()
                 .filter(|it| it.1.link == self.name && !shown.contains(it.0));
@@ -52,9 +50,7 @@ impl Tool<'_> {
                     .map(|it| (Key::Claim(it.0.to_owned()), None)),
             );
             // The forks of the topics that exist stay, for a reverse.
-            let kept = std::collections::BTreeSet::from_iter(names_of(
-                topics.iter().filter(|it| !is_gone(it)),
-            ));
+            let kept = BTreeSet::from_iter(names_of(topics.iter().filter(|it| !is_gone(it))));
             let unused = records
                 .bindings()
                 .filter(|it| it.1.link == self.name && !kept.contains(it.0));
@@ -75,38 +71,46 @@ impl Tool<'_> {
         if !topics.iter().any(|it| here.contains_key(*it)) {
             return Ok(());
         }
-        let mut late = self.ask_for_late(options).await.unwrap_or_else(|failure| {
+        let late = self.ask_for_late(options).await.unwrap_or_else(|failure| {
             // The source of a finished migration may be gone.
             self.say(format_args!(
                 "It is unknown whether the source has received records since the switch. {failure}"
             ));
-            Vec::new()
+            Late::default()
         });
-        late.retain(|it| here.contains_key(&it.0.topic));
-        match losses::check_none(&late) {
+        match losses::check_none(&late.spans) {
             Ok(()) => Ok(()),
             Err(failure) if !options.accepts_loss => Err(failure.reworded(format!(
                 "The link was not deleted. {failure} --accept-loss --execute deletes it all the same, and records them as lost."
             ))),
             Err(_) => {
-                for span in losses::named(&late) {
+                for span in losses::named(&late.spans) {
                     self.say(format_args!("Gives up {span}, which only the source has."));
                 }
                 require_execute(options)?;
-                self.record_losses(&late).await
+                late.record(&self.target).await?;
+                self.say("'ottla health' reports these losses until they are acknowledged.");
+                Ok(())
             }
         }
     }
 
-    /// Asks the brokers, which have the link's secrets, or else the source itself.
-    async fn ask_for_late(&self, options: &Switch) -> Result<Vec<Span>, Failure> {
+    /// Asks the brokers, which have the link's secrets and record what they find, or else the source itself.
+    async fn ask_for_late(&self, options: &Switch) -> Result<Late, Failure> {
         if options.source.is_none() && !self.link().await?.0.is_paused {
             let round = self.next_round().await?;
-            if let Some(late) = round.late {
-                let spans = late.into_iter().map(|(topic, index, start, end)| {
+            if let Some(late) = &round.late {
+                // The brokers report a loss that they could not record as a problem of its topic.
+                let topics =
+                    BTreeSet::from_iter(late.iter().map(|it| Subject::Topic(it.0.clone())));
+                let mut problems = round.remarks.iter().filter(|it| it.is_problem);
+                if let Some(problem) = problems.find(|it| topics.contains(&it.subject)) {
+                    self.say(&problem.text);
+                }
+                let spans = late.iter().cloned().map(|(topic, index, start, end)| {
                     (TopicPartition::new(topic, index), start..end)
                 });
-                return Ok(spans.collect());
+                return Ok(Late::of(spans.collect()));
             } else if round.cluster.is_none() {
                 return Err(super::first_problem(&round));
             }

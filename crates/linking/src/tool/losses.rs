@@ -1,8 +1,8 @@
 //! Names and records the offsets that a command gives up.
 
-use std::{collections::BTreeSet, ops::Range, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_client::{Admin, AlterConfig, ConfigResource, TopicPartition};
+use ottla_client::{Admin, AlterConfig, ConfigResource};
 use ottla_types::{
     LeaderEpoch, Offset, WallMs,
     loss::{Loss, cause},
@@ -10,10 +10,12 @@ use ottla_types::{
 };
 
 use super::{Switch, Tool};
-use crate::{Context as _, Failure, late, listed};
-
-/// Consecutive offsets of a partition.
-pub(super) type Span = (TopicPartition, Range<i64>);
+pub(super) use crate::late::Span;
+use crate::{
+    Context as _, Failure,
+    late::{self, Late},
+    listed,
+};
 
 /// The spans in words, such as `t-0 (offsets 2 to 3)`.
 pub(super) fn named(spans: &[Span]) -> Vec<String> {
@@ -32,7 +34,8 @@ pub(super) fn check_none(late: &[Span]) -> Result<(), Failure> {
     match late {
         [] => Ok(()),
         _ => Err(Failure::new(format!(
-            "The source has records that the open topics lack: {}. Stop its producers, and send those records again.",
+            "The source has records that the open topics lack: {}. Stop its producers, send those records again, and \
+             acknowledge the loss as `ottla health` shows.",
             listed(&named(late))
         ))),
     }
@@ -51,15 +54,19 @@ impl Tool<'_> {
     }
 
     /// The offsets that the source has beyond the forks of the selected topics.
-    pub(super) async fn late(
-        &self,
-        source: &Admin,
-        options: &Switch,
-    ) -> Result<Vec<Span>, Failure> {
+    pub(super) async fn late(&self, source: &Admin, options: &Switch) -> Result<Late, Failure> {
         let metadata = source.describe_all_partitions().await;
         let mut metadata = metadata.context_at(source, "reach the source")?;
         metadata.topics.retain(|name, _| options.selects(name));
-        late::find(source, &metadata, &self.store, &self.name).await
+        let now = WallMs((self.clock)());
+        late::find(
+            [source, &self.target],
+            &metadata,
+            &self.store,
+            &self.name,
+            now,
+        )
+        .await
     }
 
     /// Records `spans` as losses of this cluster's topics, unless an earlier run has done so.
@@ -73,11 +80,7 @@ impl Tool<'_> {
         let metadata = target.describe_partitions(&Vec::from_iter(names)).await;
         let metadata = metadata.context_at(target, action)?;
         let brokers = ConfigResource::new(ConfigResource::BROKER, "");
-        let stored = target
-            .describe_configs(std::slice::from_ref(&brokers))
-            .await;
-        let stored = stored.context_at(target, action)?.into_iter();
-        let stored = Loss::all(stored.flat_map(|it| it.1).map(|it| it.name));
+        let stored = late::recorded(target).await?;
         let stored = stored.iter().filter(|it| it.cause == cause::LINK);
         let stored = BTreeSet::from_iter(stored.map(|it| (it.id, it.start, it.end)));
         let (now, mut changes) = (WallMs((self.clock)()), Vec::new());

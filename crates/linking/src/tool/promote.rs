@@ -4,7 +4,9 @@
 
 mod active_groups;
 mod groups;
+mod other_topics;
 mod plan;
+mod transactions;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -422,8 +424,10 @@ impl Tool<'_> {
             ))
         })?;
         match promotion.accepts_loss {
-            true => self.guard(promotion, losses::check_none(&late)).map(drop),
-            false => losses::check_none(&late),
+            true => self
+                .guard(promotion, losses::check_none(&late.spans))
+                .map(drop),
+            false => losses::check_none(&late.spans),
         }
     }
 }

@@ -110,6 +110,19 @@ impl Tool<'_> {
                 Some(_) => binding.reverses.as_ref() == Some(&it.run),
             })
         });
+        // Without --topics, the command means those that the link selects.
+        let is_left_out = |name: &str| options.topics.is_none() && !settings.selects(name, "");
+        let left_out = Vec::from_iter(
+            topics
+                .extract_if(.., |it| is_left_out(it.name))
+                .map(|it| it.name),
+        );
+        if !left_out.is_empty() {
+            self.say(format_args!(
+                "The link does not select these topics, so they stay as they are: {}.",
+                listed(&left_out)
+            ));
+        }
         for name in topics.iter().map(|it| &**it.name) {
             if closed.contains(name) {
                 obstacles.push(format!(
@@ -124,19 +137,13 @@ impl Tool<'_> {
             self.finish_claims(&sealed, options).await?;
         }
         let known = BTreeSet::from_iter(topics.iter().map(|it| &**it.name));
-        let strangers = Vec::from_iter(sealed.iter().map(String::as_str).filter(|it| {
+        self.show_strangers(sealed.iter().map(String::as_str).filter(|it| {
             options.selects(it)
                 && there.topics.contains_key(*it)
                 && !known.contains(it)
+                && !is_left_out(it)
                 && !closed.contains(it)
         }));
-        if !strangers.is_empty() {
-            self.say(format_args!(
-                "The source has no record of having copied these sealed topics, so they stay as they are: {}. To give up their \
-                 records and copy the source's, delete them here.",
-                listed(&strangers)
-            ));
-        }
         if topics.is_empty() {
             self.say("No selected topic needs a reverse. That applies to a topic whose copy at the source was promoted or stopped last.");
             return Ok(());
@@ -156,6 +163,18 @@ impl Tool<'_> {
             return Ok(());
         }
         Box::pin(self.turn(&origin, &topics, options)).await
+    }
+
+    /// Names the sealed topics that the source has too, although not as their former copies.
+    fn show_strangers<'t>(&self, topics: impl Iterator<Item = &'t str>) {
+        let topics = Vec::from_iter(topics);
+        if !topics.is_empty() {
+            self.say(format_args!(
+                "The source has no record of having copied these sealed topics, so they stay as they are: {}. To give up their \
+                 records and copy the source's, delete them here.",
+                listed(&topics)
+            ));
+        }
     }
 
     /// Waits for the copies of an earlier run that was interrupted after it had replaced or bound their topics.

@@ -65,6 +65,8 @@ pub(super) struct Plan {
     pub(super) creations: BTreeSet<Acl>,
     pub(super) deletions: BTreeSet<Acl>,
     pub(super) stored_after: Vec<(Acl, Option<AclOwner>)>,
+    /// The source's ACLs that are copied only for some names.
+    pub(super) narrowed: BTreeSet<Acl>,
     pub(super) notes: Vec<String>,
 }
 
@@ -94,7 +96,7 @@ pub(super) fn is_on_topic(acl: &Acl) -> bool {
     acl.resource_type == ResourceType::TOPIC
 }
 
-fn allows(acl: &Acl) -> bool {
+pub(super) fn allows(acl: &Acl) -> bool {
     acl.permission == Permission::ALLOW
 }
 
@@ -113,7 +115,7 @@ fn narrowed<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = Acl> {
 }
 
 /// Whether the names of `outer` include those of `inner`.
-fn contains(outer: &Acl, inner: &Acl) -> bool {
+pub(super) fn contains(outer: &Acl, inner: &Acl) -> bool {
     (&outer.resource_name, outer.pattern_type) == (&inner.resource_name, inner.pattern_type)
         || prefix(outer).is_some_and(|it| {
             prefix(inner)
@@ -147,17 +149,22 @@ fn applies_to(acl: &Acl, users: &BTreeSet<&str>) -> bool {
         || acl.principal == EVERYBODY && !users.is_empty()
 }
 
+/// The principal and the resource of an ACL.
+pub(super) fn brief(acl: &Acl) -> String {
+    let kind = match acl.resource_type {
+        ResourceType::TOPIC => "topic",
+        ResourceType::GROUP => "group",
+        ResourceType::TRANSACTIONAL_ID => "transactional id",
+        ResourceType::CLUSTER => return format!("{} on the cluster", acl.principal),
+        ResourceType::USER => "user",
+        _ => "delegation token",
+    };
+    let name = prefix(acl).map_or_else(|| acl.resource_name.clone(), |it| format!("{it}*"));
+    format!("{} on {kind} {name}", acl.principal)
+}
+
 impl Plan {
     fn note<'a>(&mut self, text: &str, acls: impl IntoIterator<Item = &'a Acl>) {
-        let brief = |acl: &Acl| {
-            let kind = match acl.resource_type {
-                ResourceType::TOPIC => "topic",
-                ResourceType::GROUP => "group",
-                _ => "transactional id",
-            };
-            let name = prefix(acl).map_or_else(|| acl.resource_name.clone(), |it| format!("{it}*"));
-            format!("{} on {kind} {name}", acl.principal)
-        };
         let acls = Vec::from_iter(BTreeSet::from_iter(acls.into_iter().map(brief)));
         self.notes
             .extend((!acls.is_empty()).then(|| format!("{text}: {}.", listed(&acls))));
@@ -257,6 +264,7 @@ impl Facts {
             !covers_topic(it, &self.stopped) && !covers_topic(it, &self.topics.foreign)
         }));
         plan.wanted.extend(limits);
+        plan.narrowed = wide.iter().copied().cloned().collect();
         plan.note("These ACLs reach beyond the link, and are copied only for its present topics and groups", wide);
         let wildcards = whole
             .into_iter()

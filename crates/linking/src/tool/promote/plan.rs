@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The number of topics or groups that are asked about at a time.
-const BATCH: usize = 100;
+pub(super) const BATCH: usize = 100;
 
 impl Tool<'_> {
     /// Shows the plan for `topics`, and returns its obstacles.
@@ -65,7 +65,8 @@ impl Tool<'_> {
         }
         let or_reason = |found: Result<_, Failure>| found.unwrap_or_else(|it| vec![it.to_string()]);
         obstacles.extend(self.left_out(promotion, source, options).await?);
-        obstacles.extend(or_reason(self.unreadable_groups(promotion).await));
+        obstacles.extend(or_reason(self.unreadable_groups(promotion, source).await));
+        self.show_open_transactions(promotion, source).await;
         if unfit.is_empty() && (obstacles.is_empty() || options.accepts_loss) {
             obstacles.extend(or_reason(
                 active_groups::obstacles(promotion, self, options).await,
@@ -100,6 +101,13 @@ impl Tool<'_> {
             Ok(_) => "The source seals these topics, and refuses their producers from then on. The copies open when they are equal.",
             Err(_) => "This source cannot be sealed, so its producers must be stopped, and stay stopped. The copies open when they are equal.",
         });
+        if promotion
+            .reports
+            .as_ref()
+            .is_err_and(|it| it.cause != Cause::Denied)
+        {
+            self.say("There is no way back to this source, unless you can run Ottla on its nodes.");
+        }
         if options.accepts_loss {
             self.say("With --accept-loss, they also open if they are not equal after --timeout. Open transactions are then aborted, and the missing offsets are recorded as lost.");
         }
@@ -288,7 +296,11 @@ None => missing.push(&**name),
     }
 
     /// Shows the groups that have offsets in the topics, and returns a sentence for each whose offsets cannot be read.
-    async fn unreadable_groups(&self, promotion: &Promotion<'_>) -> Result<Vec<String>, Failure> {
+    async fn unreadable_groups(
+        &self,
+        promotion: &Promotion<'_>,
+        source: &ClusterMetadata,
+    ) -> Result<Vec<String>, Failure> {
         let all = groups::list(&promotion.source, &promotion.settings.groups).await?;
         let (mut readers, mut obstacles) = (Vec::new(), Vec::new());
         for batch in all.chunks(BATCH) {
@@ -301,12 +313,14 @@ None => missing.push(&**name),
                 }
             }
         }
-        let readers = if readers.is_empty() {
+        let names = if readers.is_empty() {
             "none".to_owned()
         } else {
             listed(&readers)
         };
-        self.say(format_args!("Groups whose offsets are copied: {readers}"));
+        self.say(format_args!("Groups whose offsets are copied: {names}"));
+        self.show_other_topics(promotion, source, &all, &readers)
+            .await;
         Ok(obstacles)
     }
 }

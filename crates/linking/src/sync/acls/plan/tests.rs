@@ -198,3 +198,19 @@ fn no_new_prefix_is_copied_while_groups_may_be_missing() {
         "topic t a, group g+ a, group h1 a",
     );
 }
+
+#[test]
+fn the_rights_that_stay_behind_are_named() {
+    let mut facts = copying("s.1");
+    facts.present = acls("group * d");
+    facts.source = acls(
+        "topic s.1 a, topic other a, cluster kafka-cluster a, topic s.export.+ b, group g b, topic other c, group g c, \
+         group g d, topic * e, group g !f",
+    );
+    let settings = crate::settings::tests::parse("topics.include=s.*").unwrap();
+    let note = super::super::left_out::note(&facts, &facts.plan(&settings), &settings).unwrap();
+    assert!(
+        note.ends_with(": User:a on the cluster, User:a on topic other, User:b on group g, User:b on topic s.export.*."),
+        "{note}"
+    );
+}
