@@ -169,6 +169,7 @@ step simulation-tiered 30 simulate --from "$SEED" --seeds 200 --kind tiered
 step simulation-damage 30 simulate --from "$SEED" --seeds 1000 --kind damage
 step simulation-single-damage 30 simulate --from "$SEED" --seeds 250 --kind single-damage
 step simulation-mixed-files 30 simulate --from "$SEED" --seeds 250 --kind mixed-files
+step simulation-rollback 30 simulate --from "$SEED" --seeds 200 --kind rollback
 needs=build-server
 step twin 30 twin 1
 step twin-replicated 30 twin 3

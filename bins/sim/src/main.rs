@@ -195,6 +195,7 @@ fn run_named(seed: u64, run: Run, options: &Options) -> Option<Report> {
         Run::Damage => damage::run(seed, options.defect),
         Run::SingleDamage => damage::single::run(seed),
         Run::MixedFiles => damage::mixed::run(seed),
+        Run::Rollback => ottla_testkit::world::rollback::run(seed),
         Run::Tiered => tiered::run(seed),
     };
     thread::scope(|scope| {

@@ -13,7 +13,7 @@ usage: ottla-sim [--seeds COUNT] [--from SEED] [--seed SEED] [--kind KIND] [--ke
                  [--nodes COUNT] [--plant-bug NAME|all]   for runs with random faults; some bugs select damage runs
                  [--fault FAULT]                          for failover runs
        ottla-sim --history FILE...   checks the history that real clients have written
-KIND:  random, tiered, damage, single-damage, mixed-files, failover (a mix of the following), {}
+KIND:  random, tiered, damage, single-damage, mixed-files, rollback, failover (a mix of the following), {}
 FAULT: {}",
         names(KINDS),
         names(FAULTS)
@@ -39,6 +39,7 @@ pub(crate) enum Run {
     Damage,
     SingleDamage,
     MixedFiles,
+    Rollback,
 }
 
 /// The runs of each seed.
@@ -130,6 +131,7 @@ impl Options {
                     "damage" => Selection::Only(Run::Damage),
                     "single-damage" => Selection::Only(Run::SingleDamage),
                     "mixed-files" => Selection::Only(Run::MixedFiles),
+                    "rollback" => Selection::Only(Run::Rollback),
                     "failover" => Selection::Failover,
                     _ => Selection::Only(Run::Failover(find(KINDS, value)?)),
                 };
@@ -163,6 +165,7 @@ impl Options {
             Run::Damage => "damage",
             Run::SingleDamage => "single-damage",
             Run::MixedFiles => "mixed-files",
+            Run::Rollback => "rollback",
             Run::Failover(kind) => kind.name(),
         };
         format!("--seed {seed} --kind {kind}{}", self.shape)

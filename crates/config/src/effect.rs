@@ -60,6 +60,7 @@ pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
         None if name.starts_with(ottla_types::system_topics::HIGHEST_SCHEMA_ID) => None,
         None if name.starts_with(ottla_types::system_topics::RESTORE_DONE) => None,
         None if name.starts_with(ottla_types::extensions::cluster_settings::LOSS) => None,
+        None if name.starts_with(ottla_types::extensions::cluster_settings::ROLLBACK) => None,
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
         Some(key) if is_login_key(key.name) && (key.is_dynamic() || key.name != name) => None,
         Some(key) if key.name.starts_with("max.connection") && key.name != name => None,

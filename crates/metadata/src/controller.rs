@@ -21,6 +21,7 @@ mod activation;
 mod alter_configs;
 mod assign_directories;
 mod best_log;
+mod changes;
 mod client_quotas;
 mod config;
 mod create_partitions;
@@ -77,7 +78,7 @@ pub use heartbeat::{BrokerHeartbeat, HeartbeatReply, LostContact};
 pub use isr::{AlterPartitions, AlteredPartition, IsrMember, IsrOutcome, IsrProposal};
 use ottla_config::BrokerConfig;
 use ottla_protocol::metadata::MetadataRecord;
-use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, TopicId};
+use ottla_types::{BrokerId, ErrorCode, Mono, Now, Offset, PartitionIndex, TopicId, WallMs};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use reassign::{ListReassignments, ReassignPartitions, Reassignment};
 pub use registration::{
@@ -211,6 +212,10 @@ pub struct Controller {
     /// Offset of each broker's registration record. For brokers in the image that this controller began with,
     /// the offset of that image.
     registered_at: BTreeMap<BrokerId, Offset>,
+    /// The time of the latest change of settings in the image that this controller began with.
+    loaded_change: Option<WallMs>,
+    /// The offset of that image.
+    loaded_at: Offset,
     entropy: Entropy,
     sessions: Sessions,
     tasks: PeriodicTasks,
@@ -233,6 +238,8 @@ impl Controller {
             .map(|broker| (broker.id, loaded_at));
         let mut controller = Self {
             registered_at: registered_at.collect(),
+            loaded_change: crate::changes::last(&image),
+            loaded_at,
             entropy: Entropy::from_seed(seed),
             sessions: Sessions::new(config.session_timeout()),
             tasks: PeriodicTasks::default(),

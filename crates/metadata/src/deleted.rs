@@ -269,7 +269,10 @@ fn shards(image: &Image) -> impl Iterator<Item = (&Arc<str>, &Arc<ConfigMap>)> {
     brokers.filter(|(name, _)| is_shard(ConfigKind::BROKER, name))
 }
 
-fn with_prefix(map: &ConfigMap, prefix: String) -> impl Iterator<Item = (&String, &String)> {
+pub(crate) fn with_prefix(
+    map: &ConfigMap,
+    prefix: String,
+) -> impl Iterator<Item = (&String, &String)> {
     map.range(prefix.clone()..)
         .take_while(move |(key, _)| key.starts_with(&prefix))
 }

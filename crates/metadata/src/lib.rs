@@ -35,6 +35,8 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod bootstrap;
+#[doc(hidden)]
+pub mod changes;
 mod consent;
 mod controller;
 #[doc(hidden)]

@@ -11,7 +11,7 @@
 //! | `watch.rs`, `pauses.rs` | stalled followers, hanging and slow disks, pauses of this process |
 //! | `scrub.rs`, `log_reports.rs` | damaged segments and their repair; the reports for elections |
 //! | `changed_files.rs` | segment files that somebody deletes or puts back while the node runs |
-//! | `losses.rs` | the durable records of losses |
+//! | `losses.rs`, `rollback.rs` | the durable records of losses, and of older metadata |
 //! | `journals.rs`, `sync_retries.rs`, `maintenance.rs`, `cleaning.rs` | syncs, checkpoints, retention, compaction, disk failures |
 //! | `moves.rs`, `assignments.rs`, `disk_space.rs` | the log directory of each replica |
 //!
@@ -47,6 +47,7 @@ mod partition;
 mod pauses;
 mod postponed;
 mod roles;
+mod rollback;
 mod scrub;
 mod storage;
 mod sync_retries;
@@ -60,6 +61,7 @@ pub(crate) use alarm::Alarm;
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 pub use cleaning::{CleaningFault, CleaningJob};
 pub use counters::Traffic;
+pub(crate) use directories::BucketChange;
 pub use directories::{Directories, Directory, DirectoryError, DirectoryMetrics};
 pub(crate) use fetch_wait::FetchWait;
 pub use log_creation::ApplyFault;
@@ -117,6 +119,7 @@ pub(crate) struct HostedPartitions {
     scrubber: scrub::Scrubber,
     changed_logs: changed_files::ChangedLogs,
     losses: losses::Losses,
+    rollbacks: rollback::Rollbacks,
     /// Measures the bytes sent to followers that count for `leader.replication.throttled.rate`.
     leader_throttle: Mutex<Throttle>,
     /// Measures the fetched bytes that count for `follower.replication.throttled.rate`.
@@ -159,6 +162,7 @@ impl HostedPartitions {
             scrubber: scrub::Scrubber::default(),
             changed_logs: changed_files::ChangedLogs::default(),
             losses: losses::Losses::default(),
+            rollbacks: rollback::Rollbacks::default(),
             sync_retries: SyncRetries::default(),
             deletions: WaitingDeletions::default(),
             moves: Moves::default(),

@@ -42,6 +42,12 @@ impl Node {
         let mut changed_configs = config_changes(&self.image(), &image);
         self.partitions()
             .follow_tiering(&image, &changed_configs, &mut changes);
+        if !has_metadata(&self.image()) {
+            self.partitions().await_bucket(&image);
+        }
+        if !changed_configs.is_empty() {
+            self.partitions().expect_change(&image);
+        }
         self.directories().begin_image(&image);
         // First, so that no new log starts with the retention of the static configuration.
         self.apply_broker_config(&image, &changed_configs);
@@ -129,6 +135,7 @@ impl Node {
             self.coordinators().shares.tell_all(&deletions.into(), out);
         }
         if has_changes {
+            self.partitions().follow_rollback(now.mono, out);
             self.remote().notify(Event::MetadataChanged, out);
         }
         faults

@@ -19,11 +19,12 @@
 //! V11  without faults, the cluster becomes fully replicated after each procedure of the operator, a leader with a
 //!      full disk hands over, and a stalled follower leaves the ISR
 //! V12  after each event, `check_invariants` holds for every state machine of the node
+//! V13  without a rollback of the metadata, no broker lacks a change of settings, and so no deleter waits for an operator
 //! ```
 //!
 //! [`history`](crate::history) defines the anomalies. [`failover`] has short runs with one fault, which check the
-//! time until writes resume. [`tiered`] has runs with an object store, and [`damage`] runs with damaged files.
-//! [`Cluster`] has the same nodes for scripted tests.
+//! time until writes resume. [`tiered`] has runs with an object store, [`damage`] runs with damaged files, and
+//! [`rollback`] runs with older metadata. [`Cluster`] has the same nodes for scripted tests.
 
 mod clients;
 mod cluster;
@@ -44,6 +45,7 @@ mod outage;
 mod plant;
 mod replicas;
 mod requests;
+pub mod rollback;
 mod run;
 mod tasks;
 pub mod tiered;
@@ -164,6 +166,8 @@ pub(crate) struct World {
     turns: Option<SplitMix64>,
     /// Whether a fault has set the wall clock of a machine.
     has_wrong_clocks: bool,
+    /// Whether a metadata log was replaced by an older copy.
+    has_rollback: bool,
     bug: Option<Bug>,
     defect: Option<Defect>,
     phase: Phase,
@@ -214,6 +218,7 @@ impl World {
             longest_fault_pause_ms: 0,
             turns: None,
             has_wrong_clocks: false,
+            has_rollback: false,
             bug,
             defect,
             phase: Phase::Peace,
@@ -389,6 +394,10 @@ impl World {
             return;
         };
         let fault = node.metadata_fault().map(ToString::to_string);
+        if self.has_rollback && fault.is_some() {
+            (machine.refusal, machine.stays_down) = (fault, true);
+            return self.crash(place, false);
+        }
         // A broker of a tiered run survives the failure of one of its log directories, and its operator restarts it.
         let failed = || Some(node.node().directories().failed().next()?.1.to_string());
         let fault = fault.or_else(|| self.tiering.as_ref().and_then(|_| failed()));

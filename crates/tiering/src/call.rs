@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_types::{LeaderEpoch, Offset, ProducerId, WallMs};
+use ottla_types::{LeaderEpoch, Offset, ProducerId, TopicId, WallMs};
 
 use crate::{
     RemoteSegment, SegmentData, SegmentIndexes, SegmentStore, StoreError, fetch::fetch,
@@ -129,6 +129,9 @@ pub enum StoreRequest {
     Fetch(FetchQuery),
     /// A search by timestamp. The outcome is [`StoreOutcome::Found`].
     Search(SearchQuery),
+    /// [`SegmentStore::last_change`]. The outcome is [`StoreOutcome::LastChange`].
+    #[doc(hidden)]
+    LastChange(TopicId, Option<WallMs>),
 }
 
 /// The result of a [`StoreRequest`] that has succeeded.
@@ -145,6 +148,9 @@ pub enum StoreOutcome {
     Fetched(FetchedRecords),
     /// The record, if a segment has one.
     Found(Option<FoundRecord>),
+    /// The time of the latest change of settings that the store knows of.
+    #[doc(hidden)]
+    LastChange(Option<WallMs>),
 }
 
 /// A request to the store. The node must get exactly one [`StoreReply`] for it.
@@ -209,6 +215,9 @@ impl StoreCall {
             }
             StoreRequest::Fetch(query) => fetch(store, query).await.map(StoreOutcome::Fetched),
             StoreRequest::Search(query) => search(store, query).await.map(StoreOutcome::Found),
+            StoreRequest::LastChange(cluster, time) => {
+                (store.last_change(*cluster, *time).await).map(StoreOutcome::LastChange)
+            }
         };
         StoreReply {
             id: self.id,

@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use ottla_types::{Offset, PartitionIndex, Saturate, TopicId, Uuid};
+use ottla_types::{Offset, PartitionIndex, Saturate, TopicId, Uuid, WallMs};
 
 use crate::{
     RemoteSegment, SegmentData, SegmentIndexes, SegmentStore, StoreCall, StoreError,
@@ -23,6 +23,7 @@ type Key = (TopicId, PartitionIndex, Offset, Uuid);
 #[derive(Clone, Debug, Default)]
 pub struct MemorySegments {
     stored: Arc<Mutex<BTreeMap<Key, Stored>>>,
+    last_changes: Arc<Mutex<BTreeMap<TopicId, Option<WallMs>>>>,
 }
 
 #[derive(Debug)]
@@ -162,6 +163,17 @@ impl SegmentStore for MemorySegments {
         _following: &[Arc<RemoteSegment>],
     ) -> Result<Bytes, StoreError> {
         slice(segment, &self.find(segment)?.0, range)
+    }
+
+    async fn last_change(
+        &self,
+        cluster: TopicId,
+        time: Option<WallMs>,
+    ) -> Result<Option<WallMs>, StoreError> {
+        let mut all = (self.last_changes.lock()).unwrap_or_else(PoisonError::into_inner);
+        let stored = all.entry(cluster).or_default();
+        *stored = time.max(*stored);
+        Ok(*stored)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::{fmt, io, ops::Range, sync::Arc};
 
 use bytes::Bytes;
+use ottla_types::{TopicId, WallMs};
 
 use crate::RemoteSegment;
 
@@ -170,6 +171,17 @@ pub trait SegmentStore: Send + Sync {
         range: Range<u64>,
         following: &[Arc<RemoteSegment>],
     ) -> impl Future<Output = Result<Bytes, StoreError>> + Send;
+
+    /// Returns the time of the latest change of settings in a cluster, after raising it to `time`. The cluster is named by the id
+    /// of its `__remote_log_metadata`. The default stores nothing, so a rollback of all disks goes unnoticed.
+    #[doc(hidden)]
+    fn last_change(
+        &self,
+        _cluster: TopicId,
+        time: Option<WallMs>,
+    ) -> impl Future<Output = Result<Option<WallMs>, StoreError>> + Send {
+        std::future::ready(Ok(time))
+    }
 
     /// Drops the cached data of a segment in which a reader has found damage.
     fn forget(&self, _segment: &RemoteSegment) {}

@@ -101,6 +101,11 @@ extensions! {
         LOSS: &str = "ottla.loss.", AlterClusterConfigs,
             "The prefix of the record of a loss, followed by its topic id, partition, start, end, leader epoch, cause, time, \
              and `open` or the time of its acknowledgement. ClusterAction suffices too.";
+        ROLLBACK: &str = "ottla.rollback.", AlterClusterConfigs,
+            "The prefix of the record of older metadata, followed by the time of a lost change, and `open` or `confirmed`. ClusterAction suffices \
+             to add an open one.";
+        SETTINGS_CHANGED: &str = "ottla.settings.changed.", ControllerOnly,
+            "The prefix of the time of a controller's first change of settings, on a reserved broker id. The value is the time of its last change.";
         DELETED_NOTE: &str = "ottla.deleted.note.", ControllerOnly, "The prefix of the note about a deleted topic, on a reserved broker id.";
         DELETED_FIELD: &str = "ottla.deleted.field.", ControllerOnly, "The prefix of a deleted topic's settings and partitions, beside its note.";
         LAST_UNDELETE: &str = "ottla.deleted.last.undelete", ControllerOnly, "The metadata offset of the latest undelete, on a reserved broker id.";
@@ -155,7 +160,7 @@ extensions! {
     mod ids {
         FIRST_RESTORED_PRODUCER: i64 = 1 << 62, "The lowest producer id of batches that a restore or a link has copied.";
         FIRST_REGISTRY_PRODUCER: i64 = 0x4f54_0000_0000_0000, "The producer id of the schema registry's batch at offset 0. Later batches count up from it.";
-        FIRST_NOTE_BROKER: i32 = -1000, "The settings of this broker id, and of the 255 below it, hold the notes about deleted topics.";
+        FIRST_NOTE_BROKER: i32 = -1000, "The settings of this broker id, and of the 255 below it, hold the notes about deleted topics and the times of changes.";
         SAVED_OFFSETS_RECORD: i16 = 0x4f44, "The record type in `__consumer_offsets` for the offsets of a deleted topic.";
         WITHDRAWN_DIRECTORY: crate::Uuid = crate::Uuid(*b"ottla-withdrawn0"), "The directory id with which a broker withdraws a replica from its ISR.";
         UNREACHABLE_DIRECTORY: crate::Uuid = crate::Uuid(*b"ottla-unreached0"), "The directory id with which a leader resigns when its followers cannot reach it.";
@@ -183,6 +188,7 @@ extensions! {
         DIRECTORIES: &str = "ottla.directories", "Log and metadata directories: the node's present and former directories.";
         UNCONFIRMED: &str = "ottla.unconfirmed", "Log or metadata directory: the operator deletes this marker to confirm that missing data is lost.";
         HANDOVER: &str = "ottla.handover", "Log directory: the records that this broker had appended as a leader, and not acknowledged, at its last clean stop.";
+        LAST_CHANGE: &str = "ottla.last-change", "Log directory: the time of the latest change of settings that the broker has applied.";
         SCRUB: &str = "ottla.scrub", "Log directory: the position and the findings of the scan for damage.";
         SPACE_PROBE: &str = ".ottla-probe", "Log directory: a temporary file that tests for free space.";
         SEGMENT_LIST: &str = "09223372036854775807.index.cleaned",
@@ -201,6 +207,7 @@ extensions! {
         KEPT: &str = "ottla.kept", "Partition of a deleted topic: the state of the replica at the deletion.";
         RESERVE: &str = ".ottla-reserve", "Log and metadata directories: space that is released when the disk is full.";
         LOG_END: &str = "ottla.log-end", "Metadata log of a controller: the end of the log.";
+        REFUSED: &str = "ottla.refused", "Metadata log: the end of the records that the node has refused to give up for another history.";
         VOTE_COPY: &str = "quorum-state.tmp", "Metadata log: a copy of `quorum-state` with a checksum. Apache Kafka replaces it at its next vote.";
         STAGED_VOTE: &str = "ottla.quorum-state.tmp", "Metadata log: the next `quorum-state`, while it is written.";
         STAGED_VOTE_COPY: &str = "ottla.quorum-state.tmp.tmp", "Metadata log: the next copy of `quorum-state`, while it is written.";
@@ -213,6 +220,7 @@ extensions! {
         OWN: &str = "ottla/", "The prefix of all of Ottla's own objects.";
         BACKUPS: &str = "ottla/backup/", "The prefix of all backups.";
         MARKERS: &str = "ottla/identity/", "The prefix of the markers by which clusters recognize their bucket.";
+        LAST_CHANGES: &str = "ottla/last-change/", "The prefix of the time of a cluster's latest change of settings. The id of its `__remote_log_metadata` follows.";
         PARTIAL: &str = ".ottla-part", "The suffix of an object that is being written to a directory. Listings omit it.";
     }
 }

@@ -39,6 +39,9 @@ pub mod loss;
 pub mod properties;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
+pub mod rollback;
+// Shared by the crates of this workspace, and not part of the public API.
+#[doc(hidden)]
 pub mod sharded;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]

@@ -388,6 +388,10 @@ fn the_note_of_a_deletion_in_older_metadata_deletes_no_segment_of_an_undeleted_t
     site.copy_files("snapshot", "data", |it| it.contains("__cluster_metadata"));
     site.ok(&format!("{KEEP_DELETED}=0"));
     until(|| {
+        let answer = site.ok("health --confirm-settings");
+        answer.contains("Confirmed").then_some(()).ok_or(answer)
+    });
+    until(|| {
         (count(&site, "gone") == 0)
             .then_some(())
             .ok_or_else(String::new)

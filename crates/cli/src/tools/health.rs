@@ -1,6 +1,7 @@
 //! `ottla health`: the verdict on a cluster, and the questions of a rolling restart, with exit codes for scripts.
 
 mod acknowledge;
+mod confirm;
 
 use std::{ffi::OsString, time::Duration};
 
@@ -32,7 +33,8 @@ pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
 /// Check the quorum, brokers, disks, partitions, transactions, certificates, tiered storage and services
 ///
-/// The answer names the cause first, and the command to run next. Nothing is changed, except with --probe and --acknowledge-losses.
+/// The answer names the cause first, and the command to run next. Nothing is changed, except with --probe, --acknowledge-losses
+/// and --confirm-settings.
 #[derive(Debug, Parser)]
 #[command(
     name = "health",
@@ -58,6 +60,9 @@ struct Arguments {
     /// Acknowledge only the losses of this topic
     #[arg(long, value_name = "TOPIC", requires = "acknowledge_losses")]
     topic: Option<String>,
+    /// After a start from older metadata, let retention, compaction and the expiry of deleted topics continue with the present settings
+    #[arg(long, conflicts_with_all = ["can_stop", "in_sync", "probe", "acknowledge_losses"])]
+    confirm_settings: bool,
     /// The time limit of the check. Each step of a probe gets it too, and at least 10 s
     #[arg(long, value_name = "MILLISECONDS", default_value = health::TIME_LIMIT.as_millis().to_string(), value_parser = value_parser!(u64).range(2000..=600_000))]
     timeout_ms: u64,
@@ -85,6 +90,12 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         if let Some(until) = arguments.acknowledge_losses {
             let topic = arguments.topic.as_deref();
             return match acknowledge::run(&io, arguments.output, &examiner, until, topic).await {
+                Ok(()) => GOOD,
+                Err(error) => report::plain(&io, &error.into()),
+            };
+        }
+        if arguments.confirm_settings {
+            return match confirm::run(&io, arguments.output, &examiner.admin).await {
                 Ok(()) => GOOD,
                 Err(error) => report::plain(&io, &error.into()),
             };

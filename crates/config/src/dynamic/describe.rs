@@ -5,7 +5,7 @@
 //! Keys are listed in the order of the Java `HashMap` from which Apache Kafka answers, since its tools print that order.
 
 use ottla_types::{
-    extensions::cluster_settings::LOSS,
+    extensions::cluster_settings::{LOSS, ROLLBACK},
     java::sort_like_hash_map,
     system_topics::{OwnSetting, RELEASED, SCHEMA_ID_FLOOR},
 };
@@ -294,7 +294,8 @@ fn resource_key(
 fn broker_key(node: &BrokerConfig, name: &str) -> Described {
     let key = find(Scope::Broker, base_name(name));
     // The value of an unknown key may be a secret of a plugin.
-    let sensitive = key.is_none_or(Key::is_sensitive) && !name.starts_with(LOSS);
+    let sensitive =
+        key.is_none_or(Key::is_sensitive) && !name.starts_with(LOSS) && !name.starts_with(ROLLBACK);
     let synonyms = broker_synonyms(node, name, sensitive);
     // A key with a listener prefix takes precedence over the plain one, whatever their sources.
     let own = synonyms

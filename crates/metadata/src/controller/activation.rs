@@ -177,6 +177,8 @@ pub(super) struct PeriodicTasks {
     token_check: Option<Mono>,
     notes_review: Option<Mono>,
     least_notes_pause: Duration,
+    /// The time since which each review of the notes has found an unfenced broker.
+    pub(super) has_brokers_since: Option<Mono>,
 }
 
 /// The least time between two reviews of the notes about deleted topics. A review reads all notes, so the time grows with
@@ -199,6 +201,7 @@ impl PeriodicTasks {
             token_check: config.token_check_interval().map(|interval| now + interval),
             notes_review: None,
             least_notes_pause: Duration::ZERO,
+            has_brokers_since: None,
         }
     }
 

@@ -118,6 +118,7 @@ impl Command for IncrementalAlterConfigs {
             controller.alter_config(resource, changes)
         };
         let decided = each_resource(self.resources, self.validate_only, draft, alter);
+        controller.note_altered(draft);
         with_refused(self.refused, decided)
     }
 }
@@ -130,6 +131,7 @@ impl Command for AlterConfigs {
             controller.replace_config(resource, configs)
         };
         let decided = each_resource(self.resources, self.validate_only, draft, replace);
+        controller.note_altered(draft);
         with_refused(self.refused, decided)
     }
 }

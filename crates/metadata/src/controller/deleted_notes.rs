@@ -3,11 +3,11 @@
 use std::{cmp::Reverse, time::Duration};
 
 use ottla_protocol::metadata::MetadataRecord;
-use ottla_types::{LeaderEpoch, Saturate, TopicId, WallMs, system_topics::SystemTopic};
+use ottla_types::{LeaderEpoch, Mono, Saturate, TopicId, WallMs, system_topics::SystemTopic};
 
 use super::{Controller, Draft};
 use crate::{
-    ConfigKind, Consent, PartitionEpoch, Topic,
+    ConfigKind, Consent, PartitionEpoch, Topic, changes,
     deleted::{self, Note, State, fields, has_note, stored_notes},
     deleted_remains::save_offset_topics,
 };
@@ -126,8 +126,10 @@ impl Controller {
     }
 
     /// Applies the retention and the limits. Returns the time until a kept topic needs the next review.
-    pub(super) fn review_notes(&self, draft: &mut Draft) -> Option<Duration> {
+    pub(super) fn review_notes(&mut self, draft: &mut Draft) -> Option<Duration> {
         let now = draft.moment.now.wall;
+        let has_heard_brokers = self.has_heard_brokers(draft.mono());
+        let is_outdated = changes::reported_loss(&self.image).is_some();
         let mut notes = Vec::from_iter(stored_notes(&self.image));
         notes.sort_unstable_by_key(|it| Reverse((it.expires_at, it.offset)));
         let (mut topics, mut partitions, mut plain, mut tiered) = (0, 0, 0, 0);
@@ -152,12 +154,16 @@ impl Controller {
             } else if note.state == State::Kept {
                 (topics, partitions) = (topics + 1, partitions + i64::from(note.partitions));
                 let expires_at = self.expiry(note.deleted_at);
-                if expires_at <= now || topics > MAX_KEPT_TOPICS || partitions > MAX_KEPT_PARTITIONS
+                let may_expire =
+                    !is_outdated && (has_heard_brokers || note.offset > self.loaded_at);
+                if may_expire && expires_at <= now
+                    || topics > MAX_KEPT_TOPICS
+                    || partitions > MAX_KEPT_PARTITIONS
                 {
                     self.advance_note(note, State::Purged, draft);
                     continue;
                 }
-                let left = Duration::from_millis(expires_at.0.abs_diff(now.0));
+                let left = Duration::from_millis(expires_at.0.saturating_sub(now.0).saturate());
                 pause = Some(left.clamp(MIN_PAUSE, pause.unwrap_or(MAX_PAUSE)));
                 if expires_at != note.expires_at {
                     draft.push(Note { expires_at, ..note }.to_record());
@@ -165,6 +171,14 @@ impl Controller {
             }
         }
         pause
+    }
+
+    /// Whether a broker has had the time to report older metadata. One that is only listed as unfenced loses its session before.
+    fn has_heard_brokers(&mut self, now: Mono) -> bool {
+        let has_brokers = self.image.cluster().brokers().any(|it| !it.fenced);
+        let since = &mut self.tasks.has_brokers_since;
+        *since = has_brokers.then(|| since.unwrap_or(now));
+        since.is_some_and(|it| now.since(it) > self.config.session_timeout() + MIN_PAUSE)
     }
 
     fn expiry(&self, deleted_at: WallMs) -> WallMs {

@@ -150,6 +150,7 @@ impl Controller {
         self.write_undeleted(&note, &terms.name, &partitions, draft);
         draft.extend(fields::save_sources(note.id, plans.iter().map(source_of)));
         self.advance_note(note, State::Closed, draft);
+        self.note_change(draft);
         draft.push(deleted::last_undelete_record(draft.next_offset()));
         self.fit_into_batches(draft).map(|()| plans)
     }

@@ -21,7 +21,11 @@ use ottla_protocol::messages::{
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{
-    ErrorCode, extensions::cluster_settings::LOSS, loss::Loss, system_topics::RESTORE_SOURCE,
+    ErrorCode,
+    extensions::cluster_settings::{LOSS, ROLLBACK},
+    loss::Loss,
+    rollback::Rollback,
+    system_topics::RESTORE_SOURCE,
 };
 
 use self::check::{Key, check};
@@ -148,15 +152,21 @@ fn admit(call: &Call<'_>, named: &ConfigResource) -> Result<Admitted<()>, Contro
     })
 }
 
-/// Admits a broker that changes only records of losses. It need not have the right to change other settings.
+/// Admits a broker that changes only records of losses, or reports older metadata. It need not have the right to change other settings.
 fn admit_losses(
     call: &Call<'_>,
     named: &ConfigResource,
     configs: &[AlterableConfig<'_>],
 ) -> Option<Admitted<()>> {
+    let is_report = |it: &AlterableConfig<'_>| {
+        ConfigOperation::from_number(it.config_operation) == Some(ConfigOperation::Set)
+            && Rollback::parse(&it.name).is_some_and(|it| !it.is_confirmed)
+    };
     let has_only_losses = *named == ConfigResource::broker_default()
         && !configs.is_empty()
-        && configs.iter().all(|it| Loss::parse(&it.name).is_some());
+        && configs
+            .iter()
+            .all(|it| Loss::parse(&it.name).is_some() || is_report(it));
     has_only_losses.then(|| call.access().as_alternative().broker(()).ok())?
 }
 
@@ -320,7 +330,7 @@ fn admit_legacy(
     Ok(right)
 }
 
-/// Puts the current records of losses into a request that replaces all settings, so that any controller keeps them.
+/// Puts the current records of losses and of older metadata into a request that replaces all settings, so that any controller keeps them.
 fn keep_losses(call: &Call<'_>, configs: &mut Vec<alter_configs_request::AlterableConfig<'_>>) {
     let image = call.node.image();
     let stored = image
@@ -328,8 +338,9 @@ fn keep_losses(call: &Call<'_>, configs: &mut Vec<alter_configs_request::Alterab
         .broker_default()
         .into_iter()
         .flat_map(|it| it.iter());
-    configs.retain(|it| !it.name.starts_with(LOSS));
-    for (key, value) in stored.filter(|(key, _)| key.starts_with(LOSS)) {
+    let is_record = |key: &str| key.starts_with(LOSS) || key.starts_with(ROLLBACK);
+    configs.retain(|it| !is_record(&it.name));
+    for (key, value) in stored.filter(|(key, _)| is_record(key)) {
         configs.push(alter_configs_request::AlterableConfig {
             name: key.clone().into(),
             value: Some(value.clone().into()),

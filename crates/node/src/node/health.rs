@@ -25,6 +25,13 @@ impl Node {
         self.context.problems()
     }
 
+    /// Whether the published metadata lacks a change of settings that a broker or the bucket knows of. For the simulation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_older_metadata(&self) -> bool {
+        self.directories().lost_change(&self.image()).is_some()
+    }
+
     pub(crate) const fn lasting_errors(&self) -> &LastingErrors {
         &self.lasting_errors
     }

@@ -92,6 +92,9 @@ impl HostedPartitions {
         now: Now,
         faults: &mut Vec<(Arc<Partition>, StorageError)>,
     ) -> Option<CleaningJob> {
+        if !self.may_delete() {
+            return None;
+        }
         let mut state = self.cleaning.state.lock();
         let mut found = Vec::new();
         for partition in self.map.load().iter() {
@@ -139,7 +142,7 @@ impl HostedPartitions {
         partition: &Arc<Partition>,
     ) -> Result<Option<CleaningJob>, StorageError> {
         let mut state = self.cleaning.state.lock();
-        if !self.may_clean(&state, partition) {
+        if !self.may_delete() || !self.may_clean(&state, partition) {
             return Ok(None);
         }
         let dirty = self.dirtiness(now, partition)?;
@@ -180,7 +183,7 @@ impl HostedPartitions {
                     .volume()
                     .admit(bytes, || (Claim::Cleaner, false))
                     .is_ok();
-                has_room && pace(bytes)
+                has_room && pace(bytes) && !self.is_metadata_outdated()
             },
         };
         let keep_from = self.first_needed_deletion(job.partition.id());

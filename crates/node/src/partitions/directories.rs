@@ -19,6 +19,7 @@ mod failures;
 mod history;
 mod keeping;
 mod kept_review;
+mod known_changes;
 mod lost;
 mod metrics;
 mod moving;
@@ -44,6 +45,7 @@ use std::{
 pub(crate) use condition::DiskCondition;
 pub use error::DirectoryError;
 pub(crate) use error::paths;
+pub(crate) use known_changes::BucketChange;
 pub(crate) use lost::LOST_LOG;
 pub use metrics::DirectoryMetrics;
 pub(crate) use moving::CaughtUpCopy;
@@ -97,6 +99,7 @@ pub struct Directory {
     listed: ListedReplicas,
     /// Its copy of the node's history at the start.
     history: Option<DirectoryHistory>,
+    last_change: known_changes::StoredChange,
     scrub_state: ScrubState,
     requests: Arc<DirectoryRequests>,
     /// Partitions of deleted topics whose directories are not marked as deleted yet.
@@ -222,6 +225,7 @@ pub struct Directories {
     unclaimed: UnclaimedReplicas,
     node: BrokerId,
     history: History,
+    known_changes: Mutex<known_changes::KnownChanges>,
     lost: Mutex<LostReplicas>,
     /// Set to false by the first log that is opened, or to true by [`Self::abandon_start`] before that.
     is_abandoned: OnceLock<bool>,
@@ -370,6 +374,7 @@ impl Directories {
             return Ok(());
         }
         self.report_error(directory, directory.write_checkpoints(hosted))?;
+        self.store_change(directory);
         for partition in hosted.iter() {
             if partition.unstored_cut().is_some() && partition.directory() == directory.id {
                 let stored = partition.store_cut(|end| directory.lower_offsets(partition, end));

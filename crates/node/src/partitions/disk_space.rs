@@ -99,9 +99,11 @@ impl HostedPartitions {
             let reserve = directory.and_then(|it| self.directories.reserve_file(it));
             reserve.is_some_and(|it| it.release_spare())
         };
+        let may_expire = self.may_delete();
         loop {
-            match partition.apply_retention(now) {
+            match partition.apply_retention(now, may_expire) {
                 Err(StorageError::Io(fault)) if fault.is_no_space() && release() => {}
+                Ok(()) if !may_expire => return self.note_expired_segments(now, partition),
                 outcome => return outcome,
             }
         }

@@ -12,6 +12,7 @@ use crate::health::{HealthSource, LASTING, Problem, Severity, Subject};
 impl HealthSource for HostedPartitions {
     fn report(&self, now: Mono, problems: &mut Vec<Problem>) {
         problems.extend(self.directories.kept_notice());
+        self.report_rollback(now, problems);
         self.report_closed(problems);
         self.report_changed_logs(problems);
         self.report_waiting_repairs(problems);

@@ -264,7 +264,8 @@ impl HostedPartitions {
         let is_unfinished =
             |pending: &&Pending| matches!(pending.stage, Stage::Unfinished | Stage::Cancelled);
         let unfinished = pending.filter(is_unfinished);
-        unfinished.map(|pending| pending.directory).collect()
+        let creating = unfinished.map(|pending| pending.directory);
+        (creating.chain(self.directories.directories_with_change())).collect()
     }
 
     /// Implements [`Node::directories_creating`](crate::Node::directories_creating).
@@ -285,6 +286,9 @@ impl HostedPartitions {
 
     /// Implements [`Node::make_partitions`](crate::Node::make_partitions).
     pub(crate) fn make_partitions(&self, now: Now, directory: Uuid, out: &mut Vec<Output>) {
+        if let Some(directory) = self.directories.by_id(directory) {
+            self.directories.store_change(directory);
+        }
         let pending = &self.pending_creations;
         let creations = pending.take_queued(directory);
         let topics = BTreeSet::from_iter(creations.iter().map(|it| &*it.image.topic.name));

@@ -24,7 +24,11 @@ use ottla_metadata::{
 use ottla_protocol::scrub_report::OpenLoss;
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::directory::inventory::ReplicaId;
-use ottla_types::{Mono, Now, Offset, extensions::cluster_settings::LOSS, loss::Loss};
+use ottla_types::{
+    Mono, Now, Offset,
+    extensions::cluster_settings::LOSS,
+    loss::{Loss, cause},
+};
 use parking_lot::Mutex;
 use tracing::{debug, error, warn};
 
@@ -161,6 +165,8 @@ impl State {
             .values()
             .flatten()
             .filter(|loss| match loss.acknowledged {
+                // Without the record, the link would report the same offsets again.
+                Some(_) if loss.cause == cause::LATE && kept_ms == KEPT_MS => !exists(loss.id),
                 Some(time) => now.wall.0.saturating_sub(time.0) > kept_ms,
                 None => !exists(loss.id),
             });
@@ -329,7 +335,7 @@ impl HostedPartitions {
             return debug!("The records of losses were not stored yet: {code}");
         }
         warn!(
-            "The controller refuses to change the records of losses ({code}), so a restart of this broker may forget a loss. \
+            "The controller refuses to change the records of losses or of older metadata ({code}), so a restart of this broker may forget a loss. \
              Give the brokers the right ALTER_CONFIGS on the cluster."
         );
         let mut state = self.losses.0.lock();

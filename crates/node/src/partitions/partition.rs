@@ -671,9 +671,13 @@ impl Partition {
         })
     }
 
-    /// Deletes segments by the retention settings, and lists the new ones.
-    pub(crate) fn apply_retention(&self, now: Now) -> Result<(), StorageError> {
-        self.log().apply_retention(now, self.high_watermark())?;
+    /// Deletes the segments before the log start and, if they `may_expire`, by the retention settings. Lists the new ones.
+    pub(crate) fn apply_retention(&self, now: Now, may_expire: bool) -> Result<(), StorageError> {
+        if may_expire {
+            self.log().apply_retention(now, self.high_watermark())?;
+        } else {
+            self.log().apply_log_start(now, self.high_watermark())?;
+        }
         self.log().delete_pending(now)?;
         self.log().complete_list()
     }

@@ -130,6 +130,7 @@ impl HostedPartitions {
         if is_review {
             self.review_repairs(now.mono, out);
             self.review_losses(now, out);
+            self.review_rollback(now.mono, out);
             self.review_cleaned_offsets(now.mono, out);
         }
     }

@@ -32,9 +32,9 @@ pub(crate) fn is_tiering_abandoned(image: &Image, topic: &str) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tiering {
     On,
-    /// The topic can have no remote segments, or they may be deleted.
+    /// The topic can have no remote segments.
     Off,
-    /// The topic is not tiered, but it may have been if the metadata comes from an older copy.
+    /// The topic is not tiered, but its remote segments may count if the metadata comes from an older copy.
     Unset,
 }
 
@@ -44,7 +44,6 @@ impl Tiering {
             Self::On
         } else if image.topics().by_name(CATALOGUE_TOPIC).is_none()
             || SystemTopic::named(topic).is_some()
-            || is_tiering_abandoned(image, topic)
         {
             Self::Off
         } else {

@@ -6,6 +6,7 @@
 //! | `replica.rs`, `upload.rs`, `retention.rs`, `lag.rs` | the steps of each tiered replica |
 //! | `deletions.rs`, `janitor.rs` | the removal of objects |
 //! | `bucket_id.rs` | the setting by which brokers recognize the cluster's bucket |
+//! | `last_change.rs` | the bucket's evidence against older metadata |
 //! | `tasks.rs` | the disk work, which the threads of the log directories do |
 //!
 //! Each step looks at the catalogue and the log, and does what is missing. So a lost record, a failed call or a new
@@ -15,8 +16,8 @@
 //!     broker has found them in its store, and its records do not contradict them
 //! U2  a leader uploads, expires and raises the log start only after it has read the catalogue to its end as the leader
 //! U3  a finished segment is deleted only if it ends before the log start of all live replicas, or if the controller's
-//!     current metadata shows that its topic is deleted for good or no longer tiered. A deletion waits if the
-//!     catalogue shows that the metadata may come from an older copy
+//!     current metadata shows that its topic is deleted for good or no longer tiered. A deletion waits if a
+//!     broker, the bucket or the catalogue shows that the metadata may come from an older copy
 //! U4  an unfinished upload of another process is deleted only if it is an hour old and finished segments cover its
 //!     offsets, since it may finish at any time
 
@@ -24,6 +25,7 @@ mod bucket_id;
 mod deletions;
 mod janitor;
 mod lag;
+mod last_change;
 mod reader;
 mod replica;
 mod retention;
@@ -45,6 +47,7 @@ use ottla_types::{BrokerId, Mono, Now, PartitionIndex, Saturate, Uuid};
 use self::{
     deletions::Deletions,
     janitor::Janitor,
+    last_change::LastChange,
     reader::{CatalogueReader, ReaderRequest},
     replica::Replica,
     upload::UploadSlots,
@@ -86,6 +89,7 @@ enum Caller {
     Upload(PartitionId),
     Check(PartitionId, Uuid),
     Deletion(Uuid),
+    LastChange,
 }
 
 /// The connections to brokers, and the unanswered calls to the store.
@@ -126,6 +130,11 @@ impl Turn<'_> {
     fn call(&mut self, caller: Caller, request: StoreRequest) {
         let id = self.node.remote().submit(self.now.mono, request);
         self.outbox.callers.insert(id, caller);
+    }
+
+    /// Whether the settings of the image may delete remote segments.
+    fn may_delete(&self) -> bool {
+        self.node.directories().may_delete_remote(self.image)
     }
 
     /// The leader of a partition of the metadata topic.
@@ -178,6 +187,7 @@ struct Services {
     writer: CatalogueWriter,
     deletions: Deletions,
     slots: UploadSlots,
+    last_change: LastChange,
     /// Replicas that wait for their turn to check a segment.
     awaiting_check: BTreeSet<PartitionId>,
 }
@@ -251,6 +261,7 @@ impl RemoteLogManager {
                 writer: CatalogueWriter::default(),
                 deletions: Deletions::default(),
                 slots: UploadSlots::new(config.tiering()),
+                last_change: LastChange::default(),
                 awaiting_check: BTreeSet::new(),
             },
             replicas: Replicas::default(),
@@ -278,6 +289,7 @@ impl RemoteLogManager {
             services.reader.next_deadline(after),
             services.writer.next_deadline(after),
             services.deletions.next_deadline(),
+            services.last_change.next_deadline(),
             services.slots.next_deadline(after),
         ];
         deadlines.into_iter().flatten().min()
@@ -309,7 +321,9 @@ impl RemoteLogManager {
         if must_review {
             review(&mut turn, services, replicas, self.next_review.is_none());
             self.next_review = Some(now.mono + turn.interval().clamp(POLL, 5 * POLL));
+            services.last_change.wake();
         }
+        services.last_change.step(&mut turn);
         loop {
             while let Some((sent, result)) = turn.outbox.links.take_completed() {
                 match sent {
@@ -369,6 +383,7 @@ fn on_event(
             Some(Caller::Deletion(segment)) => {
                 services.deletions.deleted(turn, segment, result.err());
             }
+            Some(Caller::LastChange) => services.last_change.replied(turn, &result),
             None => {}
         },
     }

@@ -28,6 +28,7 @@ pub(super) enum CallKind {
     /// A check of a segment that a new follower wants to skip.
     Skip,
     Read,
+    LastChange,
 }
 
 impl CallKind {
@@ -39,6 +40,7 @@ impl CallKind {
             Self::Indexes => "Downloads for new followers",
             Self::Skip => "Checks for new followers",
             Self::Read => "Reads",
+            Self::LastChange => "Checks for older metadata",
         }
     }
 
@@ -53,6 +55,7 @@ impl CallKind {
             Self::Indexes => "The followers stay out of the ISR",
             Self::Skip => "The followers copy all that their leaders have on disk",
             Self::Read => "Consumers of old records retry",
+            Self::LastChange => "After a start, remote segments do not expire until one succeeds",
         }
     }
 }
@@ -110,6 +113,7 @@ impl Calls {
             StoreRequest::Indexes(segment) => (CallKind::Indexes, Some(segment)),
             StoreRequest::Fetch(query) => (CallKind::Read, Some(&query.segment)),
             StoreRequest::Search(query) => (CallKind::Read, query.segments.first().map(|it| &it.0)),
+            StoreRequest::LastChange(..) => (CallKind::LastChange, None),
             _ => (CallKind::Read, None),
         };
         self.begin_as(now, kind, segment)
@@ -175,7 +179,7 @@ impl Calls {
             CallKind::Delete => (&mut counts.delete_requests, &mut counts.delete_errors),
             CallKind::Indexes => (&mut counts.restart_requests, &mut counts.restart_errors),
             CallKind::Read => (&mut counts.fetch_requests, &mut counts.fetch_errors),
-            CallKind::Check | CallKind::Skip => return,
+            CallKind::Check | CallKind::Skip | CallKind::LastChange => return,
         };
         *requests += 1;
         *errors += u64::from(reply.result.is_err());

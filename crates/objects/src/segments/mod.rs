@@ -1,6 +1,7 @@
 //! [`Segments`]: the [`SegmentStore`] on a bucket.
 
 mod cache;
+mod last_change;
 mod read;
 mod readers;
 mod stored;
@@ -10,6 +11,7 @@ use std::{fmt, ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use ottla_tiering::{RemoteSegment, SegmentData, SegmentIndexes, SegmentStore, StoreError};
+use ottla_types::{TopicId, WallMs};
 
 pub use self::cache::CacheStatistics;
 use self::{cache::SegmentKey, read::ColdReads, stored::StoredSegment, upload::Uploads};
@@ -147,6 +149,14 @@ impl SegmentStore for Segments {
         following: &[Arc<RemoteSegment>],
     ) -> Result<Bytes, StoreError> {
         self.reads.read(segment, range, following).await
+    }
+
+    async fn last_change(
+        &self,
+        cluster: TopicId,
+        time: Option<WallMs>,
+    ) -> Result<Option<WallMs>, StoreError> {
+        last_change::raise(&self.bucket, cluster, time).await
     }
 
     fn forget(&self, segment: &RemoteSegment) {

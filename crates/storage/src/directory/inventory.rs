@@ -6,6 +6,8 @@
 
 #[doc(hidden)]
 pub mod handover;
+#[doc(hidden)]
+pub mod last_change;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

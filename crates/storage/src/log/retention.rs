@@ -68,57 +68,87 @@ impl Log {
         high_watermark: Offset,
     ) -> Result<Vec<Offset>, StorageError> {
         let mut flushing = self.flushing.lock();
-        self.status.check_open()?;
-        let config = self.config();
-        let mut removed = Vec::new();
-        let start = self.local_start_offset();
-        let passed = self.count(high_watermark, |_, next| Ok(next <= start))?;
+        let mut removed = self.remove_before_start(&mut flushing, now, high_watermark)?;
         if self.is_tiered() {
-            let count = self.close_first(now, &passed)?;
-            let count = self.save_epochs_of_first(&mut flushing, count)?;
-            self.remove_closed(&mut flushing, now, count, Removal::Local, &mut removed)?;
             return Ok(removed);
         }
-        self.remove_first(
-            &mut flushing,
-            now,
-            &passed,
-            Reason::DeleteRecords,
-            &mut removed,
-        )?;
-        if !config.delete {
-            return Ok(removed);
-        }
-        if let Ok(limit) = u64::try_from(config.retention_bytes) {
-            let mut excess = self.size().checked_sub(limit);
-            let too_large = self.count(high_watermark, |segment, _| {
-                excess = excess.and_then(|it| it.checked_sub(segment.size()));
-                Ok(excess.is_some())
-            })?;
+        for count_expired in [Self::too_large, Self::too_old] {
+            let expired = count_expired(self, now, high_watermark)?;
             self.remove_first(
                 &mut flushing,
                 now,
-                &too_large,
-                Reason::Retention,
-                &mut removed,
-            )?;
-        }
-        let limit_ms = config.retention_ms;
-        if limit_ms >= 0 {
-            let too_old = self.count(high_watermark, |segment, _| {
-                let is_old = |timestamp: i64| now.wall.0.saturating_sub(timestamp) > limit_ms;
-                Ok(is_old(self.newest_timestamp(segment)?)
-                    && unindexed_timestamp(segment).is_none_or(is_old))
-            })?;
-            self.remove_first(
-                &mut flushing,
-                now,
-                &too_old,
+                &expired,
                 Reason::Retention,
                 &mut removed,
             )?;
         }
         Ok(removed)
+    }
+
+    /// The part of [`apply_retention`](Log::apply_retention) that depends on no setting: removes the segments before the log
+    /// start offset.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn apply_log_start(&self, now: Now, high_watermark: Offset) -> Result<(), StorageError> {
+        self.remove_before_start(&mut self.flushing.lock(), now, high_watermark)?;
+        Ok(())
+    }
+
+    /// Whether `retention.bytes` or `retention.ms` no longer keeps the first segment of a log that is not tiered.
+    ///
+    /// # Errors
+    /// [`StorageError`].
+    #[doc(hidden)]
+    pub fn has_expired_segment(&self, now: Now) -> Result<bool, StorageError> {
+        let _flushing = self.flushing.lock();
+        self.status.check_open()?;
+        let end = self.log_end_offset();
+        Ok(self.too_large(now, end)?.count > 0 || self.too_old(now, end)?.count > 0)
+    }
+
+    fn remove_before_start(
+        &self,
+        flushing: &mut Flushing,
+        now: Now,
+        high_watermark: Offset,
+    ) -> Result<Vec<Offset>, StorageError> {
+        self.status.check_open()?;
+        let mut removed = Vec::new();
+        let start = self.local_start_offset();
+        let passed = self.count(high_watermark, |_, next| Ok(next <= start))?;
+        if self.is_tiered() {
+            let count = self.close_first(now, &passed)?;
+            let count = self.save_epochs_of_first(flushing, count)?;
+            self.remove_closed(flushing, now, count, Removal::Local, &mut removed)?;
+        } else {
+            self.remove_first(flushing, now, &passed, Reason::DeleteRecords, &mut removed)?;
+        }
+        Ok(removed)
+    }
+
+    fn too_large(&self, _: Now, high_watermark: Offset) -> Result<Removable, StorageError> {
+        let config = self.config();
+        let limit = u64::try_from(config.retention_bytes).ok();
+        let mut excess = limit
+            .filter(|_| config.delete)
+            .and_then(|it| self.size().checked_sub(it));
+        self.count(high_watermark, |segment, _| {
+            excess = excess.and_then(|it| it.checked_sub(segment.size()));
+            Ok(excess.is_some())
+        })
+    }
+
+    fn too_old(&self, now: Now, high_watermark: Offset) -> Result<Removable, StorageError> {
+        let config = self.config();
+        let is_old = |timestamp: i64| now.wall.0.saturating_sub(timestamp) > config.retention_ms;
+        self.count(high_watermark, |segment, _| {
+            Ok(config.delete
+                && config.retention_ms >= 0
+                && is_old(self.newest_timestamp(segment)?)
+                && unindexed_timestamp(segment).is_none_or(is_old))
+        })
     }
 
     /// Lets the log's own files confirm its start offset, if that has passed a segment. After a crash, a start that only the caller

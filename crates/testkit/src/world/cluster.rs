@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use ottla_metadata::{Image, Partition};
 use ottla_protocol::{Request, messages::ProduceResponse};
+use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_storage::fs::MemoryFileSystem;
-use ottla_types::{ErrorCode, PartitionIndex, loss::Loss};
+use ottla_types::{ErrorCode, PartitionIndex, WallMs, loss::Loss};
 
 use super::{
     World,
@@ -46,7 +47,7 @@ impl Cluster {
         Self::new(&Layout::separate(brokers, controllers), settings)
     }
 
-    fn new(layout: &Layout, settings: &[(&str, &str)]) -> Self {
+    pub(super) fn new(layout: &Layout, settings: &[(&str, &str)]) -> Self {
         let world = World::idle(1, layout.configs(settings), None, None);
         let mut cluster = Self { world };
         cluster.wait_until("all nodes serve", |it| {
@@ -271,8 +272,25 @@ impl Cluster {
 
     /// Sends one batch to the leader with `acks=all`, without retries.
     pub fn produce(&mut self, topic: &str, values: &[&str]) -> ErrorCode {
+        self.send(topic, |now| batch(now, values, None))
+    }
+
+    /// Like [`Self::produce`], for one record with a key.
+    pub(super) fn produce_with_key(&mut self, topic: &str, key: &str, value: &str) -> ErrorCode {
+        self.send(topic, |now| {
+            let mut builder = BatchBuilder::new();
+            builder.append(&RecordDraft::new(
+                now,
+                Some(key.as_bytes()),
+                Some(value.as_bytes()),
+            ));
+            builder.build().expect("a small batch")
+        })
+    }
+
+    fn send(&mut self, topic: &str, batch_at: impl FnOnce(WallMs) -> Vec<u8>) -> ErrorCode {
         let leader = self.leader(topic).expect("a leader");
-        let batches = [(0, batch(self.node(leader).now().wall, values, None))];
+        let batches = [(0, batch_at(self.node(leader).now().wall))];
         let response = self.ask(leader, 12, &produce_request(-1, topic, &batches));
         response.read(ProduceResponse::decode).responses[0].partition_responses[0].error_code
     }

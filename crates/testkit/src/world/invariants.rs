@@ -13,7 +13,7 @@ use super::{
 use crate::history::Anomaly;
 
 impl World {
-    /// Checks a node after an event (V1, V2, V9, V12).
+    /// Checks a node after an event (V1, V2, V9, V12, V13).
     pub(super) fn check_node(&mut self, place: usize) {
         let machine = &mut self.machines[place];
         let Some(node) = &machine.node else {
@@ -36,6 +36,11 @@ impl World {
             return;
         }
         machine.checked = offset;
+        assert!(
+            self.has_rollback || !machine.is_running() || !node.node().has_older_metadata(),
+            "V13: node {} takes its metadata for an older copy",
+            place + 1
+        );
         if offset > self.image.position().offset {
             self.timeline.compare(self.now, &self.image, image);
             self.image = image.clone();

@@ -25,6 +25,8 @@ pub(super) struct Machine {
     pub(super) stays_down: bool,
     /// Whether a file is so damaged that the node may refuse to start.
     pub(super) may_refuse_start: bool,
+    /// The error with which the process has ended after a rollback of the metadata.
+    pub(super) refusal: Option<String>,
     /// Whether this process has completed its start.
     pub(super) has_started: bool,
     /// Until when the process is paused.
@@ -60,6 +62,7 @@ impl Machine {
             is_leaving: false,
             stays_down: false,
             may_refuse_start: false,
+            refusal: None,
             has_started: false,
             paused_until: Mono(0),
             is_unplugged: false,

@@ -58,6 +58,8 @@ const LOG_DIRS: [&str; 2] = ["/a", "/b"];
 pub(super) struct Tiering {
     store: Store,
     observer: Observer,
+    /// Whether S1 to S4 are checked. They assume that no disk returns to an earlier state.
+    is_observed: bool,
 }
 
 /// An event of a world with tiering.
@@ -131,7 +133,7 @@ fn wait_until_none(executor: &mut Executor, rule: &str, problem: fn(&World) -> O
 }
 
 /// The settings of all simulated brokers with tiering.
-const SETTINGS: [(&str, &str); 8] = [
+pub(super) const SETTINGS: [(&str, &str); 8] = [
     ("ottla.tiering.url", "file:///bucket"),
     ("log.dirs", "/a,/b"),
     ("metadata.log.dir", "/metadata"),
@@ -203,8 +205,37 @@ impl World {
         self.tiering = Some(Tiering {
             store: Store::new(seed),
             observer: Observer::default(),
+            is_observed: true,
         });
         self.after(UPKEEP_INTERVAL, Event::Tiering(TieringEvent::Upkeep));
+    }
+
+    pub(super) const fn stop_observing(&mut self) {
+        self.tiering
+            .as_mut()
+            .expect("tiering is enabled")
+            .is_observed = false;
+    }
+
+    fn is_observed(&self) -> bool {
+        self.tiering.as_ref().is_some_and(|it| it.is_observed)
+    }
+
+    /// The contents of a topic's segments in the store.
+    pub(super) fn remote_logs_of(&self, topic: &str) -> Vec<Vec<u8>> {
+        let objects = &self
+            .tiering
+            .as_ref()
+            .expect("tiering is enabled")
+            .store
+            .objects;
+        let segments = objects
+            .segments()
+            .into_iter()
+            .filter(|it| *it.topic == *topic);
+        segments
+            .filter_map(|it| Some(objects.get(&it)?.0.to_vec()))
+            .collect()
     }
 
     const fn store(&mut self) -> &mut Store {
@@ -216,7 +247,7 @@ impl World {
     }
 
     /// Makes all records and uploads older, without running any timer.
-    fn advance_wall_clocks(&mut self, by: Duration) {
+    pub(super) fn advance_wall_clocks(&mut self, by: Duration) {
         let ms: i64 = by.as_millis().saturate();
         for machine in &mut self.machines {
             machine.clock_ahead_ms += ms;
@@ -226,7 +257,7 @@ impl World {
         }
     }
 
-    fn count(&mut self, name: &'static str) {
+    pub(super) fn count(&mut self, name: &'static str) {
         *self.report.counts.entry(name).or_default() += 1;
     }
 
@@ -242,8 +273,10 @@ impl World {
 
     /// Checks a node that has run, and takes its calls to the store.
     pub(super) fn look_after_tiering(&mut self, place: usize) {
-        if self.tiering.is_some() {
+        if self.is_observed() {
             self.observe(place);
+        }
+        if self.tiering.is_some() {
             self.accept_store_calls(place);
         }
     }

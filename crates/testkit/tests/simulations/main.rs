@@ -5,5 +5,6 @@ mod crash;
 mod damage;
 mod failover;
 mod power_cut;
+mod rollback;
 mod tiered;
 mod world;

@@ -49,6 +49,10 @@ fn segments_of_adopted_unknown_and_kept_topics_stay_until_they_are_purged() {
         "{adopted}"
     );
     cluster.control("restart 1");
+    until(|| {
+        let answer = tool(&cluster, "health --confirm-settings").ok();
+        answer.contains("Confirmed").then_some(()).ok_or(answer)
+    });
     tool(&cluster, "topics --delete --topic deleted").ok();
     until(|| {
         let log = fs::read_to_string(cluster.directory().join("node-1.log")).unwrap();

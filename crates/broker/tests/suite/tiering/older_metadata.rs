@@ -1,29 +1,33 @@
 //! A recovery from a copy of the metadata log that is older than a topic's settings.
 
-use std::fs;
+use std::{fs, path::Path, slice::from_ref};
 
 use ottla_broker::Topic;
-use ottla_client::{AlterConfig, admin::OffsetQuery};
+use ottla_client::{AlterConfig, ConfigResource, admin::OffsetQuery};
+use ottla_types::rollback::Rollback;
 
-use super::support::{TOPIC, Tiered, eventually, files};
+use super::support::{TOPIC, Tiered, eventually};
 
-/// Copies the metadata log, and returns the function that puts the copy back.
-fn copy_metadata(tiered: &mut Tiered) -> impl FnOnce(&mut Tiered) + use<> {
-    let log = tiered
-        .cluster
-        .directory()
-        .join("node-1/__cluster_metadata-0");
+fn copy_tree(from: &Path, to: &Path) {
+    fs::create_dir(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        match entry.file_type().unwrap().is_dir() {
+            true => copy_tree(&entry.path(), &to.join(entry.file_name())),
+            false => drop(fs::copy(entry.path(), to.join(entry.file_name())).unwrap()),
+        }
+    }
+}
+
+/// Copies a directory of the node, and returns the function that puts the copy back.
+fn copy(tiered: &mut Tiered, directory: &str) -> impl FnOnce(&mut Tiered) + use<> {
+    let [original, copy] = [directory, "copy"].map(|it| tiered.cluster.directory().join(it));
     tiered.cluster.stop_node(1).unwrap();
-    let files = fs::read_dir(&log).unwrap().map(|it| it.unwrap().path());
-    let copy = Vec::from_iter(files.map(|path| (fs::read(&path).unwrap(), path)));
+    copy_tree(&original, &copy);
     tiered.cluster.start_node(1).unwrap();
     move |tiered| {
         tiered.cluster.kill_node(1).unwrap();
-        fs::remove_dir_all(&log).unwrap();
-        fs::create_dir(&log).unwrap();
-        for (contents, path) in copy {
-            fs::write(path, contents).unwrap();
-        }
+        fs::remove_dir_all(&original).unwrap();
+        fs::rename(copy, original).unwrap();
         tiered.cluster.start_node(1).unwrap();
     }
 }
@@ -37,7 +41,7 @@ fn remote_records_outlast_the_loss_of_their_topics_settings() {
     eventually("the catalogue", || {
         node.join("__remote_log_metadata-1").exists()
     });
-    let roll_back = copy_metadata(&mut tiered);
+    let roll_back = copy(&mut tiered, "node-1/__cluster_metadata-0");
 
     let enable = [
         AlterConfig::set("remote.storage.enable", "true"),
@@ -57,28 +61,43 @@ fn remote_records_outlast_the_loss_of_their_topics_settings() {
     tiered.assert_readable_from(0);
 }
 
+/// The metadata alone is noticed by the broker's disk, and all files by the bucket.
 #[test]
-fn a_longer_retention_protects_segments_although_no_upload_has_followed_it() {
-    const LONGER: i64 = 0x0123_4567_89ab;
-    let mut tiered = Tiered::start(1, |it| {
-        it.set("log.retention.bytes", 12_000)
-            .set("ottla.deleted.topic.retention.ms", 86_400_000)
-    });
-    tiered.fill();
-    let roll_back = copy_metadata(&mut tiered);
-    let limit = |bytes: i64| [AlterConfig::set("retention.bytes", bytes.to_string())];
-    tiered.alter(&limit(LONGER)).unwrap();
-    eventually("the record in the catalogue", || {
-        let logs = files(tiered.cluster.directory(), "log");
-        let mut contents = logs.iter().filter_map(|it| fs::read(it).ok());
-        contents.any(|it| it.windows(8).any(|it| it == LONGER.to_be_bytes()))
-    });
-    roll_back(&mut tiered);
-    tiered.fill();
-    tiered.fill();
-    tiered.assert_readable_from(0);
-    tiered.alter(&limit(12_001)).unwrap();
-    eventually("the expiry", || {
-        tiered.offset(OffsetQuery::Earliest) > Some(0)
-    });
+fn a_longer_retention_protects_segments_until_the_settings_are_confirmed() {
+    for rolled_back in ["node-1/__cluster_metadata-0", "node-1"] {
+        let mut tiered = Tiered::start(1, |it| it.set("log.retention.ms", 3_600_000));
+        tiered.fill();
+        let limit = |bytes: &str| [AlterConfig::set("retention.bytes", bytes)];
+        tiered.alter(&limit("12000")).unwrap();
+        let roll_back = copy(&mut tiered, rolled_back);
+        let local = tiered.cluster.directory().join("node-1/ottla.last-change");
+        let before = fs::read_to_string(&local).unwrap();
+        let last_change = |tiered: &Tiered| {
+            let entries = fs::read_dir(tiered.bucket().join("ottla/last-change")).ok()?;
+            let mut paths = entries.map(|it| it.unwrap().path());
+            fs::read_to_string(paths.find(|it| it.extension().is_none())?).ok()
+        };
+        tiered.alter(&limit("-1")).unwrap();
+        eventually("the time of the change in the bucket", || {
+            let own = fs::read_to_string(&local).unwrap();
+            let time = own.split_whitespace().last().unwrap();
+            own != before && last_change(&tiered).is_some_and(|it| it.contains(time))
+        });
+        roll_back(&mut tiered);
+        tiered.fill();
+        tiered.fill();
+        tiered.assert_readable_from(0);
+
+        let cluster = ConfigResource::new(ConfigResource::BROKER, "");
+        let described = tiered.admin(async |it| it.describe_configs(from_ref(&cluster)).await);
+        let mut keys = described.unwrap().into_iter().flat_map(|it| it.1);
+        let record = keys.find_map(|it| Rollback::parse(&it.name)).unwrap();
+        let confirm = [AlterConfig::set(record.confirmed().key(), Rollback::VALUE)];
+        tiered
+            .admin(async |it| it.alter_configs(&cluster, &confirm).await)
+            .unwrap();
+        eventually("the expiry", || {
+            tiered.offset(OffsetQuery::Earliest) > Some(0)
+        });
+    }
 }

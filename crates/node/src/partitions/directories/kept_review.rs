@@ -60,7 +60,7 @@ impl Directories {
         let retention_ms = latest.config.deleted_topic_retention_ms();
         let note = |topic: &TopicId| deleted::note(&latest.image, *topic);
         let mut topics = purged.clone();
-        if let Some(now) = now {
+        if let Some(now) = now.filter(|_| self.may_delete(&latest.image)) {
             let limit = WallMs(now.wall.0.saturating_sub(retention_ms));
             let (old, pinned) = (
                 self.kept.deleted_until(root, limit),

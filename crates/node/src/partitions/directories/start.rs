@@ -13,14 +13,14 @@ use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets,
-        inventory::{DirectoryHistory, ReplicaList, is_unconfirmed},
+        inventory::{DirectoryHistory, ReplicaList, is_unconfirmed, last_change},
         kept::KeptReplicas,
         scrub_state::ScrubState,
     },
     fs::FileSystem,
     journal::{Journal, JournalConfig},
 };
-use ottla_types::{BrokerEpoch, Saturate, TopicPartition, text::counted};
+use ottla_types::{BrokerEpoch, Saturate, TopicPartition, WallMs, text::counted};
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -31,6 +31,7 @@ use super::{
     condition::Responsiveness,
     cuts::Cuts,
     history::History,
+    known_changes::{KnownChanges, StoredChange},
     lost::LostReplicas,
     metrics::DirectoryCounters,
     replica_list::ListedReplicas,
@@ -49,6 +50,7 @@ struct DirectoryContents {
     is_unconfirmed: bool,
     listed: ReplicaList,
     history: Option<DirectoryHistory>,
+    last_change: Option<WallMs>,
     scrub_state: ScrubState,
     /// Partitions whose directories were removed while no process of the node ran.
     vanished: Vec<TopicPartition>,
@@ -65,6 +67,7 @@ impl Directory {
         let first_dirty = read_or_reset(handle, OffsetCheckpoint::Cleaner)?;
         let listed = ReplicaList::read(fs, handle.path())?;
         let history = DirectoryHistory::read(fs, handle.path())?;
+        let last_change = last_change::read(fs, handle.path())?;
         let scrub_state = ScrubState::read(fs, handle.path())?;
         let is_unconfirmed = is_unconfirmed(fs, handle.path())?;
         let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
@@ -97,6 +100,7 @@ impl Directory {
             is_unconfirmed,
             listed: listed.unwrap_or_default(),
             history,
+            last_change,
             scrub_state,
             vanished,
         })
@@ -140,6 +144,7 @@ impl Directories {
                 is_unconfirmed,
                 listed,
                 history,
+                last_change,
                 scrub_state,
                 vanished,
             } = match Directory::read_contents(&*fs, &handle) {
@@ -180,6 +185,7 @@ impl Directories {
                 is_unconfirmed: AtomicBool::new(is_unconfirmed && handle.path() != metadata_path),
                 listed: ListedReplicas::new(listed),
                 history,
+                last_change: StoredChange::new(last_change),
                 scrub_state,
                 requests: Arc::default(),
                 retired: Mutex::default(),
@@ -197,6 +203,7 @@ impl Directories {
         }
         let directories = Self {
             history: History::read(&*fs, metadata_path, &all, !unopened.is_empty())?,
+            known_changes: Mutex::new(KnownChanges::found_in(&all)),
             fs,
             all,
             unopened,

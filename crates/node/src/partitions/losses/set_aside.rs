@@ -19,6 +19,12 @@ impl HostedPartitions {
             return;
         }
         let losses = self.losses.0.lock().of(id);
+        // At the time 0 no file is old, so only the log start removes files.
+        let now = if self.may_delete() {
+            now
+        } else {
+            Now::default()
+        };
         let spare = match log.expire_set_aside(now, partition.high_watermark(), &losses) {
             Ok(spare) => spare,
             Err(StorageError::Closed | StorageError::Latched(_)) => Vec::new(),

@@ -182,7 +182,7 @@ impl Partition {
         if work.roll.is_some() && log.segments().last().map(|(base, _)| *base) == work.roll {
             log.roll_if_not_empty(now)?;
         }
-        log.apply_retention(now, high_watermark)?;
+        log.apply_log_start(now, high_watermark)?;
         if let Some(tiering) = self.config().tiering().filter(|it| !it.is_copy_disabled) {
             let is_valid = |(end, epoch): &(Offset, _)| log.epoch_at(end.plus(-1)) == Some(*epoch);
             let end = work.confirmed.filter(is_valid).map_or(Offset(0), |it| it.0);

@@ -175,7 +175,7 @@ impl Deletion {
             Some(SegmentState::CopyFinished) if self.reason == Reason::Abandoned => return true,
             Some(SegmentState::CopyStarted | SegmentState::CopyFinished) => {
                 if self.reason == Reason::TieringOff
-                    && !is_tiering_abandoned(turn.image, &segment.topic)
+                    && !(is_tiering_abandoned(turn.image, &segment.topic) && turn.may_delete())
                 {
                     return true;
                 }

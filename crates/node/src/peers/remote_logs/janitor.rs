@@ -119,7 +119,7 @@ impl Janitor {
                     log.is_some_and(|log| log.state(it.id).is_some())
                 });
                 for segments in suspects.chunk_by(|a, b| a.topic_id == b.topic_id) {
-                    self.decide(turn.image, segments, deletions);
+                    self.decide(turn, segments, deletions);
                 }
                 (Stage::Searching, Some(now + pause))
             }
@@ -202,7 +202,7 @@ impl Janitor {
     /// Orders the deletion of the segments of one topic, if the current image gives a reason.
     fn decide(
         &mut self,
-        image: &Image,
+        turn: &Turn<'_>,
         segments: &[Arc<RemoteSegment>],
         deletions: &mut Deletions,
     ) {
@@ -210,8 +210,10 @@ impl Janitor {
             return;
         };
         let (count, topic, id) = (segments.len(), Quoted(&first.topic), first.topic_id);
-        match self.verdict(image, id) {
+        match self.verdict(turn.image, id) {
             Verdict::InUse | Verdict::Kept => {}
+            // A purge is final, so only this verdict depends on a setting.
+            Verdict::Delete(Reason::TieringOff) if !turn.may_delete() => {}
             Verdict::Unknown => {
                 self.reported.insert(id);
                 warn!(

@@ -19,7 +19,7 @@ use super::{
     upload::{self, Upload},
 };
 use crate::{
-    partitions::{Maintenance, Partition},
+    partitions::{Maintenance, Partition, is_tiering_abandoned},
     remote::{SharedCatalogue, TieredPartition, history_of, uploaded_end},
 };
 
@@ -299,8 +299,7 @@ impl Replica {
         if catalogue.is_complete(id) {
             // Total retention waits for the list of segments that the pass has ordered.
             if !self.is_maintaining && std::mem::take(&mut self.must_expire) {
-                let start =
-                    retention::new_log_start(turn.now.wall, &view, catalogue, &mut self.hold);
+                let start = retention::new_log_start(turn, &view, catalogue, &mut self.hold);
                 self.gap = start.as_ref().err().cloned();
                 work.log_start = start.ok().flatten().map(|start| (start, epoch));
                 if let Some(segment) = retention::renewal(turn.image, &view, &self.hold, epoch) {
@@ -326,6 +325,12 @@ impl Replica {
         services: &mut Services,
     ) -> Option<String> {
         let id = self.partition.id();
+        if is_tiering_abandoned(turn.image, self.partition.topic()) {
+            if turn.may_delete() {
+                self.partition.release_remote_start();
+            }
+            return None;
+        }
         let has_catalogue = turn.image.topics().by_name(METADATA_TOPIC).is_some();
         if has_catalogue && !services.reader.is_current(catalogue, id, Mono(0)) {
             return Some("its part of the catalogue cannot be read".to_owned());

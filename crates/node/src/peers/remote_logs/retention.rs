@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use ottla_metadata::{Image, deleted};
+use ottla_metadata::{Image, changes, deleted};
 use ottla_tiering::{
     METADATA_TOPIC, RemoteSegment, SegmentState, Span, StoreRequest, retained_start,
 };
@@ -132,7 +132,7 @@ fn limits_of(partition: &Partition) -> Limits {
     (config.retention_ms, config.retention_bytes)
 }
 
-/// The hold of total retention after a start with metadata that may come from an older copy.
+/// The hold of total retention after a start, if the controllers do not record the [times of changes](changes).
 ///
 /// The catalogue records the retention. A shorter one that this replica has not seen being set, and that no leader has applied
 /// yet, may be such an old value. It waits for `ottla.deleted.topic.retention.ms`, or until an operator changes it.
@@ -160,7 +160,9 @@ impl ExpiryHold {
             let (now, limits) = (turn.now.mono, limits_of(partition));
             let (first, since) = self.first;
             let longest = turn.node.config().deleted_topic_retention_ms().saturate();
-            self.is_trusted = limits != first || now.since(since) >= Duration::from_millis(longest);
+            self.is_trusted = limits != first
+                || changes::are_recorded(turn.image)
+                || now.since(since) >= Duration::from_millis(longest);
             self.held.take_if(|_| self.is_trusted);
         }
     }
@@ -233,12 +235,12 @@ fn expired_end(
 
 /// The offset to which a leader must raise the log start, or the description of a gap in the catalogue or of a hold.
 pub(super) fn new_log_start(
-    now: WallMs,
+    turn: &Turn<'_>,
     view: &View<'_>,
     catalogue: &SharedCatalogue,
     hold: &mut ExpiryHold,
 ) -> Result<Option<Offset>, String> {
-    let (name, start) = (view.partition.name(), view.log_start);
+    let (now, name, start) = (turn.now.wall, view.partition.name(), view.log_start);
     let lost_epochs = view.lost_epochs();
     let spans = all_spans(view);
     let first = if lost_epochs.is_some() {
@@ -285,9 +287,11 @@ pub(super) fn new_log_start(
         if view.tiering.is_copy_disabled && spans.is_empty() {
             retained = Some(expired_end(now, view, (ms, bytes), FutureTime::Stays));
         }
-        if let Some(retained) = retained.filter(|it| *it > start) {
-            return Ok(Some(retained));
+        let retained = retained.filter(|it| *it > start);
+        if retained.is_some() && turn.may_delete() {
+            return Ok(retained);
         }
+        turn.node.partitions().note_expired(id, retained.is_some());
     }
     let ends = [start]
         .into_iter()

@@ -36,6 +36,7 @@ pub(super) enum Operation {
     Indexes,
     Fetch,
     Search,
+    LastChange,
 }
 
 impl Operation {
@@ -47,6 +48,7 @@ impl Operation {
             StoreRequest::Indexes(_) => Self::Indexes,
             StoreRequest::Fetch(_) => Self::Fetch,
             StoreRequest::Search(_) => Self::Search,
+            StoreRequest::LastChange(..) => Self::LastChange,
             other => panic!("the simulated store does not know {other:?}"),
         }
     }
@@ -60,6 +62,7 @@ impl Operation {
             Self::Indexes => "store: reads of indexes",
             Self::Fetch => "store: reads of records",
             Self::Search => "store: searches",
+            Self::LastChange => "store: times of changes",
         }
     }
 }
@@ -100,7 +103,7 @@ pub(super) struct StoreOutage {
 
 #[derive(Debug)]
 pub(super) struct Store {
-    objects: MemorySegments,
+    pub(super) objects: MemorySegments,
     /// The segments that have objects.
     pub(super) stored: BTreeSet<Uuid>,
     /// The calls of each machine's process that the world has not taken yet.
@@ -337,6 +340,10 @@ impl World {
         is_late: bool,
     ) -> StoreReply {
         match (&mut call.request, sent) {
+            (StoreRequest::Copy(_, data, _), Some(sent)) if !self.is_observed() => {
+                *data = Arc::new(sent)
+            }
+            _ if !self.is_observed() => {}
             (StoreRequest::Copy(segment, data, _), Some(sent)) => {
                 self.observer().check_upload(segment, &sent.0);
                 if self.observer().state(segment).is_none() {

@@ -231,6 +231,21 @@ fn local_deletions_that_fill_the_journal_are_not_taken_for_a_full_disk() {
     assert_eq!(*script.partition(T), before);
 }
 
+const DAY: (&str, &str) = ("ottla.deleted.topic.retention.ms", "86400000");
+
+#[test]
+fn a_retention_that_was_shortened_while_the_replicas_were_down_applies_at_once() {
+    let mut script = Script::with_remote_records(&[DAY]);
+    script.stop(2);
+    script.stop(1);
+    script.configure(Some(T), &[("retention.bytes", "2500")]);
+    script.start_and_wait(1);
+    script.start_and_wait(2);
+    script.write(T, 2);
+    script.until("retention applies", |it| it.uploaded(T) == [6, 8]);
+}
+
+/// The metadata has no times of changes here, as under Apache Kafka's controllers.
 #[test]
 fn a_retention_that_is_shorter_after_a_start_waits_for_a_change_or_a_day() {
     let ends: [fn(&mut Script); 2] = [
@@ -238,13 +253,15 @@ fn a_retention_that_is_shorter_after_a_start_waits_for_a_change_or_a_day() {
         |it| it.configure(None, &[("ottla.deleted.topic.retention.ms", "1000")]),
     ];
     for end_hold in ends {
-        let mut script =
-            Script::with_remote_records(&[("ottla.deleted.topic.retention.ms", "86400000")]);
+        let mut script = Script::with_remote_records(&[DAY]);
+        let shorter = Script::new(&[DAY, ("log.retention.bytes", "2500")]);
         script.stop(2);
         script.stop(1);
-        script.configure(Some(T), &[("retention.bytes", "2500")]);
-        script.start_and_wait(1);
-        script.start_and_wait(2);
+        for id in [1, 2] {
+            let config = shorter.world.machines[place_of(id)].config.clone();
+            script.world.machines[place_of(id)].config = config;
+            script.start_and_wait(id);
+        }
         script.until("the hold is reported", |it| {
             let mut problems = it
                 .status(1)
