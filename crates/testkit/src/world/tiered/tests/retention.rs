@@ -258,8 +258,8 @@ fn a_retention_that_is_shorter_after_a_start_waits_for_a_change_or_a_day() {
         script.stop(2);
         script.stop(1);
         for id in [1, 2] {
-            let config = shorter.world.machines[place_of(id)].config.clone();
-            script.world.machines[place_of(id)].config = config;
+            let config = shorter.world.machines[super::place_of(id)].config.clone();
+            script.world.machines[super::place_of(id)].config = config;
             script.start_and_wait(id);
         }
         script.until("the hold is reported", |it| {
