@@ -4,6 +4,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Properties;
 import java.util.stream.IntStream;
 
@@ -47,6 +48,7 @@ public final class RealClient {
     private void write(byte[][] values) throws IOException {
         String topic = run.getProperty("run.topic");
         long turn = number("run.turn"), partitions = number("run.partitions"), least = number("run.records"), records = 0, bytes = 0;
+        awaitLeaders(topic);
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             producer.partitionsFor(topic);
             long end = awaitStart();
@@ -67,9 +69,19 @@ public final class RealClient {
         System.out.println(records + " " + bytes);
     }
 
+    /** If a new leader refuses a producer's first batch and accepts its second, the first one is out of order until it expires. */
+    private void awaitLeaders(String topic) {
+        try (var consumer = new KafkaConsumer<>(settings, new ByteBufferDeserializer(), new ByteBufferDeserializer())) {
+            consumer.endOffsets(partitionsOf(topic));
+        }
+    }
+
+    private List<TopicPartition> partitionsOf(String topic) {
+        return IntStream.range(0, (int) number("run.partitions")).mapToObj(it -> new TopicPartition(topic, it)).toList();
+    }
+
     private void read() throws IOException {
-        String topic = run.getProperty("run.topic");
-        var partitions = IntStream.range(0, (int) number("run.partitions")).mapToObj(it -> new TopicPartition(topic, it)).toList();
+        var partitions = partitionsOf(run.getProperty("run.topic"));
         long wanted = number("run.records"), wantedBytes = number("run.bytes"), passes = 0;
         try (var consumer = new KafkaConsumer<>(settings, new ByteBufferDeserializer(), new ByteBufferDeserializer())) {
             consumer.assign(partitions);
