@@ -7,6 +7,7 @@ use crate::{WallMs, extensions::cluster_settings::ROLLBACK};
 
 /// A change of settings that a broker or the bucket knows of, and that the metadata lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Rollback {
     /// The time that the controller gave the change.
     pub lost: WallMs,
@@ -17,6 +18,8 @@ pub struct Rollback {
 impl Rollback {
     /// The value of the setting.
     pub const VALUE: &str = "true";
+    /// The clause of the brokers' health problems about a lost change.
+    pub const BRIEF: &str = "the metadata is from an older copy";
     /// The latest valid time of a change, in the year 9999.
     pub const LATEST: WallMs = WallMs(253_402_000_000_000);
 

@@ -39,11 +39,11 @@ fn synced_settings(source: &Side, target: &Side) -> String {
 }
 
 #[track_caller]
-fn wait_for_loss(side: &Side, offsets: &str) {
+fn wait_for_loss(side: &Side, offsets: &str, cause: &str) {
     wait::retry(|| {
         let (_, health) = side.try_tool("health");
         let text = Vec::from_iter(health.split_whitespace()).join(" ");
-        text.contains(&format!("t-0 has lost {offsets} (given up"))
+        text.contains(&format!("t-0 has lost {offsets} ({cause}"))
             .then_some(())
             .ok_or(health)
     });
@@ -225,7 +225,7 @@ fn a_reverse_that_gives_records_up_records_the_loss() {
         wait::until("the start has moved", || {
             a.offsets(TOPIC, OffsetSpec::Earliest) == [2]
         });
-        wait_for_loss(&a, "offsets 0 to 1");
+        wait_for_loss(&a, "offsets 0 to 1", "given up");
         assert!(!a.tool("topics --list").contains("saved"));
     }
 }
@@ -323,7 +323,7 @@ fn late_records_at_the_source_fail_a_verify_and_hold_up_a_delete() {
     target.mirrors("--pause");
     target.refuses("--delete", "t-0 (offsets 3 to 4)");
     target.mirrors("--delete --accept-loss --execute");
-    wait_for_loss(&target, "offsets 3 to 4");
+    wait_for_loss(&target, "offsets 3 to 4", "written to the old cluster");
 }
 
 #[test]
@@ -345,7 +345,7 @@ fn a_promote_goes_past_a_hanging_transaction_only_as_a_loss() {
             target.try_tool(&format!("cluster-mirrors --mirror dr {action} --execute"));
         (code == 0).then_some(()).ok_or(output)
     });
-    wait_for_loss(&target, "offsets 1 to 2");
+    wait_for_loss(&target, "offsets 1 to 2", "given up");
     assert!(source.try_write(TOPIC, "late=1").is_err());
     target.write("d=1");
     assert_eq!(target.read(TOPIC), "0:a=1 4:d=1");

@@ -435,6 +435,16 @@ fn create_prices_with_two_chunks(site: &Site) {
     }
 }
 
+/// The option that names the restore point of a plan.
+fn backup_option(answer: &Value) -> String {
+    let point = &answer["plan"]["backup"];
+    format!(
+        "--backup {}/{}",
+        point["id"].as_str().unwrap(),
+        point["timestamp"]
+    )
+}
+
 #[test]
 fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     let bucket = TempDir::new().unwrap();
@@ -459,6 +469,8 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
     old.await_backup("large");
     let (_, plan) = old.restore_json("--topic prices --as unused");
     let id = plan["plan"]["topics"][0]["sourceId"].as_str().unwrap();
+    // Without it, the restore would offer an earlier point, at which `prices` was whole.
+    let newest = backup_option(&plan);
     // The chunk of partition 0 that starts at offset 1.
     damage(&old, &[id, "-0-1-"]);
     let (segment, intact) = damage(&old, &["/00000000000000000003-", ".log"]);
@@ -468,7 +480,7 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
         "{AUTHORIZER}allow.everyone.if.no.acl.found=true\nlog.retention.check.interval.ms=50\n"
     );
     let new = Site::start(1, bucket.path(), &open);
-    let locked_out = new.restore("--execute");
+    let locked_out = new.restore(&format!("{newest} --execute"));
     assert!(
         locked_out.err.contains("could lock this user out"),
         "{locked_out:?}"
@@ -478,8 +490,8 @@ fn damage_is_named_and_stops_only_its_partition_and_a_restore_continues() {
         ("", "")
     );
 
-    let options = "--no-acls --config retention.ms=60000 --execute";
-    let (code, answer) = new.restore_json(options);
+    let options = format!("{newest} --no-acls --config retention.ms=60000 --execute");
+    let (code, answer) = new.restore_json(&options);
     assert_eq!(
         (code, &answer["result"]["topics"]),
         (1, &json!(["prices"])),

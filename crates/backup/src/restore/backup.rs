@@ -161,7 +161,8 @@ impl Backup {
             notes.extend(earlier::notes(series, request, &point, &backup.base).await?);
         } else if let Some(newest) = series.times.last().filter(|it| **it > last) {
             notes.push(format!(
-                "The bucket has later backups, up to that of {}. Their records and topics are not restored.",
+                "The bucket has later backups, up to that of {}. Their records and topics are not restored, and access that was \
+                 revoked in between may be back.",
                 utc(*newest)
             ));
         }

@@ -328,8 +328,8 @@ impl<'a> Chooser<'a> {
         let offer = search.offer(time - 1).await?;
         Ok(offer.map(|offer| {
             format!(
-                "The bucket lacks objects of this backup. If it is a replica, they may still arrive. Otherwise add {as_it_is} to \
-                 go on without them, or choose an earlier backup. {offer}"
+                "The bucket lacks objects of this backup. If it is a replica, they may still arrive. {offer} (recommended). To go \
+                 on without the missing records instead, add {as_it_is}"
             )
         }))
     }

@@ -60,7 +60,8 @@ impl Search<'_, '_> {
     async fn newest(&mut self, limit: i64) -> Result<Option<i64>, Error> {
         let times = self.series.times.iter().rev().copied();
         let (times, mut unchecked) = (Vec::from_iter(times.filter(|it| *it <= limit)), 0);
-        let is_sampled = |it: &usize| *it < STRIDE || it % STRIDE == 0 || it + 1 == times.len();
+        let is_sampled =
+            |it: &usize| *it < STRIDE || it.is_multiple_of(STRIDE) || it + 1 == times.len();
         for index in (0..times.len()).filter(is_sampled) {
             if self.is_whole(times[index]).await? {
                 for time in &times[unchecked..index] {

@@ -399,9 +399,8 @@ async fn check_lagging_replica(
         "Backup: "
     };
     let line = text.lines().find_map(|it| it.split_once(start));
-    let point = points
-        .iter()
-        .find(|it| line.expect(&text).1.contains(&it.name()));
+    let line = line.expect(&text).1.split("(recommended)").next().unwrap();
+    let point = points.iter().find(|it| line.contains(&it.name()));
     let point = point.expect(&text);
     assert!(point.time >= sound.time, "{text}");
     assert!(stops || !text.contains("is unreadable"), "{text}");

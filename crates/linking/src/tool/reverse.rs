@@ -111,7 +111,9 @@ impl Tool<'_> {
             })
         });
         // Without --topics, the command means those that the link selects.
-        let is_left_out = |name: &str| options.topics.is_none() && !settings.selects(name, "");
+        let report = self.reports().await?.pop().unwrap_or_default();
+        let is_selected = |name: &str| settings.selects(name, &report.registry_topic);
+        let is_left_out = |name: &str| options.topics.is_none() && !is_selected(name);
         let left_out = Vec::from_iter(
             topics
                 .extract_if(.., |it| is_left_out(it.name))
@@ -128,7 +130,7 @@ impl Tool<'_> {
                 obstacles.push(format!(
                     "{name} is not open at the source. Finish its --promote or --stop there."
                 ));
-            } else if !settings.selects(name, "") || link.is_paused {
+            } else if !is_selected(name) || link.is_paused {
                 obstacles.push(format!("{name} would not be copied: the link is paused, or its topics.include or topics.exclude leave it out."));
             }
         }

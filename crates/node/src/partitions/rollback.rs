@@ -179,17 +179,14 @@ impl HostedPartitions {
                      ALTER_CONFIGS on the cluster."
             }
         };
-        let text = format!(
-            "{} The disks fill meanwhile. {} {remedy}",
-            headline(lost),
-            describe_risk(&topics)
-        );
-        let problem = Problem::new(
-            Severity::Degraded,
-            "the metadata is from an older copy",
-            text,
-        );
-        problems.push(problem.naming(topics.into_iter().map(Subject::Topic)));
+        // The first problem is the same on all brokers, and every user may read it. The second is about this broker's replicas.
+        let problem = |text| Problem::new(Severity::Degraded, Rollback::BRIEF, text);
+        let text = format!("{} The disks fill meanwhile. {remedy}", headline(lost));
+        problems.push(problem(text));
+        if !topics.is_empty() {
+            let risk = problem(describe_risk(&topics));
+            problems.push(risk.naming(topics.into_iter().map(Subject::Topic)));
+        }
     }
 }
 
@@ -229,9 +226,6 @@ fn describe_risk(topics: &BTreeSet<Arc<str>>) -> String {
         bytes <= NAMES_BYTES
     }));
     let more = match topics.len() - named.len() {
-        _ if topics.is_empty() => {
-            return "The present settings would delete no record now.".to_owned();
-        }
         0 => String::new(),
         more => format!(" and {more} more topics"),
     };

@@ -408,7 +408,10 @@ impl Cluster {
     /// The text with which a broker reports older metadata.
     fn rollback_problem(&mut self, id: i32) -> Option<String> {
         let problems = crate::client::problems(|request| self.ask(id, 4, request));
-        problems.into_iter().find(|it| it.contains("older copy"))
+        let about_rollback = problems
+            .into_iter()
+            .filter(|it| it.contains(Rollback::BRIEF));
+        about_rollback.reduce(|all, next| format!("{all} {next}"))
     }
 
     /// Does what `ottla health --confirm-settings` does.

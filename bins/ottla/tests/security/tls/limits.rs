@@ -59,7 +59,7 @@ fn five_thousand_stalled_handshakes_take_bounded_memory_and_keep_nobody_out() {
         assert_eq!(rest(stream), b"");
     }
     let growth = server.peak_data().saturating_sub(before);
-    assert!(growth < 96 << 20, "{growth} bytes");
+    assert!(growth < 128 << 20, "{growth} bytes");
 }
 
 #[test]

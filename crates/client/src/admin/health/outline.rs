@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use ottla_types::rollback::Rollback;
+
 use super::{Health, Status, observations::Broker};
 use crate::admin::why::{Cause, Diagnosis, text::named};
 
@@ -100,6 +102,8 @@ impl Health {
         match (cause, status) {
             (Cause::RecordsLost | Cause::ReplicasLost | Cause::RecordsSetAside, _) => Extent::Whole,
             _ if is_lead => Extent::OneStep,
+            // Each broker names the topics at risk among its own replicas.
+            (Cause::ServiceFault, _) if brief == Rollback::BRIEF => Extent::Whole,
             (Cause::ServiceFault, Status::Healthy) => match brief.as_str() {
                 WORKING_LINKS => Extent::Nothing,
                 DELETED_TOPICS if !lacks_space() => Extent::Nothing,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::{ClusterMetadata, admin::groups::GroupListing};
+use ottla_client::{Admin, ClusterMetadata, ErrorCode, admin::groups::GroupListing};
 use ottla_types::text::Escaped;
 
 use super::Promotion;
@@ -23,6 +23,17 @@ fn owner<'a>(topic: &str, ids: &BTreeSet<&'a str>) -> Option<&'a str> {
         .find_map(|it| topic.strip_suffix(it))?;
     let mut starts = stem.rmatch_indices('-').map(|it| &stem[..it.0]);
     starts.find_map(|it| ids.get(it).copied())
+}
+
+/// Whether the user is refused a topic that does not exist, or the source does not answer.
+async fn may_hide_topics(source: &Admin) -> bool {
+    let found = source
+        .partitions_by_topic(&["no-such-topic".to_owned()])
+        .await;
+    found.ok().is_none_or(|it| {
+        let mut errors = it.into_values().filter_map(Result::err);
+        errors.any(|it| it.code() != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
+    })
 }
 
 impl Tool<'_> {
@@ -68,6 +79,11 @@ impl Tool<'_> {
                     )),
                 }
             }
+        }
+        if !moving.is_empty() && may_hide_topics(&promotion.source).await {
+            self.say(
+                "Note: The source's user may not describe all topics, so the groups may use others that are not named here.",
+            );
         }
         for (id, topics) in &used {
             let (copies, others): (Vec<_>, Vec<_>) =

@@ -147,14 +147,10 @@ impl Directories {
                 last_change,
                 scrub_state,
                 vanished,
-            } = match Directory::read_contents(&*fs, &handle) {
-                Ok(contents) => contents,
-                Err(error) => {
-                    let cause = error.fault().ok_or(error)?;
-                    fault.get_or_init(|| cause);
-                    DirectoryContents::default()
-                }
-            };
+            } = Directory::read_contents(&*fs, &handle).or_else(|error| {
+                _ = fault.set(error.fault().ok_or(error)?);
+                Ok::<_, DirectoryError>(DirectoryContents::default())
+            })?;
             epochs.push(clean_shutdown_epoch);
             let dir_index = all.len();
             kept.load(dir_index, &mut partitions);

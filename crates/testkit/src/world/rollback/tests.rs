@@ -54,7 +54,7 @@ fn only_explicit_deletions_work_until_the_settings_are_confirmed() {
         wait_for_nodes(&mut cluster, &[1]);
         cluster.run_for(A_WHILE);
         let problem = cluster.rollback_problem(1).unwrap();
-        assert!(problem.contains("would delete records of t. "), "{problem}");
+        assert!(problem.contains("would delete records of t."), "{problem}");
         assert_eq!(cluster.values(1, "t"), ["a", "b", "c"]);
         cluster.kill(1);
     }
@@ -112,7 +112,7 @@ fn a_deleted_topic_does_not_expire_under_older_metadata() {
         cluster
             .rollback_problem(1)
             .unwrap()
-            .contains("records of t. ")
+            .contains("records of t.")
     );
     cluster.confirm_settings();
     cluster.wait_until("the expiry", |it| {

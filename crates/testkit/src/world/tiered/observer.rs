@@ -166,7 +166,12 @@ impl Observed {
             let from = self.start.max(self.deletable);
             self.deletable = self.log.first_since(from, now.0 - ms).max(self.deletable);
         }
-        if let Some(bytes) = limit(image, replica.topic(), "retention.bytes") {
+        let bytes = match setting(image, replica.topic(), "retention.bytes") {
+            Some(_) => limit(image, replica.topic(), "retention.bytes"),
+            // The broker's default applies.
+            None => Some(replica.config().retention_bytes).filter(|it| *it >= 0),
+        };
+        if let Some(bytes) = bytes {
             // Records above the high watermark count towards the size too.
             let (from, to) = (Offset(self.log.end()), replica.log().log_end_offset());
             let is_readable = replica.log().fault().is_none();

@@ -118,7 +118,7 @@ fn check_recorded(report: &mut Report, reports: &Reports<'_>) {
         all.clone().any(|it| !it.is_stored).then(|| "The controller has not stored all of these losses, so a broker's restart may forget some.".to_owned()),
         losses.iter().any(|(_, it)| it.reuses_offsets()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
         losses.iter().any(|(_, it)| it.cause == cause::MISSING).then(|| "Consumers skip missing records. To put segment files back, see docs/operate/disks.md#missing-segment-files.".to_owned()),
-        losses.iter().any(|(_, it)| it.cause == cause::LATE).then(|| "Stop the old cluster's producers, and send the records at those offsets of the old cluster to this one.".to_owned()),
+        losses.iter().any(|(_, it)| it.cause == cause::LATE).then(|| "Stop the old cluster's producers, read those offsets there with read_committed, and send the records to this cluster.".to_owned()),
         losses.iter().any(|(topic, _)| *topic == OFFSETS_TOPIC).then(|| "Groups that do not commit again lose their offsets, at the latest when their coordinator moves.".to_owned()),
         Some("Restore what you need first, since an acknowledgement is final. See docs/operate/disks.md#lost-records.".to_owned()),
     ];

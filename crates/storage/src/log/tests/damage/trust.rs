@@ -11,6 +11,10 @@ fn is_served(log: &Log, offset: i64, ms: i64) -> bool {
     log.read_for_consumer(&read).is_ok()
 }
 
+#[expect(
+    clippy::ptr_arg,
+    reason = "the functions that change files pass a vector"
+)]
 fn flip(bytes: &mut Vec<u8>) {
     bytes[67] ^= 1;
 }
