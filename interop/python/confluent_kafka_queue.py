@@ -21,7 +21,7 @@ def produce(bootstrap: str, topic: str, *settings: str) -> None:
         sys.exit(f"not all records were written: {next(filter(None, errors), 'timed out')}")
 
 
-def member(bootstrap: str, topic: str, group: str, name: str, history: str, outage: str, release_rate: str, seed: str) -> None:
+def member(bootstrap: str, topic: str, group: str, name: str, history: str, outage: str, release_rate: str, seed: str, slow_rate: str) -> None:
     """The member that lab/queues/history.py describes."""
     chance = random.Random(seed)
     settings = {"bootstrap.servers": bootstrap, "group.id": group, "share.acknowledgement.mode": "explicit"}
@@ -38,7 +38,7 @@ def member(bootstrap: str, topic: str, group: str, name: str, history: str, outa
                     raise kafka.KafkaException(record.error())
                 note("got", record)
             for record in records:
-                time.sleep(chance.uniform(0, 0.02))
+                time.sleep(1 if chance.random() < float(slow_rate) else chance.uniform(0, 0.02))
                 fails = os.path.exists(outage) or (record.delivery_count() < 4 and chance.random() < float(release_rate))
                 note("release" if fails else "accept", record)
                 consumer.acknowledge(record, kafka.AcknowledgeType.RELEASE if fails else kafka.AcknowledgeType.ACCEPT)

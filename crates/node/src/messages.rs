@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_shares::{Request, StateWriteId};
+use ottla_shares::{Request, SharePartitionKey, StateWriteId};
 use ottla_transactions::{Markers, Producer};
 use ottla_types::{ErrorCode, LeaderEpoch, PartitionIndex, RequestToken, TopicId, TopicPartition};
 
@@ -27,6 +27,7 @@ pub(crate) enum Content {
     Markers(MarkerOrder),
     ShareState(StateRequest),
     EndOffset(EndOffsetQuestion),
+    Members(MembersQuestion),
     /// A share partition has dead letters to write.
     LettersWaiting(ShareHandle),
     /// The batch for a route, or the reason why there is none.
@@ -53,6 +54,10 @@ impl Message {
 
     pub(crate) const fn end_offset(question: EndOffsetQuestion) -> Self {
         Self(Content::EndOffset(question))
+    }
+
+    pub(crate) const fn members(question: MembersQuestion) -> Self {
+        Self(Content::Members(question))
     }
 
     pub(crate) const fn share_state(request: StateRequest) -> Self {
@@ -132,6 +137,21 @@ pub(crate) struct EndOffsetQuestion {
     pub(crate) topic_id: TopicId,
     pub(crate) partition: TopicPartition,
     pub(crate) asker: Arc<ReplyCollector>,
+}
+
+/// A request of a share partition for the members of its group.
+#[derive(Debug)]
+pub(crate) struct MembersQuestion {
+    pub(crate) key: SharePartitionKey,
+    pub(crate) sender: ShareHandle,
+}
+
+/// The answer to a [`MembersQuestion`].
+#[derive(Debug, Default)]
+pub(crate) struct GroupMembers {
+    pub(crate) all: BTreeSet<Arc<str>>,
+    /// The members that are assigned the partition.
+    pub(crate) assigned: BTreeSet<Arc<str>>,
 }
 
 /// A request to a share coordinator.

@@ -8,6 +8,7 @@
 //! Q3  the lock of a share partition is never held while the log is read, since the disk may be slow
 //! Q4  a share partition that has outlived the sessions of its group compares its state with the stored one before it
 //!     continues, since an administrator may have changed that
+//! Q5  with key order, a record is not delivered again while a member may still work on it within its lock
 
 mod dead_letters;
 mod excerpt;
@@ -16,14 +17,15 @@ mod keys;
 mod read_size;
 mod reset;
 mod settings;
+mod takeover;
 mod waits;
 
 use std::{collections::BTreeMap, sync::Arc, task::Poll};
 
 use ottla_shares::{
     Acknowledge, AcknowledgementBatch, AcquireLimits, AcquiredRecords, LogBatch, LogRead,
-    PartitionOutput, Reply, Request, SessionKey, SharePartition, SharePartitionKey, ShareSessions,
-    StateWriteId, StoredState, TopicIdPartition,
+    PartitionOutput, QueueConfig, Reply, Request, SessionKey, SharePartition, SharePartitionKey,
+    ShareSessions, StateWriteId, StoredState, TopicIdPartition,
 };
 use ottla_types::{
     ErrorCode, LeaderEpoch, Mono, Now, Offset, RequestToken, Saturate, WallMs, effort,
@@ -36,6 +38,7 @@ use self::{
     dead_letters::{GroupLetters, Letters},
     index::ShareIndex,
     read_size::{ReadSize, Wanted},
+    takeover::Takeover,
 };
 use crate::{
     context::NodeContext,
@@ -99,6 +102,10 @@ struct SharedState {
     fault: Option<ErrorCode>,
     settings: SharePartitionSettings,
     letters: Letters,
+    /// `Some` while members may still work on records of an earlier leader (Q5).
+    takeover: Option<Takeover>,
+    /// The start offset and the number of finished records after it, and the time since which they are unchanged.
+    progress: Option<((Offset, i64), Mono)>,
     /// Fetches that wait for a change (Q2).
     waiting: Vec<RequestToken>,
 }
@@ -242,6 +249,7 @@ impl SharePartitions {
                 machine.tick(now);
             }
             shared.retry_letters(now, &mut state, out);
+            self.review_takeover(now, &shared, &mut state, out);
             self.process(&shared, &mut state, out);
         }
     }
@@ -260,7 +268,7 @@ impl SharePartitions {
         let place = (partition.topic_id(), partition.index());
         self.partitions
             .lock()
-            .forget_retry_times(|key| (key.topic_id, key.partition) == place);
+            .forget_suspended(|key| (key.topic_id, key.partition) == place);
     }
 
     /// To be called when the leader or the leader epoch of a partition has changed (Q1).
@@ -281,7 +289,7 @@ impl SharePartitions {
 
     /// Ends the service of a share partition that was removed.
     fn stop(&self, shared: &Arc<SharedPartition>, state: &mut SharedState, out: &mut Vec<Output>) {
-        state.fault = Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        (state.fault, state.takeover) = (Some(ErrorCode::NOT_LEADER_OR_FOLLOWER), None);
         if let Some(machine) = &mut state.machine {
             machine.close();
         }
@@ -289,42 +297,65 @@ impl SharePartitions {
         out.extend(state.waiting.drain(..).map(Output::Wake));
     }
 
-    /// Drops a share partition from memory if its group has no session here, all changes are stored, and all dead
-    /// letters are written.
+    /// Drops a share partition from memory if its group has no session here, no member may hold a record, all changes are
+    /// stored, and all dead letters are written.
     fn remove_unused(&self, shared: &Arc<SharedPartition>, state: &mut SharedState) {
         let machine = state.machine.as_ref();
-        if machine.is_some_and(SharePartition::has_unstored_changes) {
+        if state.takeover.is_some()
+            || machine.is_some_and(|it| it.has_unstored_changes() || it.has_ordered_locks())
+        {
             return;
         }
         // A session that begins now looks for the share partition afterwards, and does not find it.
         let mut partitions = self.partitions.lock();
         if !self.sessions.lock().has_sessions(&shared.key.group) && !state.stay_for_letters() {
-            partitions.suspend(
-                shared,
-                state.machine.as_ref().and_then(SharePartition::retry_times),
-            );
+            match state
+                .machine
+                .as_ref()
+                .filter(|_| state.settings.queue.is_on())
+            {
+                Some(machine) => partitions.suspend(shared, machine.retry_times()),
+                None => partitions.remove(shared),
+            }
         }
     }
 
     /// Ends the session of a member, if that has not happened yet, and releases its records.
     pub(crate) fn session_ended(&self, session: &SessionKey, out: &mut Vec<Output>) {
         self.sessions.lock().end(session);
-        for shared in self.of_group(&session.group) {
-            let mut state = shared.state.lock();
-            if let Some(machine) = &mut state.machine {
-                machine.release_member(&session.member);
-            }
-            self.process(&shared, &mut state, out);
-            self.remove_unused(&shared, &mut state);
-        }
+        self.release_member(session, |_| true, out);
     }
 
-    /// Ends the sessions of a closed connection.
+    /// Releases the records that a member has kept in a group with key order, when it returns with a new session (Q5).
+    pub(crate) fn session_began(&self, session: &SessionKey, out: &mut Vec<Output>) {
+        self.release_member(session, |it| it.has_key_order, out);
+    }
+
+    /// Ends the sessions of a closed connection. With key order, their members keep their records (Q5).
     pub(crate) fn connection_closed(&self, connection: u64, out: &mut Vec<Output>) {
         let connection = ottla_shares::ConnectionId(connection);
         let ended = self.sessions.lock().connection_closed(connection);
         for session in ended {
-            self.session_ended(&session, out);
+            self.release_member(&session, |it| !it.has_key_order, out);
+        }
+    }
+
+    /// Releases the records of a member if its group's settings match.
+    fn release_member(
+        &self,
+        session: &SessionKey,
+        matches: fn(&QueueConfig) -> bool,
+        out: &mut Vec<Output>,
+    ) {
+        for shared in self.of_group(&session.group) {
+            let state = &mut *shared.state.lock();
+            if let Some(machine) = &mut state.machine
+                && matches(&state.settings.queue)
+            {
+                machine.release_member(&session.member);
+            }
+            self.process(&shared, state, out);
+            self.remove_unused(&shared, state);
         }
     }
 
@@ -335,10 +366,10 @@ impl SharePartitions {
         settings: &SharePartitionSettings,
         out: &mut Vec<Output>,
     ) {
-        if settings.queue.retry_backoff.is_zero() {
+        if !settings.queue.is_on() {
             self.partitions
                 .lock()
-                .forget_retry_times(|key| key.group == *group);
+                .forget_suspended(|key| key.group == *group);
         }
         for shared in self.of_group(group) {
             let mut state = shared.state.lock();
@@ -428,6 +459,8 @@ impl SharePartitions {
                 fault: None,
                 settings: self.share_settings(group),
                 letters: Letters::default(),
+                takeover: None,
+                progress: None,
                 waiting: Vec::new(),
             }),
         });
@@ -491,7 +524,7 @@ impl SharePartitions {
         out: &mut Vec<Output>,
     ) -> Result<Option<Acquired>, ErrorCode> {
         for _ in 0..MAX_READS {
-            let next = self.next_read(now, shared, waiting, out)?;
+            let next = self.next_read(now, shared, member, waiting, out)?;
             let Some(NextRead {
                 from,
                 first_new,
@@ -576,6 +609,7 @@ impl SharePartitions {
         &self,
         now: Now,
         shared: &Arc<SharedPartition>,
+        member: &Arc<str>,
         waiting: RequestToken,
         out: &mut Vec<Output>,
     ) -> Result<Option<NextRead>, ErrorCode> {
@@ -610,20 +644,13 @@ impl SharePartitions {
             };
             state = shared.state.lock();
             if state.machine.is_none() {
-                // The settings may have changed since the first fetch, while the share partition was not listed yet.
-                state.settings = self.share_settings(&shared.key.group);
-                let mut machine = SharePartition::with_dead_letters(
-                    state.settings.config.clone(),
-                    shared.leader_epoch,
-                    &stored,
-                );
-                machine.set_queue(state.settings.queue);
-                let times = self.partitions.lock().take_retry_times(shared);
-                machine.resume_waits(now.mono, times);
-                state.machine = Some(machine);
-                self.apply_letter_settings(shared, &mut state);
+                self.load(now.mono, shared, &mut state, &stored);
             }
         }
+        if self.waits_for_holders(now.mono, shared, member, &mut state, out) {
+            return Ok(None);
+        }
+        state.note_progress(now.mono);
         let (bound, queue) = (state.settings.bound, state.settings.queue);
         let Some(machine) = &mut state.machine else {
             return Ok(None);
@@ -648,6 +675,31 @@ impl SharePartitions {
             keys_from,
             bound,
         }))
+    }
+
+    /// Creates the state machine from the stored state.
+    fn load(
+        &self,
+        now: Mono,
+        shared: &SharedPartition,
+        state: &mut SharedState,
+        stored: &StoredState,
+    ) {
+        // The settings may have changed since the first fetch, while the share partition was not listed yet.
+        state.settings = self.share_settings(&shared.key.group);
+        let SharePartitionSettings { config, queue, .. } = &state.settings;
+        let mut machine =
+            SharePartition::with_dead_letters(config.clone(), shared.leader_epoch, stored);
+        machine.set_queue(*queue);
+        let suspended = self.partitions.lock().take_suspended(shared);
+        let may_be_held = suspended.is_none()
+            && shared.leader_epoch > LeaderEpoch(0)
+            && machine.start_offset() < shared.partition.log().log_end_offset();
+        state.takeover = (queue.has_key_order && may_be_held)
+            .then(|| Takeover::new(now, config.record_lock_duration));
+        machine.resume_waits(now, suspended.flatten());
+        state.machine = Some(machine);
+        self.apply_letter_settings(shared, state);
     }
 
     /// Takes the reply of a share coordinator: to `write`, or to the read of the state.

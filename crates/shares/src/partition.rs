@@ -220,6 +220,12 @@ impl SharePartition {
         self.records.end()
     }
 
+    /// The number of finished records from the start offset on.
+    #[must_use]
+    pub const fn finished_count(&self) -> i64 {
+        in_flight::len(&self.records.span()) - self.records.unfinished()
+    }
+
     /// Whether changes are not stored yet. Dropping the share partition now loses delivery counts.
     #[must_use]
     pub const fn has_unstored_changes(&self) -> bool {

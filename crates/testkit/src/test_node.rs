@@ -254,6 +254,14 @@ impl TestNode {
         self.response(token)
     }
 
+    /// Reports that the connection of the clients is closed.
+    pub fn drop_connection(&mut self) {
+        let mut out = Vec::new();
+        self.node.connection_closed(&self.connection, &mut out);
+        self.order(out);
+        self.settle();
+    }
+
     /// Closes the connection of a parked request.
     pub fn cancel(&mut self, token: RequestToken) {
         if let Some((parked, _)) = self.parked.remove(&token) {

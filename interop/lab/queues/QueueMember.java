@@ -12,13 +12,14 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
-/** The member that history.py describes: {@code BOOTSTRAP TOPIC GROUP NAME HISTORY OUTAGE RELEASE_RATE SEED}. */
-public record QueueMember(String name, FileOutputStream history, File outage, double releaseRate, Random chance) {
+/** The member that history.py describes: {@code BOOTSTRAP TOPIC GROUP NAME HISTORY OUTAGE RELEASE_RATE SEED SLOW_RATE}. */
+public record QueueMember(String name, FileOutputStream history, File outage, double releaseRate, Random chance, double slowRate) {
     public static void main(String[] args) throws Exception {
         Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "group.id", args[2], "share.acknowledgement.mode", "explicit");
         try (var history = new FileOutputStream(args[4], true);
              var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
-            var member = new QueueMember(args[3], history, new File(args[5]), Double.parseDouble(args[6]), new Random(Long.parseLong(args[7])));
+            var member = new QueueMember(args[3], history, new File(args[5]), Double.parseDouble(args[6]), new Random(Long.parseLong(args[7])),
+                Double.parseDouble(args[8]));
             consumer.subscribe(List.of(args[1]));
             while (true) {
                 member.poll(consumer);
@@ -32,7 +33,7 @@ public record QueueMember(String name, FileOutputStream history, File outage, do
             note("got", record);
         }
         for (var record : records) {
-            Thread.sleep(chance.nextInt(20));
+            Thread.sleep(chance.nextDouble() < slowRate ? 1000 : chance.nextInt(20));
             boolean fails = outage.exists() || (record.deliveryCount().orElseThrow() < 4 && chance.nextDouble() < releaseRate);
             note(fails ? "release" : "accept", record);
             consumer.acknowledge(record, fails ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);

@@ -2,7 +2,7 @@
 
 All members append to one file, so its lines are in the order of the events. A member notes `got` for all records of a poll. It then
 notes `accept` or `release` before each acknowledgement, and `confirmed` after the broker has reported success. It releases all records
-while an outage file exists, and otherwise a random part of their first three deliveries.
+while an outage file exists, and otherwise a random part of their first three deliveries. A job takes effect when it is noted as accepted.
 """
 
 from __future__ import annotations
@@ -26,6 +26,18 @@ def read(path: Path) -> list[Event]:
 
 def accepted(events: list[Event]) -> set[int]:
     return {it.offset for it in events if it.kind == "accept"}
+
+
+def late_effects(events: list[Event]) -> list[str]:
+    """The jobs that took effect after a later job of their key."""
+    faults = []
+    newest: dict[str, int] = {}
+    for line, it in enumerate(events, 1):
+        if it.kind == "accept":
+            if it.offset < newest.get(it.key, 0):
+                faults.append(f"line {line}: {it.member} ran offset {it.offset} after {newest[it.key]}")
+            newest[it.key] = max(it.offset, newest.get(it.key, 0))
+    return faults
 
 
 def order_faults(events: list[Event], keys: list[str]) -> list[str]:

@@ -13,7 +13,7 @@ from ..default_cluster import IDS, PATIENCE_S
 from ..probes import Broker
 from ..process import Failure
 from ..table import Table
-from . import guide, history
+from . import effects, guide, history
 from .stage import LIBRARIES, Stage, producer
 
 MEMBER = Path(__file__).with_name("QueueMember.java")
@@ -27,6 +27,7 @@ def run(apache: Apache, ottla: Path, work: Path, seed: int, table: Table) -> Non
     parts: dict[str, Callable[[Stage], str]] = {
         "outage": outage,
         "key-order": lambda stage: KeyOrder(stage, seed).run(),
+        "slow-jobs": lambda stage: slow_jobs(stage, seed),
         "guide-java": lambda stage: guide.run(stage, "java"),
         "guide-python": lambda stage: guide.run(stage, "python"),
     }
@@ -34,6 +35,11 @@ def run(apache: Apache, ottla: Path, work: Path, seed: int, table: Table) -> Non
         with table.row("queues", name) as shown, closing(Stage(apache, ottla, work / name)) as stage:
             stage.cluster.create()
             shown.append(part(stage))
+
+
+def slow_jobs(stage: Stage, seed: int) -> str:
+    stage.compile(MEMBER)
+    return effects.run(stage, seed)
 
 
 def outage(stage: Stage) -> str:

@@ -83,10 +83,10 @@ class Stage:
         with (self.work / f"{name}.log").open("wb") as log:
             self.clients[name] = process.start(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.work)
 
-    def join(self, name: str, topic: str, group: str, release_rate: float = 0, seed: int = 0) -> None:
+    def join(self, name: str, topic: str, group: str, release_rate: float = 0, seed: int = 0, slow_rate: float = 0) -> None:
         """Starts a member, whose name begins with that of its library."""
         program = [*self.java, "QueueMember"] if name.startswith("java") else [*self.python, PYTHON_CLIENTS, "member"]
-        self.start(name, [*program, self.cluster.bootstrap, topic, group, name, self.history(group), self.outage, release_rate, seed])
+        self.start(name, [*program, self.cluster.bootstrap, topic, group, name, self.history(group), self.outage, release_rate, seed, slow_rate])
 
     def kill(self, name: str) -> None:
         process.end(self.clients.pop(name), signal.SIGKILL)

@@ -141,6 +141,9 @@ fn begin(
             .session_ended(&session, call.out);
     }
     let is_new = planned.as_ref().is_some_and(|planned| planned.is_new);
+    if is_new {
+        (call.node.share_partitions()).session_began(&session, call.out);
+    }
     let partitions = planned.map(|planned| planned.partitions);
     let partitions = partitions.filter(|_| !request.is_renew_ack);
     let partitions: Vec<_> = partitions

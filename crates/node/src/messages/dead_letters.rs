@@ -84,6 +84,20 @@ impl LetterFault {
         )
     }
 
+    /// Whether the settings of the group or of its topic can be the cause. Their owner must not be able to change the
+    /// health of the cluster, and a broker that is down is reported anyway.
+    pub(crate) const fn is_of_settings(&self) -> bool {
+        match self {
+            Self::InternalName
+            | Self::Prefix(_)
+            | Self::MissingTopic
+            | Self::NotCreatedYet(_)
+            | Self::NotEnabled => true,
+            Self::Refused(..) => !self.is_transient(),
+            _ => false,
+        }
+    }
+
     /// Whether a Produce request was made.
     pub(crate) const fn is_of_request(&self) -> bool {
         matches!(self, Self::NoAnswer(_) | Self::Refused(..))

@@ -3,8 +3,9 @@
 //! As the leader of a partition, a broker asks the transaction coordinator whether the partition belongs to a
 //! transaction before it appends the first batch (`questions.rs`). As the coordinator, it sends the leaders the
 //! markers that end a transaction (`markers.rs`). For share groups, it reads and writes state at the share
-//! coordinators (`share_states.rs`), asks leaders for end offsets to compute the lag (`end_offsets.rs`), and produces
-//! dead letters (`dead_letters.rs`). It also drives the background work of tiered storage (`../remote_logs.rs`).
+//! coordinators (`share_states.rs`), asks leaders for end offsets to compute the lag (`end_offsets.rs`), asks group
+//! coordinators for members (`members.rs`), and produces dead letters (`dead_letters.rs`). It also drives the background
+//! work of tiered storage (`../remote_logs.rs`).
 //!
 //! One caller drives the messenger; it passes the time, and owns the sockets. A message to this broker itself also
 //! goes over its listener.
@@ -17,6 +18,7 @@
 mod dead_letters;
 mod end_offsets;
 mod markers;
+mod members;
 mod overdue;
 mod questions;
 mod share_states;
@@ -31,6 +33,7 @@ use self::{
     dead_letters::LetterQueue,
     end_offsets::EndOffsetQueue,
     markers::{MarkerQueue, SentMarkers},
+    members::MembersQueue,
     overdue::{Subject, Unanswered},
     questions::{QuestionQueue, Retries},
     share_states::{Queued, StateQueue},
@@ -39,8 +42,8 @@ use super::{PeerClient, remote_logs::RemoteLogManager};
 use crate::{
     coordinators::groups::GroupEvent,
     messages::{
-        Content, EndOffsetQuestion, LetterBatch, LetterRoute, Message, Question, Receiver,
-        ReplyCollector,
+        Content, EndOffsetQuestion, LetterBatch, LetterRoute, MembersQuestion, Message, Question,
+        Receiver, ReplyCollector,
     },
     node::Node,
     partitions::Output,
@@ -63,6 +66,8 @@ enum Purpose {
     EndOffsets,
     /// Produce requests with dead letters.
     DeadLetters,
+    /// Requests for the members of share groups.
+    Members,
 }
 
 /// The content of an unanswered request.
@@ -72,6 +77,7 @@ enum Sent {
     Markers(Vec<SentMarkers>),
     ShareStates(Vec<Queued>),
     EndOffsets(Vec<EndOffsetQuestion>),
+    Members(Vec<MembersQuestion>),
     DeadLetters(LetterRoute, LetterBatch),
 }
 
@@ -83,7 +89,7 @@ impl Sent {
                 let partitions = markers.iter().flat_map(|it| it.partitions.iter().cloned());
                 Some(Subject::Markers(partitions.collect()))
             }
-            Self::Questions(_) | Self::EndOffsets(_) | Self::DeadLetters(..) => {
+            Self::Questions(_) | Self::EndOffsets(_) | Self::Members(_) | Self::DeadLetters(..) => {
                 Some(Subject::Question(node.image()))
             }
             Self::ShareStates(_) => None,
@@ -103,6 +109,7 @@ pub struct Messenger {
     markers: MarkerQueue,
     share_states: StateQueue,
     end_offsets: EndOffsetQueue,
+    members: MembersQueue,
     dead_letters: LetterQueue,
     /// `None` if tiered storage is off.
     remote_logs: Option<Box<RemoteLogManager>>,
@@ -130,6 +137,7 @@ impl Messenger {
             markers: MarkerQueue::default(),
             share_states: StateQueue::default(),
             end_offsets: EndOffsetQueue::default(),
+            members: MembersQueue::default(),
             dead_letters: LetterQueue::default(),
             remote_logs: config
                 .tiering()
@@ -152,6 +160,7 @@ impl Messenger {
             Sent::Markers(markers) => markers::request(markers),
             Sent::ShareStates(requests) => share_states::request(requests),
             Sent::EndOffsets(questions) => end_offsets::request(questions),
+            Sent::Members(questions) => members::request(questions),
             Sent::DeadLetters(route, batch) => dead_letters::request(route, batch),
         };
         let limit = if let Sent::ShareStates(requests) = &sent {
@@ -187,6 +196,7 @@ impl PeerClient for Messenger {
             Content::Markers(order) => self.markers.add(now.mono, order),
             Content::ShareState(request) => self.share_states.add(now.mono, request),
             Content::EndOffset(question) => self.end_offsets.0.push(question),
+            Content::Members(question) => self.members.0.push(question),
             Content::LettersWaiting(sender) => self.dead_letters.add_waiting(sender),
             Content::Letters(route, batch) => self.dead_letters.add_built(route, batch),
             // The next turn takes them.
@@ -225,6 +235,10 @@ impl PeerClient for Messenger {
                         self.busy.remove(&(Purpose::EndOffsets, broker));
                         end_offsets::on_answer(node, &questions, &result, out);
                     }
+                    Sent::Members(questions) => {
+                        self.busy.remove(&(Purpose::Members, broker));
+                        members::on_answer(node, now.mono, questions, &result, out);
+                    }
                     Sent::DeadLetters(route, batch) => {
                         self.dead_letters
                             .on_answer(node, now.mono, (route, batch), &result, out);
@@ -247,6 +261,9 @@ impl PeerClient for Messenger {
             let purpose = Purpose::EndOffsets;
             let questions = self.end_offsets.take_due(node, is_busy(purpose), out);
             due.extend(to_each(purpose, questions, Sent::EndOffsets));
+            let purpose = Purpose::Members;
+            let questions = self.members.take_due(node, now.mono, is_busy(purpose), out);
+            due.extend(to_each(purpose, questions, Sent::Members));
             for (route, batch) in self.dead_letters.take_due(node, now.mono, out) {
                 due.push((
                     (Purpose::DeadLetters, route.leader),

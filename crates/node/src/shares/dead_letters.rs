@@ -156,10 +156,10 @@ impl SharedPartition {
 }
 
 /// The share partition behind a handle.
-fn shared_of(sender: &ShareHandle) -> Option<Arc<SharedPartition>> {
+pub(super) fn shared_of(sender: &ShareHandle) -> Option<Arc<SharedPartition>> {
     let shared = Arc::clone(sender).downcast().ok();
     if shared.is_none() {
-        error!("Dead letters belong to no share partition. This is a bug.");
+        error!("An answer belongs to no share partition. This is a bug.");
     }
     shared
 }
@@ -289,8 +289,12 @@ impl SharePartitions {
                 totals.is_reported = true;
                 warn!("{text}");
             }
+            let severity = match fault.is_of_settings() {
+                true => Severity::Notice,
+                false => Severity::Failing,
+            };
             let problem = Problem::new(
-                Severity::Failing,
+                severity,
                 "a share group cannot write its dead letters",
                 text,
             )

@@ -13,8 +13,9 @@ pub(super) struct ShareIndex {
     by_group: BTreeMap<SharePartitionKey, Arc<SharedPartition>>,
     by_partition: BTreeMap<(TopicId, PartitionIndex, Arc<str>), Arc<SharedPartition>>,
     /// The waits of share partitions that were dropped for lack of sessions. Without them, each new session would start
-    /// the waits again, and a consumer that runs only briefly would never get a retry.
-    retry_times: BTreeMap<SharePartitionKey, (LeaderEpoch, RetryTimes)>,
+    /// the waits again, and a consumer that runs only briefly would never get a retry. An entry also shows that no member
+    /// holds a record.
+    suspended: BTreeMap<SharePartitionKey, (LeaderEpoch, Option<RetryTimes>)>,
 }
 
 impl ShareIndex {
@@ -62,23 +63,26 @@ impl ShareIndex {
         }))
     }
 
-    /// Removes a share partition without sessions, and keeps its waits.
+    /// Removes the share partition of a queue that has no sessions, and keeps its waits.
     pub(super) fn suspend(&mut self, shared: &Arc<SharedPartition>, times: Option<RetryTimes>) {
-        if let Some(times) = times.filter(|_| self.has(shared)) {
-            self.retry_times
+        if self.has(shared) {
+            self.suspended
                 .insert(shared.key.clone(), (shared.leader_epoch, times));
         }
         self.remove(shared);
     }
 
-    /// Takes the waits that a share partition had when it was last suspended, in the same leader epoch.
-    pub(super) fn take_retry_times(&mut self, shared: &SharedPartition) -> Option<RetryTimes> {
-        let (epoch, times) = self.retry_times.remove(&shared.key)?;
+    /// Takes the waits that a share partition had when it was suspended. `None` unless that was in the same leader epoch.
+    pub(super) fn take_suspended(
+        &mut self,
+        shared: &SharedPartition,
+    ) -> Option<Option<RetryTimes>> {
+        let (epoch, times) = self.suspended.remove(&shared.key)?;
         (epoch == shared.leader_epoch).then_some(times)
     }
 
-    pub(super) fn forget_retry_times(&mut self, matches: impl Fn(&SharePartitionKey) -> bool) {
-        self.retry_times.retain(|key, _| !matches(key));
+    pub(super) fn forget_suspended(&mut self, matches: impl Fn(&SharePartitionKey) -> bool) {
+        self.suspended.retain(|key, _| !matches(key));
     }
 
     fn has(&self, shared: &Arc<SharedPartition>) -> bool {

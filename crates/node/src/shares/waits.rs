@@ -1,12 +1,12 @@
-//! Reports the records of share groups that wait for a retry or for their key.
+//! Reports the records of share groups that wait for a retry or for their key, and the time for which a group stands still.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_protocol::share_waits::{Blocker, ShareWaits};
 use ottla_shares::{QueueWaits, SharePartition, SharePartitionKey};
-use ottla_types::Saturate;
+use ottla_types::{Mono, Saturate};
 
-use super::{SharePartitions, SharedPartition};
+use super::{SharePartitions, SharedPartition, SharedState};
 use crate::partitions::Partition;
 
 /// The waiting records of one share group, in the partitions that this node leads.
@@ -31,7 +31,35 @@ impl SharedPartition {
     }
 }
 
+impl SharedState {
+    /// Compares the finished records with those at the last call. Returns the time since they last changed.
+    pub(super) fn note_progress(&mut self, now: Mono) -> Option<Duration> {
+        let machine = self.machine.as_ref()?;
+        let finished = (machine.start_offset(), machine.finished_count());
+        self.progress.take_if(|it| it.0 != finished);
+        Some(now.since(self.progress.get_or_insert((finished, now)).1))
+    }
+}
+
 impl SharePartitions {
+    /// The time since a group last finished a record of a partition. `None` if no member fetches from it, or if a retry
+    /// backoff explains the pause.
+    pub(crate) fn standstill(
+        &self,
+        now: Mono,
+        group: &str,
+        partition: &Partition,
+    ) -> Option<Duration> {
+        let shared = self.get(&SharePartitionKey {
+            group: group.into(),
+            topic_id: partition.topic_id(),
+            partition: partition.index(),
+        })?;
+        let is_backing_off = shared.waits().is_some_and(|it| it.for_retry > 0);
+        let time = shared.state.lock().note_progress(now);
+        time.filter(|_| !is_backing_off)
+    }
+
     /// The waits of a group in a partition. They are known only while members fetch from it.
     pub(crate) fn waits(&self, group: &Arc<str>, partition: &Partition) -> ShareWaits {
         let key = SharePartitionKey {

@@ -75,6 +75,13 @@ impl SharePartition {
         self.admit_keys();
     }
 
+    /// Whether the group has key order, and a member holds a record. Dropping the share partition now would let another
+    /// member overtake it.
+    #[must_use]
+    pub fn has_ordered_locks(&self) -> bool {
+        self.order.is_some() && self.records.count(self.records.span(), Record::is_held) > 0
+    }
+
     /// Sets the number of members that fetch from the partition. With key order, they get equal shares of the keys.
     pub fn set_members(&mut self, members: usize) {
         if let Some(order) = &mut self.order {

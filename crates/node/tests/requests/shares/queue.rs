@@ -47,12 +47,61 @@ fn a_key_continues_when_its_record_is_accepted_also_after_a_restart() {
     drop(node);
     let mut node = TestNode::start(Arc::new(disk), config(&[])).expect("a start");
     let mut third = Member::join(&mut node, "third");
+    // The others may still work on their records, until one returns and the other leaves.
+    assert_eq!(third.fetch(&mut node, &[]), []);
+    first.session_epoch = 0;
+    assert_eq!(first.fetch(&mut node, &[]), []);
+    first.close(&mut node);
+    second.leave(&mut node);
+    node.advance(Duration::from_secs(1));
     assert_eq!(third.fetch(&mut node, &[]), [(0, 0, 1), (4, 4, 1)]);
     assert_eq!(third.fetch(&mut node, &[(0, 0, ACCEPT)]), [(1, 1, 1)]);
     // Turning the order off wakes a fetch that waits.
     let waiting = third.begin_fetch(&mut node, &[]);
     assert_eq!(node.configure(GROUP, ORDERING, "none"), OK);
     assert_eq!(acquired(&mut node, waiting), [(3, 3, 1)]);
+}
+
+#[test]
+fn a_new_leader_waits_for_a_silent_member_only_until_its_lock_has_lapsed() {
+    let (disk, mut node) = node();
+    assert_eq!(node.configure(GROUP, ORDERING, "key"), OK);
+    produce_keys(&mut node, &["a"]);
+    let mut silent = Member::join(&mut node, "silent");
+    assert_eq!(silent.fetch(&mut node, &[]), [(0, 0, 1)]);
+    drop(node);
+    let mut node = TestNode::start(Arc::new(disk), config(&[])).expect("a start");
+    let mut other = Member::join(&mut node, "other");
+    assert_eq!(other.fetch(&mut node, &[]), []);
+    // A consumer that runs only briefly does not start the wait again.
+    other.close(&mut node);
+    node.advance(Duration::from_secs(28));
+    assert_eq!(other.fetch(&mut node, &[]), []);
+    node.advance(Duration::from_secs(2));
+    assert_eq!(other.fetch(&mut node, &[]), [(0, 0, 1)]);
+}
+
+#[test]
+fn a_dropped_connection_keeps_a_key_until_its_member_returns_or_its_lock_lapses() {
+    for returns in [true, false] {
+        let (_disk, mut node) = node();
+        assert_eq!(node.configure(GROUP, ORDERING, "key"), OK);
+        produce_keys(&mut node, &["a", "a"]);
+        let mut first = Member::join(&mut node, "first");
+        let mut second = Member::join(&mut node, "second");
+        assert_eq!(first.fetch(&mut node, &[]), [(0, 0, 1)]);
+        node.drop_connection();
+        produce_keys(&mut node, &["b"]);
+        assert_eq!(second.fetch(&mut node, &[]), [(2, 2, 1)]);
+        assert_eq!(second.fetch(&mut node, &[(2, 2, ACCEPT)]), []);
+        if returns {
+            first.session_epoch = 0;
+            assert_eq!(first.fetch(&mut node, &[]), [(0, 0, 2)]);
+        } else {
+            node.advance(Duration::from_secs(30));
+            assert_eq!(second.fetch(&mut node, &[]), [(0, 0, 2)]);
+        }
+    }
 }
 
 #[test]
