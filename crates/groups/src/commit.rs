@@ -100,6 +100,9 @@ impl Coordinator {
                     metadata: partition.committed_metadata.as_deref(),
                 };
                 match self.accept(&requested, now.wall, expire_timestamp) {
+                    Ok(_) if self.is_fenced(&committer, requested.topic, requested.partition) => {
+                        answer.error_code = ErrorCode::STALE_MEMBER_EPOCH;
+                    }
                     Ok(value) => accepted.push((self.offset_key(&committer, &requested), value)),
                     Err(code) => answer.error_code = code,
                 }

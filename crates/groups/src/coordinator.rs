@@ -21,6 +21,7 @@ use crate::{
     consumer::{self, ConsumerGroups, TopicFilter},
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
+    occupancy::Occupancy,
     offsets::Offsets,
     refusals::{heartbeat, join_refused, sync_refused},
     request::{Call, CallDetails, GroupReply, GroupRequest},
@@ -93,6 +94,7 @@ pub struct Coordinator {
     pub(crate) saved: SavedOffsets,
     /// Forced resets, by group id.
     pub(crate) resets: BTreeMap<Arc<str>, Reset>,
+    pub(crate) occupancy: Occupancy,
     pub(crate) timers: Timers,
     pub(crate) journal: Journal,
     pub(crate) member_ids: MemberIds,
@@ -126,6 +128,7 @@ impl Coordinator {
             offsets: Offsets::default(),
             saved: SavedOffsets::default(),
             resets: BTreeMap::new(),
+            occupancy: Occupancy::default(),
             timers: Timers::default(),
             journal: Journal::default(),
             member_ids: MemberIds::new(seed),
@@ -206,6 +209,7 @@ impl Coordinator {
             return self.journal.reply(call.token, reply);
         }
         let incoming = IncomingCall { now, call };
+        self.note_first_member(now.mono, request);
         match request {
             GroupRequest::JoinGroup(request) => self.join(incoming, request),
             GroupRequest::SyncGroup(request) => self.sync(incoming, request),
@@ -443,6 +447,7 @@ impl Coordinator {
         self.offsets = Offsets::default();
         self.saved = SavedOffsets::default();
         self.resets.clear();
+        self.occupancy = Occupancy::default();
         self.timers.clear();
     }
 

@@ -8,7 +8,7 @@ use ottla_protocol::messages::{
         OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
     },
 };
-use ottla_types::{ErrorCode, TopicId, extensions::tags};
+use ottla_types::{ErrorCode, Saturate, TopicId, extensions::tags};
 
 use crate::{
     coordinator::{Coordinator, IncomingCall},
@@ -67,16 +67,22 @@ impl Coordinator {
                 .collect(),
             None => view.of_all(offsets),
         };
+        let mut response = OffsetFetchResponseGroup {
+            group_id: request.group_id.clone(),
+            ..OffsetFetchResponseGroup::default()
+        };
         if request.unknown_tags.get(tags::GROUP_STATUS).is_some() {
             self.offsets
                 .add_histories(incoming.now.wall, group, &mut topics);
+            if let Some(time) = self.occupied_for(incoming.now.mono, group) {
+                let ms: i64 = time.as_millis().saturate();
+                let tags = &mut response.unknown_tags;
+                tags.push(tags::GROUP_STATUS, &ms.to_be_bytes());
+            }
         }
-        let reply = GroupReply::OffsetFetch(OffsetFetchResponseGroup {
-            group_id: request.group_id.clone(),
-            topics,
-            ..OffsetFetchResponseGroup::default()
-        });
-        self.note_fetch_for_reset(request);
+        response.topics = topics;
+        let reply = GroupReply::OffsetFetch(response);
+        self.note_fetch_for_reset(incoming, request);
         match view {
             View::Latest => self
                 .journal

@@ -65,6 +65,7 @@ mod fetch;
 mod journal;
 mod load;
 mod member_ids;
+mod occupancy;
 mod offsets;
 mod partition_set;
 mod record;

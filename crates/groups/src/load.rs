@@ -104,6 +104,7 @@ impl Coordinator {
     /// All records are replayed: requests are served from now on.
     pub fn loaded(&mut self, now: Now) {
         self.start();
+        self.occupancy.loaded_at = now.mono;
         let next = now.mono + self.config.offsets_retention_check_interval;
         self.timers.set(TimerKey::Expiry, next);
         self.consumer_groups_loaded(now);

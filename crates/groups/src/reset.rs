@@ -1,13 +1,14 @@
 //! Forced resets: an administrator sets the offsets of a group that has members.
 //!
-//! A consumer reads a committed offset only when it is assigned a partition, so all members must lose theirs. Members
-//! of the consumer protocol are removed. Some classic clients keep their positions after a removal, so classic members
-//! first get an empty assignment, and only those that are too slow are removed.
+//! A consumer reads a committed offset only when it is assigned a partition, so members must hand back the partitions of the
+//! reset. Members of the consumer protocol revoke them. Classic members get an assignment without them, and those that are
+//! too slow are removed.
 //!
-//! R1  the offsets and the removal of all members are one batch, so no earlier generation is valid after a failover
-//! R2  the offsets are appended only when every remaining classic member has rejoined without partitions
-//! R3  an empty assignment is never stored, and is given only during a rebalance, so no member is left with it
-//! R4  until the members have followed or timed out, commits that may hold a position from before are refused
+//! R1  the offsets and the removal of all classic members are one batch, so no earlier generation is valid after a failover
+//! R2  the offsets are appended only when every member has handed the partitions back, or was too slow
+//! R3  a reduced classic assignment is never stored, and is given only during a rebalance, so no member is left with it
+//! R4  a member may commit a partition of the reset only after it has fetched the new offset itself
+//! R5  a member that was too slow, and has other partitions too, is reported, since records of those may repeat
 //!
 //! ```text
 //!   Draining ---> Writing ---> Following ---> Ended
@@ -17,15 +18,12 @@
 //! The progress of a reset is in memory only. The next coordinator reports it as unknown.
 
 mod classic;
+mod consumer;
 mod fence;
 mod members;
 mod message;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_protocol::messages::OffsetCommitRequest;
 use ottla_types::{ErrorCode, Mono, Now, TopicId, extensions::tags};
@@ -39,6 +37,7 @@ use crate::{
     timers::TimerKey,
 };
 use classic::Drain;
+use fence::Fence;
 use members::Follower;
 pub use message::starts_forced_reset;
 use message::{Order, Rule};
@@ -55,11 +54,11 @@ const RESULT_LIFETIME: Duration = Duration::from_secs(60);
 pub(crate) struct Reset {
     id: i64,
     phase: Phase,
+    started: Mono,
     /// The end of `Draining` or `Following`.
     deadline: Mono,
     steps: BTreeMap<OffsetKey, Step>,
-    /// The new offsets that no consumer has fetched yet.
-    unread: BTreeSet<OffsetKey>,
+    fence: Fence,
     followers: Vec<Follower>,
     drain: Drain,
 }
@@ -80,6 +79,7 @@ enum Failure {
     Busy,
     NotConsumers,
     MixedProtocols,
+    WouldSkip,
     Moved,
     TopicDeleted,
     OpenTransaction,
@@ -146,13 +146,18 @@ impl Coordinator {
         }
         self.check_resettable(group)?;
         self.resolve(&steps)?;
+        if self.would_skip(group, &steps) {
+            return Err(Failure::WouldSkip);
+        }
         let reset = Reset {
             id,
             phase: Phase::Draining,
+            started: now.mono,
             deadline: now.mono + DRAIN_LIMIT,
-            unread: steps.keys().cloned().collect(),
+            fence: (earlier.filter(|it| now.mono < it.fence.until))
+                .map_or_else(Fence::default, |it| it.fence.clone()),
+            followers: self.initial_followers(group, &steps),
             steps,
-            followers: self.initial_followers(group),
             drain: Drain::new(now.mono),
         };
         self.resets.insert(Arc::clone(group), reset);
@@ -208,7 +213,7 @@ impl Coordinator {
         self.offsets.entry(&key.group, &key.topic, key.partition)
     }
 
-    /// Takes the next step of a group's reset, or forgets one whose result has expired.
+    /// Takes the next step of a group's reset, or forgets one whose result and fence have expired.
     pub(crate) fn review_reset(&mut self, now: Now, group: &Arc<str>) {
         let Some(mut reset) = self.resets.remove(group).filter(Reset::is_active) else {
             return;
@@ -224,13 +229,8 @@ impl Coordinator {
     }
 
     fn keep_reset(&mut self, now: Now, group: Arc<str>, reset: Reset) {
-        let pause = if reset.is_active() {
-            REVIEW_INTERVAL
-        } else {
-            RESULT_LIFETIME
-        };
-        self.timers
-            .set(TimerKey::Reset(Arc::clone(&group)), now.mono + pause);
+        let timer = TimerKey::Reset(Arc::clone(&group));
+        self.timers.set(timer, reset.next_review(now.mono));
         self.resets.insert(group, reset);
     }
 
@@ -245,9 +245,8 @@ impl Coordinator {
         if reset.is_active()
             && let Some(group) = groups.get_mut(group)
         {
-            reset
-                .drain
-                .hold_back(&mut cx, group, reset.phase == Phase::Draining);
+            let is_draining = reset.phase == Phase::Draining;
+            (reset.drain).hold_back(&mut cx, group, &reset.steps, is_draining);
         }
     }
 
@@ -258,10 +257,13 @@ impl Coordinator {
         reset: &mut Reset,
     ) -> Result<(), Failure> {
         self.check_resettable(group)?;
-        let is_drained = self
-            .groups
-            .get(group)
-            .is_none_or(|it| reset.drain.is_complete(it));
+        let is_drained = match self.groups.get(group) {
+            Some(classic) => reset.drain.is_complete(classic, &reset.steps),
+            None => {
+                now.mono >= reset.started + consumer::PATIENCE
+                    || self.holders(group, reset).is_empty()
+            }
+        };
         let is_unstable = reset
             .steps
             .keys()
@@ -269,6 +271,8 @@ impl Coordinator {
             .any(Entry::is_unstable);
         if is_drained && !is_unstable {
             reset.steps = self.resolve(&reset.steps)?;
+            self.raise_fence(now.mono, group, reset);
+            reset.note_late_members();
             reset.phase = Phase::Writing(self.append_reset(now, group, &reset.steps));
         } else if now.mono >= reset.deadline {
             return Err(if is_unstable {
@@ -287,13 +291,11 @@ impl Coordinator {
         group: &Arc<str>,
         steps: &BTreeMap<OffsetKey, Step>,
     ) -> WriteId {
-        let mut removal = self.remove_all_consumers(now, group);
-        let changed = (!removal.is_empty()).then(|| Arc::clone(group));
         let classic = self
             .groups
             .get(group)
             .filter(|it| it.protocol_type.is_some());
-        removal.extend(classic.map(|it| it.record_without_members(now.wall)));
+        let removal = classic.map(|it| it.record_without_members(now.wall));
         let offsets = steps.iter().map(|(key, step)| {
             let value = CommittedOffset {
                 offset: step.offset,
@@ -307,7 +309,6 @@ impl Coordinator {
         });
         let mut write =
             self.put_offsets(now, group, offsets.collect(), None, Continuation::Nothing);
-        write.effects.changed_groups.extend(changed);
         write.records = write.records.and_then(|offsets| {
             removal
                 .into_iter()
@@ -328,10 +329,8 @@ impl Coordinator {
             if reset.phase == Phase::Draining && !reset.steps.values().all(|it| exists(it.topic_id))
             {
                 reset.phase = Phase::Failed(Failure::TopicDeleted);
-                self.timers.set(
-                    TimerKey::Reset(Arc::clone(group)),
-                    now.mono + RESULT_LIFETIME,
-                );
+                let timer = TimerKey::Reset(Arc::clone(group));
+                self.timers.set(timer, reset.next_review(now.mono));
             }
         }
     }
@@ -360,12 +359,24 @@ impl Coordinator {
                 Ok(()) => Phase::Following,
                 Err(code) => Phase::Failed(Failure::Append(code)),
             };
+            if outcome.is_err() {
+                // The members go on at their own positions, which are as valid as the unchanged offsets.
+                (reset.fence.readers).retain(|key, _| !reset.steps.contains_key(key));
+            }
             self.keep_reset(now, Arc::clone(group), reset);
         }
     }
 }
 
 impl Reset {
+    fn next_review(&self, now: Mono) -> Mono {
+        if self.is_active() {
+            now + REVIEW_INTERVAL
+        } else {
+            self.fence.until.max(now + RESULT_LIFETIME)
+        }
+    }
+
     const fn is_active(&self) -> bool {
         !matches!(self.phase, Phase::Ended | Phase::Failed(_))
     }

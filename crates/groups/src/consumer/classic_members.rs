@@ -4,7 +4,7 @@
 //! answered at once, with the epoch of the member as its generation. A member that has to give up
 //! partitions, or gets new ones, is told of a rebalance by its heartbeat, and joins again.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_protocol::messages::{
     HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, SyncGroupRequest,
@@ -355,6 +355,7 @@ impl Edit<'_> {
         let report = Report {
             owned: Some(&subscription.owned),
             has_new_subscription,
+            withheld: &BTreeSet::new(),
         };
         self.reconcile(id, report);
         let epoch = self

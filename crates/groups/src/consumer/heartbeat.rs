@@ -33,6 +33,7 @@ struct Heartbeat<'a> {
     request: &'a ConsumerGroupHeartbeatRequest<'static>,
     member_id: Arc<str>,
     owned: Option<BTreeSet<TopicIdPartition>>,
+    withheld: BTreeSet<TopicIdPartition>,
 }
 
 /// How the sender of a heartbeat relates to the members of the group.
@@ -144,6 +145,7 @@ impl Coordinator {
             call,
             request,
             member_id: Arc::clone(&member_id),
+            withheld: self.withheld_for_reset(id, &member_id),
             owned: request.topic_partitions.as_ref().map(|topics| {
                 let partitions = topics
                     .iter()
@@ -238,6 +240,7 @@ impl Edit<'_> {
         let report = Report {
             owned: heartbeat.owned.as_ref(),
             has_new_subscription,
+            withheld: &heartbeat.withheld,
         };
         self.reconcile(id, report);
         Ok(self.respond(heartbeat, &former.current))

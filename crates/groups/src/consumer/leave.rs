@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use ottla_types::Now;
-use ottla_wire::EncodeError;
 
 use super::{Change, State, edit::Edit};
 use crate::{
     coordinator::{Coordinator, IncomingCall},
     epochs::LEAVE_STATIC,
     journal::Continuation,
-    record::KeyValue,
     recorded::{Conversion, GroupState},
     refusals::Refusal,
     request::GroupReply,
@@ -63,27 +61,6 @@ impl Coordinator {
             edit.remove_members(members);
             self.append_changes(now, id, Conversion::default(), then);
         }
-    }
-
-    /// Removes all members, if the group is a consumer group. Returns the records, which the next append must contain.
-    pub(crate) fn remove_all_consumers(
-        &mut self,
-        now: Now,
-        id: &str,
-    ) -> Vec<Result<KeyValue, EncodeError>> {
-        let Some(mut edit) = self
-            .edit(now, id)
-            .filter(|it| !it.state().members.is_empty())
-        else {
-            return Vec::new();
-        };
-        let members: Vec<_> = edit.state().members.keys().cloned().collect();
-        edit.remove_members(&members);
-        let (groups, mut cx) = self.split_all(now);
-        groups
-            .consumer
-            .get_mut(id)
-            .map_or_else(Vec::new, |group| group.append_draft(&mut cx))
     }
 
     /// A timer of a member has fired: removes the member.

@@ -19,6 +19,8 @@ pub(super) struct Report<'a> {
     pub(super) owned: Option<&'a BTreeSet<TopicIdPartition>>,
     /// Whether it subscribes to other topics than before.
     pub(super) has_new_subscription: bool,
+    /// The partitions that a forced reset keeps from it.
+    pub(super) withheld: &'a BTreeSet<TopicIdPartition>,
 }
 
 impl Edit<'_> {
@@ -28,7 +30,9 @@ impl Edit<'_> {
             return;
         };
         let current = &member.current;
-        let next = if !current.is_at_rest(self.state().target.number, report.owned) {
+        let must_return = current.state == MemberState::Stable
+            && (report.withheld.iter()).any(|it| current.assigned.contains_key(it));
+        let next = if must_return || !current.is_at_rest(self.state().target.number, report.owned) {
             self.advance(member, report)
         } else if report.has_new_subscription {
             self.withdraw(member, report)
@@ -44,10 +48,17 @@ impl Edit<'_> {
     fn advance(&self, member: &Member, report: Report<'_>) -> CurrentAssignment {
         let subscribed = self.topic_ids_of(&member.metadata);
         let target = member.target.iter().flat_map(|target| target.iter());
-        let target = target.filter(|p| subscribed.contains(&p.topic)).collect();
+        let target = target.filter(|p| subscribed.contains(&p.topic));
+        let (withheld, target): (BTreeSet<_>, _) =
+            target.partition(|p| report.withheld.contains(p));
         let epoch = self.state().target.number;
         let take = |partition: &_| (!self.state().is_owned(partition)).then_some(epoch);
-        member.current.advance(epoch, &target, report.owned, take)
+        let mut next = member.current.advance(epoch, &target, report.owned, take);
+        if next.state == MemberState::Stable && !withheld.is_empty() {
+            // In this state each heartbeat tries to get them, also at the next coordinator.
+            next.state = MemberState::Unreleased;
+        }
+        next
     }
 
     /// Takes the partitions of topics away that the member no longer subscribes to. Does not wait for the next

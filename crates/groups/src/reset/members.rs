@@ -9,7 +9,7 @@ use std::{
 use ottla_protocol::messages::ConsumerProtocolAssignment;
 use ottla_wire::Reader;
 
-use super::{Phase, Reset};
+use super::{Phase, Reset, Step};
 use crate::{
     classic::group::GroupState, config::millis, coordinator::Coordinator, offsets::OffsetKey,
 };
@@ -21,14 +21,37 @@ pub(super) struct Follower {
     pub(super) client_id: String,
     pub(super) client_host: String,
     pub(super) session_timeout: Duration,
-    /// Whether it has a new assignment, and the new offsets of its partitions were fetched.
+    /// Whether it has a new assignment, and has fetched the new offsets of its partitions.
     pub(super) has_followed: bool,
+    /// Whether it may have partitions that are not reset.
+    has_other_partitions: bool,
+    /// Whether records of those partitions may repeat, since it did not hand back the others in time (R5).
+    pub(super) was_late: bool,
+}
+
+impl Reset {
+    pub(super) fn note_late_members(&mut self) {
+        for it in &mut self.followers {
+            it.was_late = it.has_other_partitions
+                && (self.drain.removed.contains(&it.id)
+                    || self.fence.unreturned.contains_key(&it.id));
+        }
+    }
 }
 
 impl Coordinator {
     /// The members of a group, and those that an earlier reset has removed and still waits for.
-    pub(super) fn initial_followers(&self, group: &str) -> Vec<Follower> {
+    pub(super) fn initial_followers(
+        &self,
+        group: &Arc<str>,
+        steps: &BTreeMap<OffsetKey, Step>,
+    ) -> Vec<Follower> {
         let mut members = self.current_members(group);
+        for (id, member) in &mut members {
+            let own = self.partitions_of(group, id);
+            member.has_other_partitions =
+                own.is_none_or(|keys| !keys.iter().all(|it| steps.contains_key(it)));
+        }
         let earlier = self
             .resets
             .get(group)
@@ -41,7 +64,7 @@ impl Coordinator {
         members.into_values().collect()
     }
 
-    fn current_members(&self, group: &str) -> BTreeMap<Arc<str>, Follower> {
+    pub(super) fn current_members(&self, group: &str) -> BTreeMap<Arc<str>, Follower> {
         let classic = self
             .groups
             .get(group)
@@ -77,6 +100,8 @@ impl Coordinator {
                 client_host: client_host.clone(),
                 session_timeout,
                 has_followed: false,
+                has_other_partitions: false,
+                was_late: false,
             });
         all.map(|it| (Arc::clone(&it.id), it)).collect()
     }
@@ -97,35 +122,39 @@ impl Coordinator {
             {
                 follower.id = Arc::clone(&newcomers.swap_remove(at).id);
             }
-            let assigned = self.assignment_of(group, &follower.id);
-            follower.has_followed =
-                assigned.is_some_and(|keys| !keys.iter().any(|key| reset.unread.contains(key)));
+            let id = &follower.id;
+            follower.has_followed = self.is_settled(group, id)
+                && (self.partitions_of(group, id))
+                    .is_some_and(|keys| !keys.iter().any(|it| reset.fence.is_unread(id, it)));
         }
     }
 
-    /// The partitions of a member. `None` while it has no readable assignment.
-    fn assignment_of(&self, group: &Arc<str>, id: &str) -> Option<Vec<OffsetKey>> {
+    /// Whether a member has been given its whole assignment.
+    fn is_settled(&self, group: &str, id: &str) -> bool {
+        if let Some(state) = self.consumer_groups.latest(group) {
+            let member = state.members.get(id);
+            return member.is_some_and(|it| it.current.is_stable_at(state.epoch.number));
+        }
+        let classic = self.groups.get(group);
+        classic.is_some_and(|it| it.state == GroupState::Stable && !it.pending_syncs.contains(id))
+    }
+
+    /// The partitions of a member's last assignment. `None` if there is no such member, or its assignment is unreadable.
+    pub(super) fn partitions_of(&self, group: &Arc<str>, id: &str) -> Option<Vec<OffsetKey>> {
         let key = |topic: &str, partition| OffsetKey {
             group: Arc::clone(group),
             topic: topic.into(),
             partition,
         };
         if let Some(state) = self.consumer_groups.latest(group) {
-            let member = state
-                .members
-                .get(id)
-                .filter(|it| it.current.is_stable_at(state.epoch.number))?;
-            let assigned = member.current.assigned.keys();
+            let assigned = state.members.get(id)?.current.assigned.keys();
             return Some(
                 assigned
                     .filter_map(|it| Some(key(self.topics.name_of(it.topic)?, it.partition)))
                     .collect(),
             );
         }
-        let classic = self
-            .groups
-            .get(group)
-            .filter(|it| it.state == GroupState::Stable && !it.pending_syncs.contains(id))?;
+        let classic = self.groups.get(group)?;
         // Later versions only add fields. A member for which the leader has nothing may have no bytes at all.
         let Some(bytes) = classic.members.get(id)?.assignment.get(2..) else {
             return Some(Vec::new());

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! request      version 0: int8, starts: bool, id of the reset: int64
-//! a partition  no tag: set the offset
+//! a partition  no tag: set the offset; -1 stands for no offset
 //!              1: int8, by, start, end: int64    shift the committed offset, if there is one, within these limits
 //!              2: int8, expected: int64          refuse the whole reset unless this offset is committed
 //! response     version 0: int8, status: int8, and by status:
@@ -11,7 +11,8 @@
 //!              2 pending
 //!              3 stored, 4 ended
 //!                          [topic: string, partition: int32, former offset or -1: int64, offset: int64]
-//!                          [member id, client id, host: string, has followed: bool]
+//!                          [member id, client id, host: string, result: int8]
+//! a result     0: has not followed, 1: has followed, 2: has followed, but records of its other partitions may repeat
 //! ```
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -98,7 +99,7 @@ pub(super) fn steps(
                     .get(tags::FORCED_RESET)
                     .map_or(Some(Rule::Set), Rule::decode)?,
                 former: None,
-                offset: Some(partition.committed_offset).filter(|it| *it >= 0)?,
+                offset: Some(partition.committed_offset).filter(|it| *it >= -1)?,
             };
             steps.insert(key, step);
         }
@@ -128,7 +129,11 @@ pub(super) fn report(reset: Option<&Reset>) -> Result<Vec<u8>, EncodeError> {
         w.string(&member.id)?;
         w.string(&member.client_id)?;
         w.string(&member.client_host)?;
-        w.bool(member.has_followed);
+        w.i8(match (member.has_followed, member.was_late) {
+            (false, _) => 0,
+            (true, false) => 1,
+            (true, true) => 2,
+        });
     }
     Ok(w.into_vec())
 }
@@ -153,6 +158,10 @@ pub(super) fn failure(failure: Failure) -> Result<Vec<u8>, EncodeError> {
         Failure::MixedProtocols => (
             ErrorCode::INVALID_REQUEST,
             "The group has members of both the classic and the consumer protocol. Finish its migration first.",
+        ),
+        Failure::WouldSkip => (
+            ErrorCode::INVALID_REQUEST,
+            "A member with an eager assignor would also give up partitions without a committed offset, and could skip records there. Reset those partitions first, or stop the consumers.",
         ),
         Failure::Moved => (
             ErrorCode::INVALID_REQUEST,

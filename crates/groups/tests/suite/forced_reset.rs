@@ -34,6 +34,10 @@ struct Host {
     protocol: (&'static str, &'static str),
     /// The member id and the generation.
     member: (String, i32),
+    client_id: &'static str,
+    /// The subscription that the member sends, and the assignment that it has got last.
+    subscription: &'static [u8],
+    assignment: Vec<u8>,
 }
 
 fn commit_of(committed_offset: i64) -> OffsetCommitRequest<'static> {
@@ -68,6 +72,9 @@ impl Host {
             appends_fail: false,
             protocol,
             member: (String::new(), -1),
+            client_id: "c",
+            subscription: &[],
+            assignment: Vec::new(),
         };
         host.coordinator.loaded(host.now);
         assert!(host.rebalance() && host.commit(50).is_none());
@@ -113,7 +120,7 @@ impl Host {
         let call = Call {
             token: RequestToken(0),
             api_version: 3,
-            client_id: "c",
+            client_id: self.client_id,
             client_host: "/h",
         };
         let mut details = CallDetails::default();
@@ -133,6 +140,7 @@ impl Host {
             protocol_type: self.protocol.0.into(),
             protocols: vec![JoinGroupRequestProtocol {
                 name: self.protocol.1.into(),
+                metadata: self.subscription.to_vec().into(),
                 ..Default::default()
             }],
             ..Default::default()
@@ -156,7 +164,8 @@ impl Host {
             panic!()
         };
         assert_eq!(synced.error_code, ErrorCode::NONE);
-        *synced.assignment == *ASSIGNMENT
+        self.assignment = synced.assignment.to_vec();
+        self.assignment == ASSIGNMENT
     }
 
     fn send(&mut self, request: OffsetCommitRequest<'static>) -> OffsetCommitResponse<'static> {
@@ -260,6 +269,10 @@ fn a_shift_starts_at_the_last_commit_and_is_protected_until_it_is_fetched() {
     assert!(host.commit(60).is_none());
     assert_eq!([host.rebalance(), host.rebalance()], [false, true]);
     assert_eq!(host.commit(61), ErrorCode::REBALANCE_IN_PROGRESS);
+    host.client_id = "monitor";
+    assert_eq!(host.fetch(), 55);
+    host.client_id = "c";
+    assert_eq!(host.commit(61), ErrorCode::REBALANCE_IN_PROGRESS);
     assert_eq!(host.status_after(1), (STORED, false));
     assert_eq!(host.fetch(), 55);
     assert!(host.commit(56).is_none());
@@ -279,7 +292,34 @@ fn a_stuck_member_is_removed_and_returns_through_an_empty_assignment() {
     assert!(!host.rebalance());
     assert_eq!(host.commit(60), ErrorCode::REBALANCE_IN_PROGRESS);
     assert!(host.rebalance());
-    assert_eq!((host.status_after(1), host.fetch()), ((ENDED, true), 7));
+    assert_eq!((host.fetch(), host.status_after(1)), (7, (ENDED, true)));
+}
+
+#[test]
+fn a_cooperative_member_keeps_its_other_partitions() {
+    let mut host = Host::with(("consumer", "cooperative-sticky"));
+    host.reset();
+    // Version 1, without topics or user data. The member owns partitions 0 and 1 of `t`, and then only the latter.
+    host.subscription = b"\0\x01\0\0\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x02\0\0\0\0\0\0\0\x01";
+    assert!(!host.rebalance());
+    assert_eq!(
+        host.assignment,
+        b"\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x01\0\0\0\0"
+    );
+    host.subscription = b"\0\x01\0\0\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\x01";
+    assert!(host.rebalance());
+    assert_eq!((host.fetch(), host.status_after(1)), (7, (ENDED, true)));
+}
+
+#[test]
+fn an_eager_member_does_not_give_up_a_partition_without_a_commit() {
+    for (assignor, expected) in [("range", REFUSED), ("cooperative-sticky", PENDING)] {
+        let mut host = Host::with(("consumer", assignor));
+        assert!(host.commit(-1).is_none());
+        let mut request = commit_of(7);
+        request.topics[0].partitions[0].partition_index = 1;
+        assert_eq!(host.report(request, true)[1], expected);
+    }
 }
 
 #[test]

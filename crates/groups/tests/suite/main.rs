@@ -8,6 +8,7 @@ mod consumer_properties;
 mod consumers;
 mod corpus;
 mod forced_reset;
+mod forced_reset_model;
 mod properties;
 mod saved_offsets;
 mod script;

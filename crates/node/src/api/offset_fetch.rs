@@ -207,13 +207,13 @@ fn respond(call: &Call<'_>, replies: Vec<GroupReply>, shape: ResponseShape) -> R
         let count = group.topics.len();
         group.topics.retain(|topic| is_visible(&topic.name));
         if shape.wants_status && group.error_code.is_none() {
-            let flags = [
-                is_batch_job(&image, &group.group_id),
-                group.topics.len() < count,
+            let mut status = vec![
+                u8::from(is_batch_job(&image, &group.group_id)),
+                u8::from(group.topics.len() < count),
             ];
-            group
-                .unknown_tags
-                .push(tags::GROUP_STATUS, &flags.map(u8::from));
+            let of_coordinator = std::mem::take(&mut group.unknown_tags);
+            status.extend(of_coordinator.get(tags::GROUP_STATUS).unwrap_or_default());
+            group.unknown_tags.push(tags::GROUP_STATUS, &status);
         }
         if call.version() >= BY_ID {
             identify_topics(&image, &mut group);

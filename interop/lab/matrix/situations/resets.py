@@ -26,8 +26,15 @@ RESETS = 20
 # The seconds after which the coordinator is killed, by the number of the reset.
 KILLS = {6: 1.5, 12: 4.0, 18: 6.5}
 PATIENCE_S = 90
-# Further groups of librdkafka, with the options of their jobs.
-VARIANTS = {"cooperative": {"assignor": "cooperative-sticky"}, "kip-848": {"protocol": "consumer"}}
+# Further groups of some clients, with the options of their jobs.
+VARIANTS = {
+    ("confluent-kafka", "cooperative"): {"assignor": "cooperative-sticky"},
+    ("confluent-kafka", "kip-848"): {"protocol": "consumer"},
+    ("java", "late-commits"): {"protocol": "consumer", "commits": "explicit"},
+    ("java", "static"): {"protocol": "consumer", "commits": "explicit", "static": "true"},
+    ("java", "static-classic"): {"commits": "explicit", "static": "true"},
+    ("java", "exactly-once"): {"protocol": "consumer", "commits": "transactional"},
+}
 
 
 class Feed:
@@ -64,7 +71,7 @@ class Group:
     def __init__(self, stage: Stage, bootstrap: str, client: str, variant: str) -> None:
         self.client, self.variant, self.id = client, variant, colocated(f"{client}-{variant}")
         self._drivers = stage.drivers
-        self._job = {"mode": "consume", "bootstrap": bootstrap, "topic": TOPIC, "group": self.id, **VARIANTS.get(variant, {})}
+        self._job = {"mode": "consume", "bootstrap": bootstrap, "topic": TOPIC, "group": self.id, **VARIANTS.get((client, variant), {})}
         self.members: list[Driver] = []
         self.faults: Faults = {}
         self.followed = self.unknown = 0
@@ -177,7 +184,7 @@ def resets(is_busy: bool, stage: Stage) -> Iterator[Row]:
     feed = Feed(bootstrap)
     feed.write(40)
     kinds = [(client, "default") for client in stage.drivers.clients]
-    kinds += [("confluent-kafka", variant) for variant in VARIANTS if "confluent-kafka" in stage.drivers.clients]
+    kinds += [(client, variant) for client, variant in VARIANTS if client in stage.drivers.clients]
     groups = [Group(stage, bootstrap, client, variant) for client, variant in kinds]
     for group in groups:
         group.start_members()

@@ -5,10 +5,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.Scanner;
+import java.util.UUID;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.security.plain.PlainLoginModule;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -76,17 +81,48 @@ public final class Driver {
             config.put("fetch.min.bytes", job.get("min_bytes"));
             config.put("fetch.max.wait.ms", job.get("max_wait_ms"));
         }
-        try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
+        if (job.containsKey("protocol")) config.put("group.protocol", job.get("protocol"));
+        if (job.containsKey("static")) config.put("group.instance.id", UUID.randomUUID().toString());
+        if (job.containsKey("commits")) config.put("enable.auto.commit", "false");
+        try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
+             var producer = "transactional".equals(job.get("commits")) ? transactionalProducer(job) : null) {
             if (job.containsKey("group")) consumer.subscribe(List.of(job.get("topic")));
             else consumer.assign(List.of(new TopicPartition(job.get("topic"), 0)));
             while (true) {
-                for (var record : consumer.poll(Duration.ofSeconds(1))) {
+                var records = consumer.poll(Duration.ofSeconds(1));
+                for (var record : records) {
                     String value = Objects.requireNonNullElse(record.value(), "");
                     System.out.printf("{\"partition\":%d,\"offset\":%d,\"name\":%s,\"size\":%d,\"time\":%d}%n",
                             record.partition(), record.offset(), quoted(value.split(" ", 2)[0]), value.length(), record.timestamp());
                     if (value.startsWith("last")) return;
                 }
+                if (job.containsKey("commits") && !records.isEmpty()) commitLate(consumer, producer, records.nextOffsets());
             }
+        }
+    }
+
+    private static KafkaProducer<String, String> transactionalProducer(Map<String, String> job) {
+        var config = connection(job);
+        config.put("transactional.id", UUID.randomUUID().toString());
+        var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
+        producer.initTransactions();
+        return producer;
+    }
+
+    /** Works on a poll for a second, and then commits it, in a transaction if there is a producer. */
+    private static void commitLate(KafkaConsumer<?, ?> consumer, KafkaProducer<?, ?> producer, Map<TopicPartition, OffsetAndMetadata> offsets) {
+        LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
+        try {
+            if (producer == null) {
+                consumer.commitSync(offsets);
+                return;
+            }
+            producer.beginTransaction();
+            producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+            producer.commitTransaction();
+        } catch (CommitFailedException | RebalanceInProgressException refused) {
+            // The next poll continues with the new assignment.
+            if (producer != null) producer.abortTransaction();
         }
     }
 
