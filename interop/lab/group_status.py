@@ -7,13 +7,15 @@ import re
 import signal
 import subprocess
 import time
+from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 from . import clients, process
 from .monitoring import Trial
 from .process import Failure, Skipped
-from .prometheus import fetch
+from .prometheus import Prometheus, fetch
 from .table import Table
 
 SCENARIO = "group-status"
@@ -35,11 +37,15 @@ GROUPS = {
     "idle": ("steady", "idle", "OK"),
     "exactly-once": ("exactly-once", "busy", "OK"),
     "exactly-once-idle": ("exactly-once", "transactions", "OK"),
+    "after-markers": ("steady", "transactions", "OK"),
+    "moved-on": ("moving", "brief", "OK"),
     "batch": ("killed", "busy", "OK"),
     "recovering": ("recovering", "backlog", "OK"),
     "slow": ("slow", "busy", "WARN"),
     "paused": ("paused", "busy", "STALL"),
     "paused-848": ("paused", "busy", "STALL"),
+    "first-record": ("stuck", "busy", "STALL"),
+    "queue": ("holding", "busy", "STALL"),
     "killed": ("killed", "busy", "STOP"),
     "killed-848": ("killed", "busy", "STOP"),
     "by-time": ("killed", "aging", "EXPIRING"),
@@ -56,7 +62,14 @@ def run(ottla: Path | None, cache: Path, work: Path, table: Table) -> None:
             raise Skipped("no --ottla")
         trial = stack.enter_context(process.lowered_on_exit(Trial(ottla, work / "cluster")))
         stage(trial, cache, work, stack)
-        for name, check in (("window", check_window), ("other views", check_views), ("failover", check_failover), ("restart", check_restart)):
+        checks: dict[str, Callable[[Trial], str]] = {
+            "window": check_window,
+            "other views": check_views,
+            "alerts": partial(check_alerts, Prometheus(cache, work / "prometheus", trial.admins)),
+            "failover": check_failover,
+            "restart": check_restart,
+        }
+        for name, check in checks.items():
             with table.row(SCENARIO, name) as details:
                 details.append(check(trial))
         shown.append(f"{len(GROUPS)} groups of librdkafka")
@@ -84,7 +97,7 @@ def stage(trial: Trial, cache: Path, work: Path, stack: ExitStack) -> None:
 
     def have_committed() -> bool:
         groups = json.loads(ask(trial, "consumer-groups --describe --all-groups --output json"))["groups"]
-        return {it["group"] for it in groups if it["lag"] is not None} == set(GROUPS)
+        return {it["group"] for it in groups if it["lag"] is not None} == set(GROUPS) - {"first-record", "queue"}
 
     start("feed", *FED)
     consumers = [(role, start(role, group, topic)) for group, (role, topic, _) in GROUPS.items()]
@@ -124,6 +137,17 @@ def check_views(trial: Trial) -> str:
     return "the metric, top, why lag and the console agree; health has a note"
 
 
+def check_alerts(prometheus: Prometheus, trial: Trial) -> str:
+    alerts = {"STALL": "OttlaGroupStopped", "STOP": "OttlaGroupStopped", "EXPIRING": "OttlaGroupLosingRecords", "LOST": "OttlaGroupLosingRecords"}
+    expected = [f'{{alertname="{alerts[it]}", consumergroup="{group}"}}' for group, it in EXPECTED.items() if it in alerts]
+    # A group that is far behind may also raise OttlaConsumerLag.
+    behind = "|".join(group for group, it in EXPECTED.items() if it != "OK" or group == "recovering")
+    firing = 'ALERTS{alertstate="firing", consumergroup!=""}'
+    query = f'count by (alertname, consumergroup) ({firing} unless ALERTS{{alertname="OttlaConsumerLag", consumergroup=~"{behind}"}})'
+    prometheus.check_rules_on(fetch(f"http://{trial.admins[0]}/metrics/cluster"), query, expected)
+    return f"promtool finds {len(expected)} alerts in a node's metrics, and none for a group that has read everything"
+
+
 def settle(trial: Trial, expected: dict[str, str]) -> None:
     deadline = time.monotonic() + 60
     while (found := {group: it for group, it in statuses(trial).items() if group in expected}) != expected and time.monotonic() < deadline:
@@ -133,8 +157,9 @@ def settle(trial: Trial, expected: dict[str, str]) -> None:
 
 def check_failover(trial: Trial) -> str:
     trial.control("kill 1")
-    settle(trial, EXPECTED)
-    return "all statuses outlast the death of the leader and of a coordinator"
+    # Only the dead leader knew since when the share group stands still, and only a coordinator since when a group has members.
+    settle(trial, {group: it for group, it in EXPECTED.items() if group not in ("queue", "first-record")})
+    return "the statuses of groups with commits outlast the death of the leader and of a coordinator"
 
 
 def check_restart(trial: Trial) -> str:

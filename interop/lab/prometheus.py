@@ -48,6 +48,15 @@ class Prometheus:
         process.run([self._program("promtool"), "test", "rules", FILES / "alerts-test.yml"], 60, env=self._environment)
         return process.run([self._program("promtool"), "check", "config", FILES / "prometheus.yml"], 60, env=self._environment)
 
+    def check_rules_on(self, scrape: str, query: str, expected: list[str]) -> None:
+        """Lets promtool hold the groups' series of `scrape` for half an hour. `query` must then give 1 for each of the `expected` label sets."""
+        found = re.findall(r"^(\w+)\{(.*consumergroup=.*)} (\S+)$", scrape, re.MULTILINE)
+        series = [{"series": f'{name}{{job="ottla",{labels}}}', "values": f"{value}+0x30"} for name, labels, value in found]
+        check = {"expr": query, "eval_time": "30m", "exp_samples": [{"labels": it, "value": 1} for it in expected]}
+        test = {"rule_files": ["alerts.yml"], "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [check]}]}
+        (self._home / "scrape-test.yml").write_text(json.dumps(test))
+        process.run([self._program("promtool"), "test", "rules", self._home / "scrape-test.yml"], 60, env=self._environment)
+
     def start(self) -> None:
         options = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={self._address}"]
         with (self._home / "prometheus.log").open("wb") as log:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 
-from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[import-not-found]
+from confluent_kafka import Consumer, Producer, ShareConsumer, TopicPartition  # type: ignore[import-not-found]
 
 
 def feed(bootstrap: str, topics: list[str]) -> None:
@@ -32,7 +32,8 @@ def feed(bootstrap: str, topics: list[str]) -> None:
 
 def consume(bootstrap: str, role: str, group: str, topic: str) -> None:
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": role != "exactly-once", "group.protocol": "consumer" if group.endswith("848") else "classic"})
+                         "enable.auto.commit": role not in ("exactly-once", "stuck"),
+                         "group.protocol": "consumer" if group.endswith("848") else "classic"})
     if role == "assigned":
         consumer.assign([TopicPartition(topic, 0, 0)])
     else:
@@ -53,13 +54,28 @@ def consume(bootstrap: str, role: str, group: str, topic: str) -> None:
             producer.produce("results", b"result")
             producer.send_offsets_to_transaction([TopicPartition(topic, 0, records[-1].offset() + 1)], consumer.consumer_group_metadata())
             producer.commit_transaction()
-        if role == "paused":
+        if role == "moving" and records[-1].topic() == topic:
+            consumer.commit(asynchronous=False)
+            consumer.subscribe(["idle"])
+        if role in ("paused", "stuck"):
             consumer.pause(consumer.assignment())
         time.sleep({"slow": 1, "recovering": 0.25}.get(role, 0))
+
+
+def hold(bootstrap: str, group: str, topic: str) -> None:
+    """A member of a share group that finishes some records, and then no longer polls."""
+    consumer = ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "max.poll.interval.ms": 86_400_000})
+    consumer.subscribe([topic])
+    for _ in range(3):
+        while not list(consumer.poll(1.0)):
+            pass
+    time.sleep(86_400)
 
 
 if __name__ == "__main__":
     if sys.argv[2] == "feed":
         feed(sys.argv[1], sys.argv[3:])
+    elif sys.argv[2] == "holding":
+        hold(sys.argv[1], *sys.argv[3:])
     else:
         consume(*sys.argv[1:])

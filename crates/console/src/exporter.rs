@@ -19,10 +19,7 @@ use axum::{
 use bytes::Bytes;
 use ottla_client::{
     Admin, ClientError, Connector,
-    admin::{
-        groups::GroupStatus,
-        health::{Expiring, Health, Monitor},
-    },
+    admin::health::{Expiring, Health, Monitor},
 };
 use ottla_metrics::{CONTENT_TYPE, Scrape, Selection, catalog::cluster};
 use ottla_types::extensions::client_ids;
@@ -56,7 +53,7 @@ struct State {
     certificates: Option<Certificates>,
     history: History,
     /// The statuses of groups, and the time at which they expire.
-    statuses: (BTreeMap<String, GroupStatus>, Instant),
+    statuses: (BTreeMap<String, Arc<snapshot::Judgement>>, Instant),
     cached: Option<Cached>,
     has_errors: bool,
 }

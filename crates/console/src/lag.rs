@@ -31,8 +31,7 @@ impl Lag {
     pub(crate) fn of_partition(position: &PartitionLag) -> Self {
         Self {
             known: position.lag.map(|it| it.max(0)),
-            // A partition that never had a record has no lag.
-            unknown: usize::from(position.lag.is_none() && position.end != Some(0)),
+            unknown: usize::from(position.is_unknown()),
         }
     }
 

@@ -10,7 +10,10 @@ use std::{
 };
 
 use askama::Template;
-use ottla_client::{TopicPartition, admin::groups::PartitionLag};
+use ottla_client::{
+    TopicPartition,
+    admin::groups::{PartitionLag, Waiting},
+};
 
 pub(crate) use self::timestamps::Timestamps;
 use self::timestamps::{MAX_READS, Next};
@@ -94,8 +97,11 @@ impl Backlog {
                 (Some(0), _) => rest.add_age(0),
                 (Some(lag @ 1..), Some(end)) => unread.push(Unread {
                     partition: partition.clone(),
-                    // A streams group without a commit lags from the start of the log.
-                    offset: position.committed.unwrap_or(end - lag),
+                    offset: match position.waiting {
+                        Waiting::Record(offset) => offset,
+                        // A streams group without a commit lags from the start of the log.
+                        _ => position.committed.unwrap_or(end - lag),
+                    },
                     end,
                 }),
                 (Some(..0), _) => {

@@ -46,8 +46,8 @@ pub use event_log::{Event, EventLog, EventLogError, EventLogOptions, Events, Kee
 pub use fault::Fault;
 #[doc(hidden)]
 pub use log::{
-    ChangedFiles, DamagedSegment, Evidence, FetchRead, Patch, ReplicaState, SegmentCheck,
-    SegmentRepair, SetAside, Unread, is_empty_batch, last_empty_batch, suspicions,
+    ChangedFiles, DamagedSegment, DeletedRecords, Evidence, FetchRead, Patch, ReplicaState,
+    SegmentCheck, SegmentRepair, SetAside, Unread, is_empty_batch, last_empty_batch, suspicions,
     without_empty_batches,
 };
 #[doc(no_inline)]

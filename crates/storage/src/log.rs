@@ -114,7 +114,7 @@ pub use tiered::{
     retention::LocalRetention,
     seal::{SealedSegment, SegmentReader, SegmentSummary},
 };
-pub use unread::Unread;
+pub use unread::{DeletedRecords, Unread};
 
 /// The log of one partition. All methods may be called from any thread.
 ///
@@ -144,6 +144,7 @@ pub struct Log {
     is_repaired: AtomicBool,
     /// Whether a broker looks for [changed files](Self::changed_files).
     is_hosted: AtomicBool,
+    removed_records: Mutex<unread::Removed>,
     marker_searches: Mutex<Vec<read::outcomes::MarkerSearch>>,
     incomplete: Mutex<Option<Box<Incomplete>>>,
     /// Set when the journal of the log directory is first used.

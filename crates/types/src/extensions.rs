@@ -138,6 +138,8 @@ extensions! {
         FORCED_RESET: u32 = 0x4f62, "OffsetCommit: resets the offsets of a group that has members, or asks which members have followed. Needs Delete on the group.";
         GROUP_STATUS: u32 = 0x4f63, "OffsetFetch and ListOffsets: the histories behind a group's status. Needs the usual rights of these requests.";
         SHARE_WAITS: u32 = 0x4f64, "ListOffsets: the records of a share group that wait for a retry or for their key. Needs Describe on the group and the topic.";
+        NEXT_RECORDS: u32 = 0x4f65, "ListOffsets: whether the next records of `GROUP_STATUS` are certain, and whether records before them were deleted.";
+        SHARE_PROGRESS: u32 = 0x4f66, "ListOffsets: the time since share groups last finished a record. Needs Describe on the groups and the topic.";
         WRAPPED_RECORD: u32 = 0x6f74_746c, "`NoOpRecord`: carries a metadata record of Kafka 4.4 within a process. It is never stored or sent.";
     }
 

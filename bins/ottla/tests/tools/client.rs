@@ -7,6 +7,7 @@ mod groups;
 mod processor;
 mod share;
 mod transactions;
+mod waiting;
 
 use std::{ops::ControlFlow, time::Duration};
 
@@ -36,13 +37,20 @@ const HASTY: [&str; 9] = [
 ];
 
 fn server() -> Server {
+    server_with(&[])
+}
+
+fn server_with(settings: &[&str]) -> Server {
     let single = [
         "share.coordinator.state.topic.replication.factor=1",
         "share.coordinator.state.topic.min.isr=1",
         "transaction.state.log.replication.factor=1",
         "transaction.state.log.min.isr=1",
     ];
-    Server::start_with(TempDir::new().unwrap(), &[&HASTY[..], &single].concat())
+    Server::start_with(
+        TempDir::new().unwrap(),
+        &[&HASTY[..], &single, settings].concat(),
+    )
 }
 
 fn client(bootstrap: &str) -> ClientConfig {

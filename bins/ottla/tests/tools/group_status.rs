@@ -85,6 +85,13 @@ fn unread_lost_and_hidden_partitions_are_never_ok() {
     let unknown = ["done", "half", "late"].map(|group| [group, "UNKNOWN"]);
     let list = listed(&cluster, "", &unknown);
     assert!(!list.to_string().contains("secret"), "{list}");
+    let described = tool(&cluster, "groups describe done --output json").json();
+    assert_eq!(described["groups"][0]["unknownPartitions"], 1);
+    let saved = tool(
+        &cluster,
+        "groups reset done --all-topics --to-current --dry-run --export",
+    );
+    assert!(saved.err.contains("may not describe"), "{saved:?}");
 }
 
 #[test]

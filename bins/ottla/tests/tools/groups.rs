@@ -91,6 +91,73 @@ fn offsets_are_previewed_exported_and_restored() {
 }
 
 #[test]
+fn partitions_without_an_offset_are_shown_saved_and_restored() {
+    let cluster = cluster(1);
+    run(&cluster, "topics", "--alter --topic t --partitions 2").ok();
+    let reset = |arguments: &str| run(&cluster, "groups", &format!("reset a {arguments}"));
+    let created = wait::retry(|| {
+        let ran = reset("--topic t:1 --to-earliest --execute");
+        if ran.code == Some(0) {
+            Ok(ran)
+        } else {
+            Err(ran.err)
+        }
+    });
+    assert!(created.err.contains("\"a\" does not exist"), "{created:?}");
+    let described = run(&cluster, "groups", "describe a");
+    assert!(
+        described.err.contains("The lag is unknown in t-0"),
+        "{described:?}"
+    );
+    let unknown = || {
+        let document = run(&cluster, "groups", "describe a --output json").json();
+        document["groups"][0]["unknownPartitions"].clone()
+    };
+    assert_eq!(unknown(), 1);
+
+    let saved = reset("--all-topics --to-current --dry-run --export").ok();
+    assert!(
+        saved.contains("t,0,none\n") && saved.contains("t,1,0\n"),
+        "{saved}"
+    );
+    // No record is that new, which is no reason to put a warning into the file.
+    let planned =
+        reset("--all-topics --to-datetime 2200-01-01T00:00:00.000 --dry-run --export").ok();
+    for (rows, expected) in [(planned, 0), (saved, 1)] {
+        fs::write(cluster.directory().join("offsets.csv"), rows).unwrap();
+        reset("--from-file offsets.csv --execute").ok();
+        assert_eq!(unknown(), expected);
+    }
+}
+
+#[test]
+fn an_eager_group_is_not_forced_to_give_up_partitions_without_an_offset() {
+    let cluster = cluster(1);
+    run(&cluster, "topics", "--create --topic quiet --partitions 1").ok();
+    let consume = "consume -b {B} --include t|quiet --from-beginning --group a --command-property enable.auto.commit=false";
+    let mut member = Process::spawn(command(cluster.bootstrap(), consume).stdout(Stdio::piped()));
+    let records = member.stdout.as_mut().unwrap();
+    records.read_exact(&mut [0]).unwrap();
+    let saved = run(
+        &cluster,
+        "groups",
+        "reset a --topic t --to-current --dry-run --export",
+    );
+    assert_eq!(saved.ok().trim(), "t,0,none");
+    for mode in ["--dry-run", "--execute"] {
+        let refused = run(
+            &cluster,
+            "groups",
+            &format!("reset a --topic t --to-earliest --force {mode}"),
+        );
+        assert!(
+            refused.code == Some(1) && refused.err.contains("give up quiet-0"),
+            "{refused:?}"
+        );
+    }
+}
+
+#[test]
 fn a_forced_reset_can_be_undone_and_needs_the_right_to_delete() {
     let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n";
     let cluster = Cluster::start_with(1, settings);
@@ -226,11 +293,13 @@ fn an_interrupted_forced_reset_prints_the_former_offsets() {
     let reset = "consumer-groups reset a -b {B} --topic t --force --execute --to-offset";
     cluster.run(&format!("{reset} 2")).ok();
     let consume = "consume t -b {B} --group a --command-property group.protocol=consumer \
-                   --command-property enable.auto.commit=false";
+                   --command-property enable.auto.commit=false --command-property group.instance.id=one";
     let mut member = Process::spawn(command(cluster.bootstrap(), consume).stdout(Stdio::piped()));
     let records = member.stdout.as_mut().unwrap();
     records.read_exact(&mut [0]).unwrap();
-    member.signal(Signal::STOP);
+    // A static member that has left keeps its partition, but never follows.
+    member.signal(Signal::TERM);
+    member.wait().unwrap();
 
     let line = format!("{reset} 4 --timeout 600000");
     let mut tool = Process::spawn(command(cluster.bootstrap(), &line).stderr(Stdio::piped()));

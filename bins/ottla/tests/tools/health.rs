@@ -256,10 +256,11 @@ fn a_group_offset_beyond_the_log_end_is_reported_until_its_reset() {
             .await
             .unwrap();
     });
-    let (_, found) = verdict(
-        cluster.bootstrap(),
-        "",
-        "Degraded: 1 group offset lies beyond the log end.",
+    // The owner of a group can commit any offset, so the cluster stays healthy.
+    let (_, found) = verdict(cluster.bootstrap(), "", "Healthy.");
+    assert!(
+        found.to_string().contains("at 1 in t-1 (end 0)"),
+        "{found:#}"
     );
     let command = found["findings"][0]["steps"][0]["command"]
         .as_str()
@@ -271,7 +272,8 @@ fn a_group_offset_beyond_the_log_end_is_reported_until_its_reset() {
                 .replace("--dry-run", "--execute"),
         )
         .ok();
-    verdict(cluster.bootstrap(), "", "Healthy.");
+    let (_, found) = verdict(cluster.bootstrap(), "", "Healthy.");
+    assert!(!found.to_string().contains("beyond"), "{found:#}");
 }
 
 #[test]

@@ -184,7 +184,7 @@ async fn reset_offsets(session: &Session<'_>) -> Result<(), Failure> {
             continue;
         }
         let partitions = if session.has("all-topics") {
-            reset::committed(session, id).await?
+            reset::all_topics(session, id, group).await?
         } else {
             reset::scope(session, "topic").await?
         };
@@ -192,6 +192,9 @@ async fn reset_offsets(session: &Session<'_>) -> Result<(), Failure> {
     }
     if session.has("force") && session.has("execute") {
         return resets.force().await;
+    }
+    if session.has("force") {
+        resets.check_forced().await?;
     }
     resets.execute().await?;
     resets.print();

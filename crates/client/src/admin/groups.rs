@@ -55,6 +55,6 @@ pub use list::{GroupFilter, GroupListing};
 pub use offsets::CommittedOffset;
 pub use reset::{OffsetReset, PlannedOffset, ResetError, ResetPlan, ResetTarget};
 pub use share_offsets::ShareOffset;
-pub use status::{GroupStatus, GroupVerdict};
+pub use status::{GroupStatus, GroupVerdict, Waiting};
 pub use streams::is_internal_streams_topic;
 pub use topology::TopologyDescription;

@@ -285,7 +285,7 @@ impl Admin {
             positions.insert(id, Position { offset, bytes });
         }
         let (_, lags) = errors.note(groups).unwrap_or_default();
-        let groups: Vec<_> = lags
+        let mut groups: Vec<_> = lags
             .into_values()
             .filter_map(|it| errors.note(it))
             .collect();
@@ -301,7 +301,7 @@ impl Admin {
             positions,
         };
         overview.sum_up(metadata, &absent, &sizes, earlier);
-        let verdicts = self.judge_groups(&groups).await;
+        let verdicts = self.correct_lags(&mut groups).await;
         overview.add_groups(groups, verdicts, earlier);
         overview
     }

@@ -27,9 +27,9 @@ pub(super) struct History {
 }
 
 impl History {
-    /// The time at which the record at the group's position was written.
-    pub(super) fn time_of(&self, position: &Position) -> Option<i64> {
-        self.timeline(&position.partition)?.time_of(position.offset)
+    /// The time at which the record at `offset` was written.
+    pub(super) fn time_of(&self, partition: &TopicPartition, offset: i64) -> Option<i64> {
+        self.timeline(partition)?.time_of(offset)
     }
 
     pub(super) fn commits(&self, group: &str) -> u64 {

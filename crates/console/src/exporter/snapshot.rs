@@ -1,12 +1,12 @@
 //! The state of a cluster at one moment.
 
-use std::{collections::BTreeMap, fmt::Display, sync::Arc};
+use std::{collections::BTreeMap, fmt::Display, ops::Range, sync::Arc};
 
 use futures_util::future::{join_all, join3, join4};
 use ottla_client::{
     Admin, ClientError, ClusterMetadata, ErrorCode, TopicPartition,
     admin::{
-        groups::{GroupKind, GroupLag, GroupStatus, PartitionLag},
+        groups::{GroupKind, GroupLag, GroupStatus, PartitionLag, Waiting},
         health::Health,
     },
 };
@@ -30,13 +30,29 @@ pub(super) struct Snapshot {
     pub(super) sizes: BTreeMap<i32, BTreeMap<String, i64>>,
     pub(super) cleanup_policies: BTreeMap<String, String>,
     pub(super) groups: Vec<Group>,
-    /// The status of each of `groups`.
-    pub(super) statuses: Vec<GroupStatus>,
+    /// The judgement of each of `groups`.
+    pub(super) judgements: Vec<Arc<Judgement>>,
     pub(super) controller: Option<i32>,
     pub(super) metadata_version: Option<i16>,
     /// When the high watermarks were read, in milliseconds since 1970.
     pub(super) time: i64,
     pub(super) errors: Errors,
+}
+
+/// The status of a group, and the offsets at which nothing waits for it. It is reused for a minute.
+#[derive(Debug)]
+pub(super) struct Judgement {
+    pub(super) status: GroupStatus,
+    /// Ranges from a committed offset to the first waiting record, or to the end that the log had.
+    gaps: BTreeMap<TopicPartition, Range<i64>>,
+}
+
+impl Judgement {
+    /// The offset from which records may wait for a group that has committed `offset`.
+    pub(super) fn first_waiting(&self, partition: &TopicPartition, offset: i64) -> i64 {
+        let gap = self.gaps.get(partition).filter(|it| it.contains(&offset));
+        gap.map_or(offset, |it| it.end)
+    }
 }
 
 /// The offsets of a partition, if its leader has answered.
@@ -82,11 +98,11 @@ impl Snapshot {
         Ok(snapshot)
     }
 
-    /// Sets the statuses. Only the groups that are not in `known` are judged, and added to it.
+    /// Sets the judgements. Only the groups that are not in `known` are judged, and added to it.
     pub(super) async fn judge_groups(
         &mut self,
         admin: &Admin,
-        known: &mut BTreeMap<String, GroupStatus>,
+        known: &mut BTreeMap<String, Arc<Judgement>>,
     ) {
         let new = self
             .groups
@@ -97,14 +113,29 @@ impl Snapshot {
         let verdicts = verdicts.map_err(|_| ClientError::Timeout("The request timed out.".into()));
         let verdicts = self.errors.note("the statuses of the groups", verdicts);
         for (lag, verdict) in lags.into_iter().zip(verdicts.unwrap_or_default()) {
-            known.insert(lag.group.id, verdict.status);
+            let gaps = verdict.waiting.into_iter().filter_map(|(id, waiting)| {
+                let position = lag.partitions.get(&id)?;
+                let next = match waiting {
+                    Waiting::Record(offset) => offset,
+                    Waiting::Nothing => position.end?,
+                    Waiting::Unsubscribed => i64::MAX,
+                    _ => return None,
+                };
+                Some((id, position.committed?..next)).filter(|it| !it.1.is_empty())
+            });
+            let judgement = Judgement {
+                status: verdict.status,
+                gaps: gaps.collect(),
+            };
+            known.insert(lag.group.id, Arc::new(judgement));
         }
-        let statuses = self
-            .groups
-            .iter()
-            .map(|it| known.get(&it.description.id).copied());
-        self.statuses = statuses
-            .map(|it| it.unwrap_or(GroupStatus::Unknown))
+        let unknown = Arc::new(Judgement {
+            status: GroupStatus::Unknown,
+            gaps: BTreeMap::new(),
+        });
+        let ids = self.groups.iter().map(|it| &it.description.id);
+        self.judgements = ids
+            .map(|id| Arc::clone(known.get(id).unwrap_or(&unknown)))
             .collect();
     }
 

@@ -46,7 +46,8 @@ pub(super) fn all(scrape: &mut Scrape, snapshot: &Snapshot, history: &History) {
         members(scrape, &group.description);
         scrape.add(&cluster::GROUP_COMMITS, &[id], history.commits(id));
     }
-    for (group, status) in snapshot.groups.iter().zip(&snapshot.statuses) {
+    for (group, judgement) in snapshot.groups.iter().zip(&snapshot.judgements) {
+        let status = &judgement.status;
         scrape.add(
             &cluster::GROUP_STATUS,
             &[&group.description.id, status.name()],
@@ -197,11 +198,13 @@ struct Row<'a> {
     labels: [&'a str; 3],
     position: Option<&'a Position>,
     lag: Option<i64>,
+    /// The offset from which records may wait, if it is before the end of the log.
+    first_waiting: Option<i64>,
 }
 
 fn lags(scrape: &mut Scrape, snapshot: &Snapshot, history: &History, indexes: &[String]) {
     let mut rows = Vec::new();
-    for group in &snapshot.groups {
+    for (group, judgement) in snapshot.groups.iter().zip(&snapshot.judgements) {
         let id = &*group.description.id;
         for positions in group
             .offsets
@@ -219,6 +222,9 @@ fn lags(scrape: &mut Scrape, snapshot: &Snapshot, history: &History, indexes: &[
                     labels: [id, label, topic],
                     position,
                     lag: position.and_then(|it| it.lag.or_else(|| Some(log.end? - it.offset))),
+                    first_waiting: position
+                        .map(|it| judgement.first_waiting(&it.partition, it.offset))
+                        .filter(|it| log.end.is_none_or(|end| *it < end)),
                 });
             }
             sums(scrape, [id, topic], &rows[first..]);
@@ -239,10 +245,15 @@ fn lags(scrape: &mut Scrape, snapshot: &Snapshot, history: &History, indexes: &[
         row.position.map_or(Some(-1), |_| row.lag)
     });
     write(&cluster::GROUP_RECORDS_BEHIND, &|row| Some(row.lag?.max(0)));
-    write(&cluster::GROUP_LAG_MILLIS, &|row| match row.lag? {
-        ..=0 => Some(0),
-        _ => Some(snapshot.time - history.time_of(row.position?)?),
-    });
+    write(
+        &cluster::GROUP_LAG_MILLIS,
+        &|row| match (row.lag?, row.first_waiting) {
+            (..=0, _) | (_, None) => Some(0),
+            (_, Some(offset)) => {
+                Some(snapshot.time - history.time_of(&row.position?.partition, offset)?)
+            }
+        },
+    );
 }
 
 fn sums(scrape: &mut Scrape, labels: [&str; 2], rows: &[Row<'_>]) {

@@ -524,6 +524,7 @@ impl Opening {
             is_repaired: self.replica.or(self.sole).is_some().into(),
             is_hosted: self.evidence.is_by_name.into(),
             incomplete: Mutex::new(self.incomplete),
+            removed_records: Mutex::default(),
             marker_searches: Mutex::default(),
             journal: OnceLock::new(),
             own_directory: None,

@@ -253,6 +253,7 @@ impl Log {
         if count == 0 {
             return Ok(());
         }
+        self.note_removed_records(count);
         self.void_first(count)?;
         let (gone, delay_ms) = self.take_first(count, removal)?;
         self.write_first_snapshot(flushing)

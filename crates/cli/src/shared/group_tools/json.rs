@@ -37,8 +37,13 @@ pub(crate) async fn describe(session: &Session<'_>, kind: GroupKind) -> Result<(
         let groups = all_found(session, session.admin.describe_groups(kind, &ids).await);
         groups.map_err(executed)?.iter().map(group).collect()
     } else {
-        let lags = all_found(session, session.admin.group_lags_of(kind, &ids).await);
-        lags.map_err(executed)?.iter().map(with_lag).collect()
+        let lags = all_found(session, session.lags(kind, &ids).await);
+        let is_corrected = session.io.err.is_ottla();
+        (lags
+            .map_err(executed)?
+            .iter()
+            .map(|it| with_lag(it, is_corrected)))
+        .collect()
     };
     output::json(&session.io.out, &json!({ "groups": groups }));
     Ok(())
@@ -62,7 +67,7 @@ fn group(group: &GroupDescription) -> Value {
     document
 }
 
-fn with_lag(lag: &GroupLag) -> Value {
+fn with_lag(lag: &GroupLag, is_corrected: bool) -> Value {
     let offset = match lag.group.kind {
         GroupKind::Share => "startOffset",
         _ => "currentOffset",
@@ -80,6 +85,9 @@ fn with_lag(lag: &GroupLag) -> Value {
     });
     let mut document = group(&lag.group);
     document["lag"] = json!(lag.total());
+    if is_corrected {
+        document["unknownPartitions"] = json!(lag.unknown_partitions());
+    }
     document["offsets"] = offsets.collect();
     document
 }

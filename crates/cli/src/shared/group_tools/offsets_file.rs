@@ -1,14 +1,16 @@
 //! The CSV files of `--from-file` and `--export`: `topic,partition,offset` for one group, or
-//! `group,topic,partition,offset`.
+//! `group,topic,partition,offset`. The offset `none` stands for a partition without one.
 
 use std::collections::BTreeMap;
 
 use csv::{ReaderBuilder, StringRecord};
-use ottla_client::TopicPartition;
+use ottla_client::{TopicPartition, admin::groups::PlannedOffset};
 use ottla_types::text::counted;
 
 use super::{session::Failure, table::length};
 use crate::{java::exception::Exception, shared::input};
+
+const NO_OFFSET: &str = "none";
 
 /// The offsets of each group, in the order of the file.
 pub(crate) type OffsetsFile = BTreeMap<String, Vec<(TopicPartition, i64)>>;
@@ -93,6 +95,7 @@ fn row<'a>(
     let partition = index.parse::<i32>().ok().filter(|index| *index >= 0);
     let partition = partition.ok_or_else(|| invalid("partition", index))?;
     let number = offset.parse::<i64>().ok().filter(|offset| *offset >= 0);
+    let number = number.or_else(|| (offset == NO_OFFSET).then_some(PlannedOffset::NONE));
     let number = number.ok_or_else(|| invalid("offset", offset))?;
     if topic.is_empty() {
         return Err("the topic is empty".to_owned());
@@ -111,7 +114,15 @@ fn line_at(text: &str, line_ends: &[usize], start: usize) -> usize {
 pub(crate) fn line(group: Option<&str>, partition: &TopicPartition, offset: i64) -> String {
     let group = group.map(|group| field(group) + ",").unwrap_or_default();
     let (topic, index) = (field(&partition.topic), partition.partition);
-    format!("{group}{topic},{index},{offset}\n")
+    format!("{group}{topic},{index},{}\n", offset_text(offset))
+}
+
+/// A planned offset, as files and tables show it.
+pub(crate) fn offset_text(offset: i64) -> String {
+    match offset {
+        PlannedOffset::NONE => NO_OFFSET.to_owned(),
+        _ => offset.to_string(),
+    }
 }
 
 /// Quotes a field when Apache Kafka's tools do: if it is long, or has a character up to the comma.
@@ -132,8 +143,13 @@ mod tests {
         let parse = |text: &str, group: Option<&str>| parse(text, group).map(|it| it.0);
         let partition = TopicPartition::new("a-topic-with-a-rather-long-name", 2);
         for group in ["g", " a,\"b\"\n", ""] {
-            let expected = OffsetsFile::from([(group.to_owned(), vec![(partition.clone(), 7)])]);
-            let (long, short) = (line(Some(group), &partition, 7), line(None, &partition, 7));
+            let offset = if group == "g" { PlannedOffset::NONE } else { 7 };
+            let expected =
+                OffsetsFile::from([(group.to_owned(), vec![(partition.clone(), offset)])]);
+            let (long, short) = (
+                line(Some(group), &partition, offset),
+                line(None, &partition, offset),
+            );
             assert_eq!(parse(&long, None), Ok(expected.clone()));
             assert_eq!(parse(&long, Some("other")), Ok(expected.clone()));
             assert_eq!(

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_client::{
     ClientError, ErrorCode, TopicPartition,
     admin::groups::{
-        GroupDescription, GroupKind, OffsetReset, ResetOutcome, ResetPlan, ResetTarget,
+        GroupDescription, GroupKind, GroupState, OffsetReset, PlannedOffset, ResetOutcome,
+        ResetPlan, ResetTarget,
     },
 };
-use ottla_types::text::Quoted;
+use ottla_types::text::{Quoted, abridged};
 use serde_json::{Value, json};
 
 use super::{
@@ -76,10 +77,22 @@ impl<'a> Resets<'a> {
         described: &Result<GroupDescription, ClientError>,
     ) -> Result<bool, Failure> {
         self.groups.push(id.to_owned());
+        let is_unknown = match described {
+            Ok(group) => group.state == GroupState::Dead,
+            Err(error) => is_not_found(error),
+        };
+        if is_unknown && self.session.io.err.is_ottla() && !self.session.has("all-topics") {
+            let noun = self.kind.name().to_lowercase();
+            self.session.remark(format_args!(
+                "Warning: The {noun} group {} does not exist, so the reset creates it.",
+                Quoted(id)
+            ));
+        }
         match described {
             Ok(group) if self.session.has("force") => {
                 forced::admit(self.session, group).map(|()| true)
             }
+            Ok(_) if self.only_saves() => Ok(true),
             Ok(group) if !group.state.is_inactive() => {
                 let state = group.state;
                 let hint = if self.session.io.err.is_ottla() && group.allows_forced_reset() {
@@ -95,6 +108,12 @@ impl<'a> Resets<'a> {
             Err(error) if !is_not_found(error) => Err(in_runtime(&executed(error.clone())).into()),
             _ => Ok(true),
         }
+    }
+
+    /// Whether the command only exports the current offsets, which `ottla` allows while the consumers run.
+    fn only_saves(&self) -> bool {
+        let has = |option| self.session.has(option);
+        self.session.io.err.is_ottla() && has("to-current") && has("export") && !has("execute")
     }
 
     /// Reports a group that is not reset. A JSON document must be complete, so the command then fails as a whole.
@@ -134,7 +153,8 @@ impl<'a> Resets<'a> {
                 Quoted(group)
             ));
         }
-        let reset = OffsetReset::new(self.kind, group, partitions, target);
+        let mut reset = OffsetReset::new(self.kind, group, partitions, target);
+        reset.allows_no_offset = session.io.err.is_ottla() || session.has("from-file");
         let plan = session.admin.plan_offset_reset(&reset).await?;
         let mut partitions = reset.partitions;
         if reset.target == ResetTarget::Current {
@@ -260,7 +280,12 @@ impl<'a> Resets<'a> {
         ];
         let rows = rows.map(|(group, it, offset)| {
             let (topic, index) = (it.topic.to_string(), it.partition.to_string());
-            [group.to_owned(), topic, index, offset.to_string()]
+            [
+                group.to_owned(),
+                topic,
+                index,
+                offsets_file::offset_text(offset),
+            ]
         });
         table::print_spaced(out, columns, rows);
     }
@@ -274,7 +299,7 @@ impl Planned {
                 "topic": &*key.topic,
                 "partition": key.partition.0,
                 "formerOffset": it.current,
-                "newOffset": it.offset,
+                "newOffset": (it.offset != PlannedOffset::NONE).then_some(it.offset),
             })
         });
         let outcome = self.outcome.as_ref();
@@ -284,6 +309,7 @@ impl Planned {
                 "clientId": it.client_id,
                 "host": it.host,
                 "followed": it.has_followed,
+                "late": it.was_late,
             })
         });
         json!({
@@ -332,6 +358,44 @@ pub(crate) async fn committed(
     ))
 }
 
+/// The partitions of `--all-topics`. Apache Kafka's tool takes only those with an offset, but some clients commit only
+/// where they have received records.
+pub(crate) async fn all_topics(
+    session: &Session<'_>,
+    id: &str,
+    described: &Result<GroupDescription, ClientError>,
+) -> Result<Vec<TopicPartition>, Failure> {
+    let mut partitions = committed(session, id).await?;
+    if session.io.err.is_ottla()
+        && session
+            .admin
+            .has_hidden_topics(id)
+            .await
+            .map_err(executed)?
+    {
+        session.remark(format_args!(
+            "Warning: The plan leaves out topics of the group {} that you may not describe.",
+            Quoted(id)
+        ));
+    }
+    // A shift needs an offset to start from.
+    if !session.io.err.is_ottla() || session.has("shift-by") {
+        return Ok(partitions);
+    }
+    let members = described.iter().flat_map(|it| &it.members);
+    let known = partitions
+        .iter()
+        .chain(members.flat_map(|it| &it.assignment));
+    let topics = BTreeSet::from_iter(known.map(|it| it.topic.to_string()));
+    let found = session
+        .admin
+        .partitions_by_topic(&Vec::from_iter(topics))
+        .await;
+    // Planning reports the topics that cannot be found.
+    partitions.extend(found.map_err(executed)?.into_values().flatten().flatten());
+    Ok(partition_order(BTreeSet::from_iter(partitions)))
+}
+
 /// The target that the options name, apart from `--from-file`.
 fn target(session: &Session<'_>) -> Result<ResetTarget, Failure> {
     let parsed = session.parsed;
@@ -359,6 +423,26 @@ fn target(session: &Session<'_>) -> Result<ResetTarget, Failure> {
 
 /// Warns of the partitions that do not get the offset that was asked for.
 fn warn(session: &Session<'_>, plan: &ResetPlan, order: &[TopicPartition], target: &ResetTarget) {
+    let remark = |matches: fn(&PlannedOffset) -> bool, before: &str, after: &str| {
+        let found = plan.partitions.iter().filter(|it| matches(it.1));
+        let names = Vec::from_iter(found.map(|it| it.0.to_string()));
+        if !names.is_empty() {
+            session.remark(format_args!("{before} {}{after}", abridged(names, 20)));
+        }
+    };
+    let is_ottla = session.io.err.is_ottla();
+    remark(
+        |it| it.offset == PlannedOffset::NONE,
+        &format!("The plan of {} has no offset for", Quoted(&plan.group)),
+        ". Consumers begin there by their auto.offset.reset.",
+    );
+    if is_ottla && matches!(target, ResetTarget::Timestamp(_)) {
+        remark(
+            |it| it.requested.is_none(),
+            "No record is that new in",
+            ", so the plan has the end of the log there.",
+        );
+    }
     for partition in order {
         let Some(planned) = plan.partitions.get(partition) else {
             continue;
@@ -376,7 +460,7 @@ fn warn(session: &Session<'_>, plan: &ResetPlan, order: &[TopicPartition], targe
                 );
                 log(&session.io.err, Level::Warn, text, LOGGER);
             }
-            None if matches!(target, ResetTarget::Timestamp(_)) => {
+            None if !is_ottla && matches!(target, ResetTarget::Timestamp(_)) => {
                 let (topic, index) = (&partition.topic, partition.partition);
                 session.say("");
                 session.say(format_args!(

@@ -2,7 +2,10 @@
 
 use std::fmt::Display;
 
-use ottla_client::{Admin, ClientError, ErrorCode, admin::groups::ResetError};
+use ottla_client::{
+    Admin, ClientError, ErrorCode,
+    admin::groups::{GroupKind, GroupLag, GroupResults, ResetError},
+};
 
 use super::table::printable;
 use crate::{
@@ -184,6 +187,15 @@ impl<'a> Session<'a> {
     pub(crate) fn values(&self, option: &str) -> Vec<String> {
         let values = self.parsed.values(option);
         values.into_iter().map(str::to_owned).collect()
+    }
+
+    /// The lags for `--describe`. Under the names of Apache Kafka's tools they are plain differences of offsets.
+    pub(crate) async fn lags(&self, kind: GroupKind, ids: &[String]) -> GroupResults<GroupLag> {
+        if self.io.err.is_ottla() {
+            self.admin.corrected_lags_of(kind, ids).await
+        } else {
+            self.admin.group_lags_of(kind, ids).await
+        }
     }
 
     /// Prints a line on standard output, or on standard error if the output is JSON.

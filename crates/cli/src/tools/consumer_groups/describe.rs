@@ -4,8 +4,11 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use ottla_client::{
     ErrorCode, TopicPartition,
-    admin::groups::{GroupDescription, GroupKind, GroupLag, GroupMember, GroupState},
+    admin::groups::{
+        GroupDescription, GroupKind, GroupLag, GroupMember, GroupState, PartitionLag, Waiting,
+    },
 };
+use ottla_types::text::abridged;
 
 use crate::{
     java::exception::Exception,
@@ -38,7 +41,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let lags = all_found(session, session.admin.group_lags_of(KIND, &ids).await);
+    let lags = all_found(session, session.lags(KIND, &ids).await);
     let lags = lags.map_err(executed)?;
     let positions = lags.iter().flat_map(|lag| lag.partitions.values());
     let mut errors = positions.filter_map(|position| position.error.as_ref());
@@ -48,6 +51,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
     for lag in &lags {
         if remark(session, &lag.group)? && !lag.partitions.is_empty() {
             offsets(session, lag);
+            explain_gaps(session, lag);
         }
     }
     Ok(())
@@ -74,6 +78,38 @@ fn remark(session: &Session<'_>, group: &GroupDescription) -> Result<bool, Excep
         }
     }
     Ok(state != GroupState::Dead)
+}
+
+/// Names the partitions whose lag is not shown, and says why.
+fn explain_gaps(session: &Session<'_>, lag: &GroupLag) {
+    if !session.io.err.is_ottla() || lag.is_mirror() {
+        return;
+    }
+    if lag.has_hidden_topics {
+        session.remark("The group also reads topics that you may not describe.");
+    }
+    let remark = |matches: fn(&PartitionLag) -> bool, before: &str, after: &str| {
+        let found = lag.partitions.iter().filter(|it| matches(it.1));
+        let names = Vec::from_iter(found.map(|it| it.0.to_string()));
+        if !names.is_empty() {
+            session.remark(format_args!("{before} {}{after}", abridged(names, 20)));
+        }
+    };
+    remark(
+        |it| it.is_unknown() && it.error.is_none(),
+        "The lag is unknown in",
+        ": there are records, but the group has not committed an offset.",
+    );
+    remark(
+        |it| it.error.is_some(),
+        "The lag is unknown in",
+        ": no leader answers.",
+    );
+    remark(
+        |it| it.waiting == Waiting::Unsubscribed,
+        "The group no longer reads",
+        ".",
+    );
 }
 
 /// The partitions of each member, the member with the most first; then those of no member.

@@ -192,7 +192,8 @@ impl Application<'_> {
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, i64>, Exception> {
         let mut file = offsets_file::read(path, Some(self.id)).map_err(Failure::into_exception)?;
-        let offsets: BTreeMap<_, _> = file.remove(self.id).into_iter().flatten().collect();
+        let mut offsets: BTreeMap<_, _> = file.remove(self.id).into_iter().flatten().collect();
+        offsets.retain(|_, offset| *offset >= 0);
         if let Some(missing) = partitions.iter().find(|it| !offsets.contains_key(it)) {
             let message = format!("{path} has no offset for the input partition {missing}");
             return Err(Exception::illegal_argument(message));

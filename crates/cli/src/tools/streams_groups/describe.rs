@@ -29,7 +29,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         return topologies(session, &ids).await;
     }
     if !session.has("members") && !session.has("state") {
-        let lags = session.admin.group_lags_of(KIND, &ids).await;
+        let lags = session.lags(KIND, &ids).await;
         return in_order(session, &ids, &lags, |lag| offsets(session, lag));
     }
     let groups = session.admin.describe_groups(KIND, &ids).await;

@@ -8,17 +8,20 @@ use std::{
     time::Duration,
 };
 
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, text::abridged};
 use tokio::time::{Instant, sleep};
 
 use super::{
+    coordinators::take,
     description::GroupDescription,
-    kinds::GroupKind,
+    kinds::{GroupKind, GroupState},
     reset::{ResetPlan, ResetTarget},
 };
 use crate::{Admin, ClientError, clock};
 use message::Report;
 
+/// The classic assignor whose members keep the partitions that are not taken from them.
+const COOPERATIVE_ASSIGNOR: &str = "cooperative-sticky";
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The longest wait for the offsets to be stored. The coordinator gives up on the members after 40 seconds.
 const STORE_LIMIT: Duration = Duration::from_secs(48);
@@ -49,6 +52,15 @@ impl ForcedReset {
             wait: Duration::from_secs(30),
         }
     }
+
+    /// Leaves out the partitions that are to stay where they are, and have no offset. Their members would lose their place.
+    fn without_idle_steps(&self) -> Self {
+        let mut reset = self.clone();
+        if reset.target == ResetTarget::Current {
+            (reset.plan.partitions).retain(|_, it| !it.stays_without_offset());
+        }
+        reset
+    }
 }
 
 /// The result of a forced reset that was not refused.
@@ -75,8 +87,10 @@ pub struct ResetMember {
     pub client_id: String,
     /// The consumer's address.
     pub host: String,
-    /// Whether the member has rejoined, and the new offsets of its partitions were fetched.
+    /// Whether the member has a new assignment, and has fetched the new offsets of its partitions.
     pub has_followed: bool,
+    /// Whether it has followed, but did not hand back its partitions in time. Records of its other partitions may repeat.
+    pub was_late: bool,
 }
 
 impl GroupDescription {
@@ -89,6 +103,11 @@ impl GroupDescription {
         self.kind == GroupKind::Consumer
             || self.kind == GroupKind::Classic && (has_consumers || self.members.is_empty())
     }
+
+    /// Whether all members give up all their partitions in a rebalance. Only the coordinator knows whether single ones do.
+    fn is_eager(&self) -> bool {
+        self.kind == GroupKind::Classic && self.assignor.as_deref() != Some(COOPERATIVE_ASSIGNOR)
+    }
 }
 
 impl Admin {
@@ -98,8 +117,9 @@ impl Admin {
     /// A coordinator that cannot force a reset gets an ordinary one, which succeeds only in an empty group.
     ///
     /// # Errors
-    /// [`ClientError::Api`] if the reset is refused, and [`ClientError::Timeout`] if no coordinator is found. Losing the
-    /// coordinator later is reported in [`ResetOutcome::unknown`].
+    /// [`ClientError::Api`] if the reset is refused, [`ClientError::Timeout`] if no coordinator is found, and the errors of
+    /// [`check_forced_reset`](Self::check_forced_reset). Losing the coordinator later is reported in
+    /// [`ResetOutcome::unknown`].
     pub async fn force_offset_reset(
         &self,
         reset: &ForcedReset,
@@ -109,16 +129,18 @@ impl Admin {
                 "A reset cannot be forced on a share or streams group.".into(),
             ));
         }
-        let is_stored = reset.plan.partitions.is_empty();
         let mut outcome = ResetOutcome {
             plan: reset.plan.clone(),
-            is_stored,
+            is_stored: false,
             members: Vec::new(),
             unknown: None,
         };
-        if is_stored {
+        let reset = &reset.without_idle_steps();
+        if reset.plan.partitions.is_empty() {
+            outcome.is_stored = true;
             return Ok(outcome);
         }
+        Box::pin(self.check_forced_reset(reset)).await?;
         let (id, is_sent) = (
             i64::from_be_bytes(clock::random().to_be_bytes()),
             AtomicBool::new(false),
@@ -162,6 +184,52 @@ impl Admin {
         };
         outcome.unknown = Some(reason);
         Ok(outcome)
+    }
+
+    /// Checks that `reset` makes the group skip nothing in other partitions. Classic members with an eager assignor
+    /// give up all their partitions. Where they have not committed, they then begin again by their `auto.offset.reset`.
+    ///
+    /// # Errors
+    /// [`ClientError::Argument`], which names such partitions, and the errors of reading the group.
+    pub async fn check_forced_reset(&self, reset: &ForcedReset) -> Result<(), ClientError> {
+        let plan = &reset.without_idle_steps().plan;
+        let ids = std::slice::from_ref(&plan.group);
+        let lag = match take(
+            &mut self.positions(GroupKind::Consumer, ids).await,
+            &plan.group,
+        ) {
+            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => return Ok(()),
+            lag => lag?,
+        };
+        let group = &lag.group;
+        let is_changed = |id: &TopicPartition| plan.partitions.contains_key(id);
+        if !group.is_eager() || group.members.is_empty() || plan.partitions.is_empty() {
+            return Ok(());
+        }
+        // A group that is rebalancing reports no assignments.
+        let lag = match group.state {
+            GroupState::Stable => lag,
+            _ => self.with_whole_topics(lag).await?,
+        };
+        let others = lag.partitions.iter();
+        let others = others.filter(|(id, it)| it.committed.is_none() && !is_changed(id));
+        let others = Vec::from_iter(others.map(|it| it.0.to_string()));
+        if others.is_empty() {
+            return Ok(());
+        }
+        if self.has_hidden_topics(&plan.group).await? {
+            let text = "The members would also give up topics that you may not describe, and it is unknown whether they would \
+                        skip records there. Stop the consumers first.";
+            return Err(ClientError::Argument(text.into()));
+        }
+        Err(ClientError::Argument(
+            format!(
+                "The members would also give up {}, where they have no committed offset, and could skip records there. \
+                 First force a reset of just these partitions, for example to their end, or stop the consumers.",
+                abridged(others, 20)
+            )
+            .into(),
+        ))
     }
 
     /// Orders the reset, or asks for its progress if the order may have arrived. A repeated order could shift twice.

@@ -10,6 +10,7 @@ use super::{
     description::GroupDescription,
     kinds::GroupKind,
     list::GroupListing,
+    status::Waiting,
     topics::{has_leader, partitions_in},
 };
 use crate::{
@@ -26,6 +27,8 @@ pub struct GroupLag {
     /// The partitions that have an offset or are assigned to a member, in order. [`Admin::group_lags`] adds the other
     /// partitions of their topics.
     pub partitions: BTreeMap<TopicPartition, PartitionLag>,
+    /// Whether the group also has offsets in topics that the caller may not describe. Only [`Admin::correct_lags`] sets it.
+    pub has_hidden_topics: bool,
 }
 
 /// The position of a group in one partition.
@@ -44,6 +47,26 @@ pub struct PartitionLag {
     pub lag: Option<i64>,
     /// The reason why the end offset or the lag is not known, such as `LEADER_NOT_AVAILABLE`.
     pub error: Option<ClientError>,
+    /// The first waiting record. Only [`Admin::correct_lags`] sets it.
+    pub waiting: Waiting,
+}
+
+impl PartitionLag {
+    /// Whether records may be waiting that [`lag`](Self::lag) does not count.
+    #[must_use]
+    pub fn is_unknown(&self) -> bool {
+        self.lag.is_none() && self.end != Some(0) && self.waiting == Waiting::Unknown
+    }
+
+    pub(super) fn correct(&mut self, waiting: Waiting) {
+        self.waiting = waiting;
+        self.lag = match waiting {
+            Waiting::Nothing => self.lag.map(|_| 0),
+            Waiting::Unsubscribed => None,
+            Waiting::Record(offset) => self.end.map(|end| end.saturating_sub(offset).max(0)),
+            Waiting::Unknown => self.lag,
+        };
+    }
 }
 
 impl GroupLag {
@@ -54,7 +77,11 @@ impl GroupLag {
         group: GroupDescription,
         partitions: BTreeMap<TopicPartition, PartitionLag>,
     ) -> Self {
-        Self { group, partitions }
+        Self {
+            group,
+            partitions,
+            has_hidden_topics: false,
+        }
     }
 
     /// Adds the missing partitions of the topics in which the group has offsets. librdkafka commits only the partitions
@@ -82,12 +109,11 @@ impl GroupLag {
     }
 
     /// The number of partitions that [`total`](Self::total) leaves out: those without a committed offset or a
-    /// leader. A partition that never had a record has no lag, and is not counted.
+    /// leader. A partition that never had a record has no lag, and is not counted. Hidden topics count as one partition.
     #[must_use]
     pub fn unknown_partitions(&self) -> usize {
         let all = self.partitions.values();
-        all.filter(|it| it.lag.is_none() && it.end != Some(0))
-            .count()
+        all.filter(|it| it.is_unknown()).count() + usize::from(self.has_hidden_topics)
     }
 
     /// The total as text: `2500`, `at least 2500; 11 partitions unknown`, or `unknown`.
@@ -157,6 +183,26 @@ impl Admin {
         self.measure(lags, Scope::Own, &BTreeSet::new()).await
     }
 
+    /// Like [`group_lags_of`](Self::group_lags_of), with all partitions of the groups' topics, and with
+    /// [corrected](Self::correct_lags) lags.
+    pub async fn corrected_lags_of(
+        &self,
+        kind: GroupKind,
+        groups: &[String],
+    ) -> GroupResults<GroupLag> {
+        let positions = self.positions(kind, groups).await;
+        let (mut lags, mut results) = (Vec::new(), GroupResults::new());
+        for (id, lag) in self.with_end_offsets(positions, &BTreeSet::new()).await {
+            match lag {
+                Ok(lag) => lags.push(lag),
+                Err(error) => _ = results.insert(id, Err(error)),
+            }
+        }
+        Box::pin(self.correct_lags(&mut lags)).await;
+        results.extend(lags.into_iter().map(|it| (it.group.id.clone(), Ok(it))));
+        results
+    }
+
     /// Adds the partitions that [`group_lags_of`](Self::group_lags_of) leaves out.
     #[doc(hidden)]
     pub async fn with_whole_topics(&self, lag: GroupLag) -> Result<GroupLag, ClientError> {
@@ -183,7 +229,7 @@ impl Admin {
                 for partition in group.members.iter().flat_map(|it| &it.assignment) {
                     partitions.entry(partition.clone()).or_default();
                 }
-                Ok(GroupLag { group, partitions })
+                Ok(GroupLag::new(group, partitions))
             });
             lags.insert(id, lag);
         }

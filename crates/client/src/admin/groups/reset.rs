@@ -54,6 +54,9 @@ pub struct OffsetReset {
     pub target: ResetTarget,
     /// Whether a partition ends at its high watermark (the default) or its last stable offset.
     pub isolation: Isolation,
+    /// Whether [`PlannedOffset::NONE`] is a value. [`ResetTarget::Current`] then plans it for a partition without an offset,
+    /// and [`ResetTarget::Offsets`] may contain it. The default is `false`, as in Apache Kafka's tools.
+    pub allows_no_offset: bool,
 }
 
 impl OffsetReset {
@@ -71,6 +74,7 @@ impl OffsetReset {
             partitions,
             target,
             isolation: Isolation::ReadUncommitted,
+            allows_no_offset: false,
         }
     }
 }
@@ -102,6 +106,16 @@ pub struct PlannedOffset {
     /// The new offset: the requested one, limited to the range from `start` to `end`. Only
     /// [`ResetTarget::Current`] keeps an offset outside that range.
     pub offset: i64,
+}
+
+impl PlannedOffset {
+    /// The offset that stands for none. Consumers then begin where their `auto.offset.reset` says.
+    pub const NONE: i64 = -1;
+
+    /// Whether the partition has no offset, and gets none.
+    pub(super) const fn stays_without_offset(&self) -> bool {
+        self.current.is_none() && self.offset == Self::NONE
+    }
 }
 
 /// The reason why a reset cannot be planned. The texts are those of Apache Kafka's tools.
@@ -152,7 +166,16 @@ impl Admin {
             let range = offset(&starts).zip(offset(&ends));
             let range = range.ok_or_else(|| left_out(partition))?;
             let (current, by_time) = (offset(&current), offset(&by_time));
-            if let Some(offset) = plan(&reset.target, partition, current, range, by_time)? {
+            if let Some(mut offset) = plan(&reset.target, partition, current, range, by_time)? {
+                let is_none = match reset.target {
+                    ResetTarget::Current => current.is_none(),
+                    ResetTarget::Offsets(_) => offset.requested == Some(PlannedOffset::NONE),
+                    _ => false,
+                };
+                if is_none && reset.allows_no_offset {
+                    (offset.requested, offset.offset) =
+                        (Some(PlannedOffset::NONE), PlannedOffset::NONE);
+                }
                 planned.insert(partition.clone(), offset);
             }
         }
@@ -174,15 +197,27 @@ impl Admin {
         plan: &ResetPlan,
     ) -> Result<PartitionResults<()>, ClientError> {
         fn offsets<T>(plan: &ResetPlan, value: fn(i64) -> T) -> BTreeMap<TopicPartition, T> {
-            let partitions = plan.partitions.iter();
+            let partitions = plan
+                .partitions
+                .iter()
+                .filter(|it| !it.1.stays_without_offset());
             let offsets = partitions.map(|(key, planned)| (key.clone(), value(planned.offset)));
             offsets.collect()
         }
-        if plan.partitions.is_empty() {
+        if plan
+            .partitions
+            .values()
+            .all(PlannedOffset::stays_without_offset)
+        {
             return Ok(PartitionResults::new());
         }
         if plan.kind == GroupKind::Share {
             let offsets = offsets(plan, |offset| offset);
+            if let Some((partition, _)) = offsets.iter().find(|it| *it.1 == PlannedOffset::NONE) {
+                return Err(ClientError::Argument(
+                    format!("A share group's offset in {partition} can be deleted only with those of its whole topic.").into(),
+                ));
+            }
             return self.alter_share_group_offsets(&plan.group, &offsets).await;
         }
         let offsets = offsets(plan, CommittedOffset::new);

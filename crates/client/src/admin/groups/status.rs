@@ -8,6 +8,7 @@ mod read;
 mod rules;
 #[cfg(test)]
 mod tests;
+mod waiting;
 
 use std::{collections::BTreeMap, fmt};
 
@@ -15,6 +16,7 @@ use ottla_types::{ErrorCode, TopicPartition};
 
 use super::{GroupLag, GroupListing};
 use crate::Admin;
+pub use waiting::Waiting;
 
 /// The status of a group, or of one of its partitions. A greater status is worse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +36,7 @@ pub enum GroupStatus {
     Stop,
     /// Retention will delete unread records within the hour.
     Expiring,
-    /// The committed offset is below the log start.
+    /// A record was deleted before the group committed it.
     Lost,
 }
 
@@ -89,6 +91,10 @@ pub struct GroupVerdict {
     pub reason: String,
     /// The partitions whose status is not [`GroupStatus::Ok`].
     pub partitions: BTreeMap<TopicPartition, GroupStatus>,
+    /// What waits for the group in each partition. A partition that is left out is [`Waiting::Unknown`].
+    pub waiting: BTreeMap<TopicPartition, Waiting>,
+    /// Whether the group also has offsets in topics that the caller may not describe.
+    pub has_hidden_topics: bool,
 }
 
 impl GroupVerdict {
@@ -98,6 +104,8 @@ impl GroupVerdict {
             status,
             reason,
             partitions: BTreeMap::new(),
+            waiting: BTreeMap::new(),
+            has_hidden_topics: false,
         }
     }
 }
@@ -133,5 +141,18 @@ impl Admin {
             None => GroupVerdict::new(GroupStatus::Unknown, "The coordinator has not answered."),
         };
         lags.iter().map(judge).collect()
+    }
+
+    /// Like [`judge_groups`](Self::judge_groups), and corrects each lag by what is [waiting](super::PartitionLag::waiting):
+    /// it then counts from the first waiting record, is 0 without one, and is absent in a topic that the group has left.
+    pub async fn correct_lags(&self, lags: &mut [GroupLag]) -> Vec<GroupVerdict> {
+        let verdicts = self.judge_groups(lags).await;
+        for (lag, verdict) in lags.iter_mut().zip(&verdicts) {
+            lag.has_hidden_topics = verdict.has_hidden_topics;
+            for (id, position) in &mut lag.partitions {
+                position.correct(verdict.waiting.get(id).copied().unwrap_or_default());
+            }
+        }
+        verdicts
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     admin::{
         OffsetQuery,
         coordinator_topics::{OFFSETS, SHARE_STATE},
-        groups::{GroupKind, GroupLag, PartitionLag},
+        groups::{GroupKind, GroupLag, GroupStatus, PartitionLag},
         health::{Check, Health, Monitor, Status},
         quotas::Quotas,
         transactions::{ProducerState, TransactionFilter},
@@ -53,6 +53,8 @@ struct Facts {
     now: GroupLag,
     /// An earlier state, and the time since then.
     earlier: Option<(GroupLag, Duration)>,
+    /// The partitions in which records were deleted before the group committed them.
+    lost: BTreeSet<TopicPartition>,
     log_starts: BTreeMap<TopicPartition, i64>,
     /// The first offsets on the leaders' disks. Earlier records are only in the object store.
     local_starts: BTreeMap<TopicPartition, i64>,
@@ -121,8 +123,12 @@ async fn watch(
         earlier = Some((std::mem::replace(&mut now, later), start.elapsed()));
     }
     let mut skipped = Skipped::default();
-    let verdict = admin.judge_groups(std::slice::from_ref(&now)).await.pop();
+    let verdict = (admin.correct_lags(std::slice::from_mut(&mut now)).await).pop();
     let mut facts = gather(admin, now, earlier, &mut skipped).await;
+    let lost = verdict.iter().flat_map(|it| &it.partitions);
+    facts.lost = (lost.filter(|it| *it.1 == GroupStatus::Lost))
+        .map(|it| it.0.clone())
+        .collect();
     if facts.now.group.kind == GroupKind::Share {
         gather_share_topics(admin, &mut facts, &mut skipped).await;
     }
@@ -223,7 +229,8 @@ async fn gather(
 ) -> Facts {
     let mut facts = Facts::new(now, earlier);
     let behind = facts.now.partitions.iter();
-    let behind = behind.filter(|(_, it)| it.error.is_none() && it.lag != Some(0));
+    // A partition without waiting records can still have lost some.
+    let behind = behind.filter(|(_, it)| it.error.is_none() && it.committed != it.end);
     let behind = Vec::from_iter(behind.map(|(partition, _)| partition.clone()));
     for error in facts
         .now
@@ -297,6 +304,7 @@ impl Facts {
         Self {
             now,
             earlier,
+            lost: BTreeSet::new(),
             log_starts: BTreeMap::new(),
             local_starts: BTreeMap::new(),
             store_troubles: BTreeMap::new(),

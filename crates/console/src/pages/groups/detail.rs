@@ -176,7 +176,11 @@ fn host_of(member: &GroupMember) -> &str {
 
 pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
     let admin = visit.admin();
-    let whole = async { Ok::<_, Error>(admin.with_whole_topics(find(admin, &id).await?).await?) };
+    let whole = async {
+        let mut found = admin.with_whole_topics(find(admin, &id).await?).await?;
+        admin.correct_lags(std::slice::from_mut(&mut found)).await;
+        Ok::<_, Error>(found)
+    };
     let (found, diagnosis) = join(whole, why::lag(admin, &id, Duration::ZERO)).await;
     let mut found = found?;
     let is_mirror = found.is_mirror();

@@ -141,9 +141,11 @@ pub(super) async fn show(visit: Visit) -> Result<Response> {
 
 async fn rows(visit: &Visit, groups: Vec<GroupListing>) -> Vec<Row> {
     let mut lags = visit.admin().group_lags(&groups).await;
-    let known = Vec::from_iter(lags.values().flatten().cloned());
-    let verdicts = visit.admin().judge_groups(&known).await;
-    let mut verdicts = BTreeMap::from_iter(known.into_iter().map(|it| it.group.id).zip(verdicts));
+    let mut known = Vec::from_iter(lags.values().flatten().cloned());
+    let verdicts = visit.admin().correct_lags(&mut known).await;
+    let mut verdicts =
+        BTreeMap::from_iter(known.iter().map(|it| it.group.id.clone()).zip(verdicts));
+    lags.extend(known.into_iter().map(|it| (it.group.id.clone(), Ok(it))));
     let rows = groups.into_iter().map(|group| {
         let lag = lags.remove(&group.id);
         let mut row = Row {

@@ -1,6 +1,6 @@
 //! A leader's facts for the status of groups: when records have arrived, and when retention deletes them.
 //!
-//! The request names offsets and no group, so the right to describe the topic suffices.
+//! The request names offsets, so the right to describe the topic suffices. Only the progress of share groups needs more.
 //! `docs/develop/decisions/0014-group-status.md` has the layout of the tagged field.
 
 use std::time::Duration;
@@ -8,11 +8,13 @@ use std::time::Duration;
 use ottla_protocol::messages::{
     list_offsets_request::ListOffsetsPartition, list_offsets_response::ListOffsetsPartitionResponse,
 };
-use ottla_storage::Unread;
+use ottla_storage::{DeletedRecords, Unread};
 use ottla_tiering::Span;
 use ottla_types::{ErrorCode, Mono, Offset, Saturate, effort, extensions::tags};
+use ottla_wire::Reader;
 
 use crate::{
+    admission::{Operation, Resource},
     partitions::{Partition, ReadBound},
     request::Call,
 };
@@ -28,6 +30,10 @@ const SHORT_BACKLOG: i64 = 8;
 /// The time over which the growth of the log is measured.
 const RATE_SPAN: Duration = Duration::from_secs(600);
 const NONE: i64 = -1;
+/// The flags of `NEXT_RECORDS`.
+const CERTAIN: u8 = 1;
+const RECORD_DELETED: u8 = 2;
+const NOTHING_DELETED: u8 = 4;
 
 /// Adds the facts to `answer`, if the request asks for them.
 pub(super) fn add(
@@ -43,17 +49,57 @@ pub(super) fn add(
     else {
         return answer;
     };
-    match describe(call, partition, offsets) {
+    let mut flags = Vec::new();
+    match describe(call, partition, offsets, &mut flags) {
         Ok(numbers) => {
             let bytes = Vec::from_iter(numbers.into_iter().flat_map(i64::to_be_bytes));
             answer.unknown_tags.push(tags::GROUP_STATUS, &bytes);
+            answer.unknown_tags.push(tags::NEXT_RECORDS, &flags);
+            if let Some(groups) = asked.unknown_tags.get(tags::SHARE_PROGRESS) {
+                let times = share_progress(call, partition, groups);
+                answer.unknown_tags.push(tags::SHARE_PROGRESS, &times);
+            }
             answer
         }
         Err(code) => super::refused(asked.partition_index, code),
     }
 }
 
-fn describe(call: &Call<'_>, partition: &Partition, offsets: &[u8]) -> Result<Vec<i64>, ErrorCode> {
+/// For each of the share groups, the milliseconds since it last finished a record here.
+fn share_progress(call: &Call<'_>, partition: &Partition, groups: &[u8]) -> Vec<u8> {
+    let (mut reader, access) = (Reader::new(groups), call.access().probing());
+    let groups = std::iter::from_fn(|| reader.string().ok()).take(MAX_OFFSETS);
+    let times = groups.map(|group| {
+        let shares = call.node.share_partitions();
+        let time = (access.allows(Operation::Describe, Resource::Group(&group)))
+            .then(|| shares.standstill(call.now.mono, &group, partition));
+        time.flatten().map_or(NONE, |it| it.as_millis().saturate())
+    });
+    times.flat_map(i64::to_be_bytes).collect()
+}
+
+/// The flag that says whether records were deleted from `asked` on.
+fn deleted_flag(partition: &Partition, asked: Offset) -> Result<u8, ErrorCode> {
+    if asked >= partition.log().log_start_offset() {
+        return Ok(NOTHING_DELETED);
+    }
+    effort::spend(SEARCH).map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
+    Ok(
+        match partition.inspect_log(|log| log.deleted_records(asked))? {
+            DeletedRecords::Some => RECORD_DELETED,
+            DeletedRecords::None => NOTHING_DELETED,
+            _ => 0,
+        },
+    )
+}
+
+/// The numbers of `GROUP_STATUS`. Adds one byte to `flags` for each offset that it answers.
+fn describe(
+    call: &Call<'_>,
+    partition: &Partition,
+    offsets: &[u8],
+    flags: &mut Vec<u8>,
+) -> Result<Vec<i64>, ErrorCode> {
     let (offsets, []) = offsets.as_chunks::<8>() else {
         return Err(ErrorCode::INVALID_REQUEST);
     };
@@ -99,7 +145,9 @@ fn describe(call: &Call<'_>, partition: &Partition, offsets: &[u8]) -> Result<Ve
         .map(|it| i64::from_be_bytes(*it))
     {
         let from = Offset(asked).max(start);
+        let deleted = deleted_flag(partition, Offset(asked))?;
         if fresh.contains(&from) {
+            flags.push(deleted);
             numbers.extend([asked, from.0, NONE, NONE]);
             continue;
         }
@@ -112,6 +160,8 @@ fn describe(call: &Call<'_>, partition: &Partition, offsets: &[u8]) -> Result<Ve
             )?),
             false => partition.inspect_log(|log| log.first_unread(from, end))?,
         };
+        let is_certain = unread.is_none_or(|it| !it.is_estimate);
+        flags.push(deleted | if is_certain { CERTAIN } else { 0 });
         numbers.extend(unread.map_or([asked, NONE, NONE, NONE], |it| {
             [
                 asked,
@@ -139,6 +189,7 @@ fn remote_unread(
         .0;
     let mut unread = Unread::default();
     (unread.offset, unread.timestamp, unread.segment_timestamp) = (offset.0, timestamp, timestamp);
+    unread.is_estimate = true;
     unread.later_bytes = rest
         .map(|it| it.segment.size)
         .fold(partition.size_bytes(), u64::saturating_add);

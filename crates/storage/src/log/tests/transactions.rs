@@ -439,3 +439,37 @@ fn a_long_aborted_transaction_is_not_unread() {
     assert_eq!(unread(101), None);
     assert_eq!(unread(102).map(|it| it.offset), Some(101));
 }
+
+#[test]
+fn deleted_records_are_told_from_markers_in_generated_histories() {
+    use crate::DeletedRecords;
+
+    for seed in 0..40 {
+        let (log, mut chance) = (open_small(&disk()), ottla_types::SplitMix64::new(seed));
+        let mut readable = std::collections::BTreeSet::new();
+        for producer in 1..25 {
+            let batch = transactional(producer, 0, 0, &["a"]);
+            let offset = try_append(&log, &batch, EPOCH).unwrap().first_offset;
+            let commits = chance.below(3) == 0;
+            end_transaction(&log, producer, 0, commits).unwrap();
+            readable.extend(commits.then_some(offset.0));
+            let end = log.log_end_offset();
+            if chance.below(3) == 0 {
+                let cut = end.plus(-i64::try_from(chance.below(8)).unwrap());
+                log.delete_records_before(cut).unwrap();
+            }
+            if chance.below(2) == 0 {
+                log.apply_retention(at(0), end).unwrap();
+            }
+            let start = log.log_start_offset().0;
+            for from in 0..start {
+                let expected = match readable.range(from..start).next() {
+                    Some(_) => DeletedRecords::Some,
+                    None => DeletedRecords::None,
+                };
+                let found = log.deleted_records(Offset(from)).unwrap();
+                assert_eq!(found, expected, "seed {seed}: {from}..{start}");
+            }
+        }
+    }
+}

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use ottla_client::admin::groups::{ForcedReset, GroupDescription, ResetOutcome, ResetPlan};
+use ottla_client::admin::groups::{
+    ForcedReset, GroupDescription, GroupKind, PlannedOffset, ResetMember, ResetOutcome, ResetPlan,
+};
 use ottla_types::text::{Escaped, Quoted, abridged, counted};
 
 use super::Resets;
@@ -31,9 +33,15 @@ pub(super) fn admit(session: &Session<'_>, group: &GroupDescription) -> Result<(
     }
     if !session.has("execute") && !group.members.is_empty() {
         let members = counted(group.members.len(), "member");
+        let others = if group.kind == GroupKind::Classic {
+            "Unless all their assignors are cooperative, they resume their other partitions at their last commit."
+        } else {
+            "They keep their other partitions."
+        };
         session.remark(format_args!(
-            "The reset interrupts {members} of {id}. Other partitions continue at their last commit, so some records may repeat.\n\
-             Members read on until they notice. Consumers that use assign() or keep their own offsets are not moved."
+            "The reset interrupts {members} of {id}. {others}\n\
+             Members read on until they notice. Consumers that use assign() or keep their own offsets are not moved,\n\
+             and their commits of these partitions can fail for up to max.poll.interval.ms."
         ));
     }
     Ok(())
@@ -59,12 +67,27 @@ impl Drop for UndoOnCancel<'_> {
 }
 
 impl Resets<'_> {
+    /// Fails a preview if the reset would be refused.
+    pub(crate) async fn check_forced(&self) -> Result<(), Failure> {
+        for (id, planned) in &self.plans {
+            let reset = ForcedReset::new(planned.plan.clone(), planned.target.clone());
+            let checked = self.session.admin.check_forced_reset(&reset).await;
+            checked.map_err(|error| {
+                failure(format!(
+                    "The reset of {} cannot be forced. {error}",
+                    Quoted(id)
+                ))
+            })?;
+        }
+        Ok(())
+    }
+
     /// Says how many records each planned reset repeats and skips. The counts are upper bounds, since a log may have gaps.
     pub(crate) fn print_distances(&self) {
         for (id, planned) in &self.plans {
             let (mut back, mut forward, mut unknown) = (0_u64, 0_u64, 0_usize);
             for it in planned.plan.partitions.values() {
-                let Some(current) = it.current else {
+                let Some(current) = it.current.filter(|_| it.offset != PlannedOffset::NONE) else {
                     unknown += 1;
                     continue;
                 };
@@ -145,7 +168,9 @@ impl Resets<'_> {
         let group = (!self.is_single_group()).then_some(&*plan.group);
         plan.partitions
             .iter()
-            .filter_map(|(key, it)| Some(offsets_file::line(group, key, it.current?)))
+            .map(|(key, it)| {
+                offsets_file::line(group, key, it.current.unwrap_or(PlannedOffset::NONE))
+            })
             .collect()
     }
 
@@ -173,25 +198,20 @@ impl Resets<'_> {
         for row in &rows {
             sink.line(printable(sink, row.trim_end()));
         }
-        if rows.len() < plan.partitions.len() {
-            let count = counted(plan.partitions.len() - rows.len(), "partition");
-            sink.line(format_args!("\n{count} had no offset before."));
-        }
     }
 }
 
 fn problem(outcome: &ResetOutcome) -> Option<String> {
     let id = Quoted(&outcome.plan.group);
-    let absent = outcome.members.iter().filter(|it| !it.has_followed);
-    let absent: Vec<_> = absent
-        .map(|it| {
-            format!(
-                "{} at {}",
-                Quoted(&it.client_id),
-                Escaped(it.host.trim_start_matches('/'))
-            )
-        })
-        .collect();
+    let names = |matches: fn(&ResetMember) -> bool| -> Vec<_> {
+        let members = outcome.members.iter().filter(|it| matches(it));
+        let name = |it: &ResetMember| {
+            let host = Escaped(it.host.trim_start_matches('/'));
+            format!("{} at {host}", Quoted(&it.client_id))
+        };
+        members.map(name).collect()
+    };
+    let (absent, late) = (names(|it| !it.has_followed), names(|it| it.was_late));
     Some(match &outcome.unknown {
         Some(reason) if outcome.is_stored => format!(
             "The offsets of {id} were reset, but it is unknown whether all members followed. {reason}"
@@ -199,7 +219,12 @@ fn problem(outcome: &ResetOutcome) -> Option<String> {
         Some(reason) => format!(
             "It is unknown whether the offsets of {id} were reset. Check them before you try again. {reason}"
         ),
-        None if absent.is_empty() => return None,
+        None if absent.is_empty() && late.is_empty() => return None,
+        None if absent.is_empty() => format!(
+            "The offsets of {id} were reset, but these members did not hand back their partitions in time: {}. Records of \
+             their other partitions may repeat.",
+            abridged(late, 20)
+        ),
         None => format!(
             "The offsets of {id} were reset, but these members have not followed: {}. Restart them if they still run.",
             abridged(absent, 20)

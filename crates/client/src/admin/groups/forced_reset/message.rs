@@ -146,11 +146,14 @@ fn decode(tag: &[u8]) -> Result<Report, DecodeError> {
                 offsets.push((partition, Some(r.i64()?).filter(|it| *it >= 0), r.i64()?));
             }
             for _ in 0..r.array_len()? {
+                let (id, client_id, host, result) =
+                    (r.string()?, r.string()?, r.string()?, r.i8()?);
                 members.push(ResetMember {
-                    id: r.string()?.into_owned(),
-                    client_id: r.string()?.into_owned(),
-                    host: r.string()?.into_owned(),
-                    has_followed: r.bool()?,
+                    id: id.into_owned(),
+                    client_id: client_id.into_owned(),
+                    host: host.into_owned(),
+                    has_followed: result != 0,
+                    was_late: result == 2,
                 });
             }
             Report::Stored {

@@ -2,7 +2,7 @@
 //!
 //! `docs/develop/decisions/0014-group-status.md` has the layout of the tagged fields.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_types::TopicPartition;
 
@@ -22,6 +22,8 @@ pub(super) struct Commits {
     pub(super) is_batch_job: bool,
     /// Whether the group has offsets in topics that the caller may not describe.
     pub(super) has_hidden_topics: bool,
+    /// The time for which the group has had members without a break.
+    pub(super) occupied: Option<i64>,
     pub(super) offsets: BTreeMap<TopicPartition, (i64, Option<Moves>)>,
 }
 
@@ -37,10 +39,53 @@ pub(super) struct Moves {
 }
 
 /// A leader's facts about a partition.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct LogFacts {
     pub(super) start: i64,
     pub(super) arrivals: Option<Arrivals>,
+    /// The offsets in the request whose next record the leader has seen in the log.
+    certain: BTreeSet<i64>,
+    /// What was deleted from each offset in the request on.
+    pub(super) deleted: BTreeMap<i64, Deleted>,
+    /// The time since each share group last finished a record.
+    pub(super) standstills: BTreeMap<String, i64>,
+}
+
+/// Whether a record that a group would have received was deleted before the group committed it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Deleted {
+    Nothing,
+    Record,
+    Unknown,
+}
+
+impl LogFacts {
+    /// `flags` has each offset in the request with its byte of `NEXT_RECORDS`.
+    pub(super) fn new(
+        start: i64,
+        arrivals: Option<Arrivals>,
+        flags: impl IntoIterator<Item = (i64, u8)>,
+    ) -> Self {
+        let mut facts = Self {
+            start,
+            arrivals,
+            ..Self::default()
+        };
+        for (offset, flags) in flags {
+            facts.certain.extend((flags & 1 != 0).then_some(offset));
+            let deleted = match flags & 6 {
+                2 => Deleted::Record,
+                4 => Deleted::Nothing,
+                _ => Deleted::Unknown,
+            };
+            facts.deleted.insert(offset, deleted);
+        }
+        facts
+    }
+
+    pub(super) fn is_certain(&self, asked: i64) -> bool {
+        self.certain.contains(&asked)
+    }
 }
 
 /// The history of a log.
@@ -149,6 +194,12 @@ impl Arrivals {
     pub(super) fn has_grown_within(&self, span: i64) -> bool {
         let sampled = self.samples.last().map(|it| it.age);
         sampled.into_iter().chain(self.newest).any(|age| age < span)
+    }
+
+    /// The least time for which the first record that arrived within the last `span` has been in the log.
+    pub(super) fn oldest_within(&self, span: i64) -> Option<i64> {
+        let sample = self.samples.iter().find(|it| it.age < span)?;
+        Some((sample.age - ARRIVAL_STEP).max(0))
     }
 
     /// The estimated lag right after `commit`, if the samples reach back that far.

@@ -14,16 +14,24 @@ use ottla_protocol::{
         offset_fetch_response::OffsetFetchResponseGroup,
     },
 };
-use ottla_types::{TopicPartition, extensions::tags::GROUP_STATUS};
+use ottla_types::{
+    TopicPartition,
+    extensions::tags::{GROUP_STATUS, NEXT_RECORDS, SHARE_PROGRESS},
+};
+use ottla_wire::{UnknownTags, Writer};
 
 use super::{
     facts::{Arrivals, Commits, LogFacts, Moves},
     rules::highest_start,
+    waiting::asked_offset,
 };
 use crate::{
     Admin, ClientError, Connection, OffsetSpec,
     admin::{
-        groups::{GroupLag, GroupResults, coordinators::Batch},
+        groups::{
+            GroupKind, GroupLag, GroupResults,
+            coordinators::{Batch, take},
+        },
         partitions::{
             PartitionResults,
             leaders::{Answers, LeaderCall},
@@ -43,21 +51,56 @@ const TAGGED_LIST: i16 = 6;
 /// The first version of OffsetFetch with several groups.
 const BATCHED_FETCH: i16 = 8;
 
-/// The distinct offsets at which groups stand in each partition.
-type Questions = BTreeMap<TopicPartition, BTreeSet<i64>>;
+type Questions = BTreeMap<TopicPartition, Question>;
+
+/// What the leader of a partition is asked.
+#[derive(Default)]
+struct Question {
+    /// The distinct offsets at which groups stand.
+    offsets: BTreeSet<i64>,
+    share_groups: BTreeSet<String>,
+}
+
+impl Question {
+    fn add_to(&self, tags: &mut UnknownTags<'_>) -> Result<(), ClientError> {
+        let bytes = Vec::from_iter(self.offsets.iter().flat_map(|it| it.to_be_bytes()));
+        tags.push(GROUP_STATUS, &bytes);
+        if !self.share_groups.is_empty() {
+            let mut writer = Writer::new();
+            for group in &self.share_groups {
+                writer.string(group)?;
+            }
+            tags.push(SHARE_PROGRESS, &writer.into_vec());
+        }
+        Ok(())
+    }
+
+    fn facts(&self, start: i64, tags: &UnknownTags<'_>) -> LogFacts {
+        let arrivals = tags.get(GROUP_STATUS).and_then(Arrivals::decode);
+        let flags = tags.get(NEXT_RECORDS).unwrap_or_default().iter().copied();
+        let mut facts = LogFacts::new(start, arrivals, self.offsets.iter().copied().zip(flags));
+        let (times, _) = tags.get(SHARE_PROGRESS).unwrap_or_default().as_chunks();
+        let times = times.iter().map(|it| i64::from_be_bytes(*it));
+        let standstills = self.share_groups.iter().cloned().zip(times);
+        facts.standstills = standstills.filter(|it| it.1 >= 0).collect();
+        facts
+    }
+}
 
 impl Admin {
     /// Asks about the partitions in which a group may be behind.
     pub(super) async fn log_facts(&self, lags: &[GroupLag]) -> PartitionResults<LogFacts> {
         let mut questions = Questions::new();
-        for (id, position) in lags.iter().flat_map(|it| &it.partitions) {
-            if position.end > Some(0) && position.lag != Some(0) {
-                questions.entry(id.clone()).or_default().extend(
-                    position
-                        .committed
-                        .into_iter()
-                        .chain(highest_start(position)),
-                );
+        for lag in lags {
+            for (id, position) in &lag.partitions {
+                if position.end > Some(0) && position.lag != Some(0) {
+                    let question = questions.entry(id.clone()).or_default();
+                    question.offsets.insert(asked_offset(position));
+                    question.offsets.extend(highest_start(position));
+                    if lag.group.kind == GroupKind::Share {
+                        question.share_groups.insert(lag.group.id.clone());
+                    }
+                }
             }
         }
         let pending = questions.keys().map(|it| (it.clone(), ())).collect();
@@ -67,6 +110,17 @@ impl Admin {
             .into_iter()
             .map(|(id, it)| (id, it.and_then(|facts| facts)))
             .collect()
+    }
+
+    /// Whether a group has offsets in topics that the caller may not describe. Apache Kafka does not reveal that.
+    ///
+    /// # Errors
+    /// The errors of [`group_offsets`](Self::group_offsets).
+    #[doc(hidden)]
+    pub async fn has_hidden_topics(&self, group: &str) -> Result<bool, ClientError> {
+        let ids = [group.to_owned()];
+        let mut commits = (self.ask_coordinators("offsetFetch", &ids, ask_coordinator)).await;
+        Ok(take(&mut commits, group)?.has_hidden_topics)
     }
 
     pub(super) async fn commit_facts(&self, lags: &[GroupLag]) -> GroupResults<Commits> {
@@ -90,9 +144,8 @@ async fn ask_leader(
             timestamp: OffsetSpec::Earliest.wire(),
             ..ListOffsetsPartition::default()
         };
-        if let Some(offsets) = questions.get(id).filter(|_| has_tags) {
-            let bytes = Vec::from_iter(offsets.iter().flat_map(|it| it.to_be_bytes()));
-            entry.unknown_tags.push(GROUP_STATUS, &bytes);
+        if let Some(question) = questions.get(id).filter(|_| has_tags) {
+            question.add_to(&mut entry.unknown_tags)?;
         }
         entries.push((id, entry));
     }
@@ -111,14 +164,12 @@ async fn ask_leader(
     for topic in reply.decode(ListOffsetsResponse::decode)?.topics {
         let name: Arc<str> = Arc::from(&*topic.name);
         for it in topic.partitions {
-            let facts = ClientError::check(it.error_code, None).map(|()| LogFacts {
-                start: it.offset,
-                arrivals: it.unknown_tags.get(GROUP_STATUS).and_then(Arrivals::decode),
-            });
-            answers.push((
-                TopicPartition::new(Arc::clone(&name), it.partition_index),
-                Ok(facts),
-            ));
+            let id = TopicPartition::new(Arc::clone(&name), it.partition_index);
+            if let Some(question) = questions.get(&id) {
+                let checked = ClientError::check(it.error_code, None);
+                let facts = checked.map(|()| question.facts(it.offset, &it.unknown_tags));
+                answers.push((id, Ok(facts)));
+            }
         }
     }
     Ok(answers)
@@ -154,8 +205,9 @@ async fn ask_coordinator(batch: Batch) -> Result<GroupResults<Commits>, ClientEr
 fn commits_of(group: &OffsetFetchResponseGroup<'_>) -> Result<Commits, ClientError> {
     ClientError::check(group.error_code, None)?;
     let mut commits = Commits::default();
-    if let Some(&[batch, hidden, ..]) = group.unknown_tags.get(GROUP_STATUS) {
-        (commits.is_batch_job, commits.has_hidden_topics) = (batch != 0, hidden != 0);
+    if let Some([batch, hidden, rest @ ..]) = group.unknown_tags.get(GROUP_STATUS) {
+        (commits.is_batch_job, commits.has_hidden_topics) = (*batch != 0, *hidden != 0);
+        commits.occupied = rest.first_chunk().map(|it| i64::from_be_bytes(*it));
     }
     for topic in &group.topics {
         let name: Arc<str> = Arc::from(&*topic.name);

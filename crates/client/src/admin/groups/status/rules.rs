@@ -6,7 +6,8 @@ use ottla_types::{TopicPartition, system_topics::PROBE_TOPIC};
 
 use super::{
     GroupStatus, GroupVerdict,
-    facts::{Arrivals, Commits, LogFacts, Moves, Unread},
+    facts::{Arrivals, Commits, Deleted, LogFacts, Moves, Unread},
+    waiting::{Waiting, deleted, subscribed_topics, waiting},
 };
 use crate::{
     ClientError,
@@ -22,6 +23,10 @@ const MINUTE: i64 = 60_000;
 const WINDOW: i64 = 10 * MINUTE;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
+/// The time that the first member of a group may need to find its position.
+const JOIN_TIME: i64 = 15_000;
+/// The start of the ids that console consumers make up for themselves. They commit nothing.
+const CONSOLE_GROUP: &str = "console-consumer-";
 
 /// The state of one partition. Of two with the same status, the greater one explains the group's.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,6 +39,7 @@ enum State {
     Behind(i64),
     BetweenRuns,
     MaybeMarker,
+    MaybeMovedOn,
     MaybeFinished,
     Uncommitted,
     NoHistory,
@@ -41,10 +47,14 @@ enum State {
     JustStopped,
     OpenTransaction,
     BeyondEnd,
+    /// The number of offsets below the log start.
+    MaybeLost(i64),
     Failed(String),
     Retired,
     /// The lag at the end of the window, and at its start.
     Growing(i64, i64),
+    /// The time for which records have waited for a first commit.
+    NeverCommitted(i64),
     /// The time for which the offset has stood still.
     Stalled(i64),
     /// The age of the last commit.
@@ -64,7 +74,7 @@ impl State {
             | Self::BetweenRuns => GroupStatus::Ok,
             Self::Retired => GroupStatus::Retired,
             Self::Growing(..) => GroupStatus::Warn,
-            Self::Stalled(_) => GroupStatus::Stall,
+            Self::Stalled(_) | Self::NeverCommitted(_) => GroupStatus::Stall,
             Self::Stopped(_) => GroupStatus::Stop,
             Self::Expiring(_) => GroupStatus::Expiring,
             Self::Lost(_) => GroupStatus::Lost,
@@ -89,6 +99,20 @@ impl State {
             Self::MaybeMarker => {
                 format!("One offset of {id} was not read. It may be a transaction marker.")
             }
+            Self::MaybeMovedOn => {
+                format!(
+                    "The group is restarting or rebalancing, and may no longer read {}.",
+                    id.topic
+                )
+            }
+            Self::MaybeLost(count) => format!(
+                "{} of {id} were deleted before the group committed them. It is unknown whether they held records.",
+                counted(*count, "offset")
+            ),
+            Self::NeverCommitted(wait) => format!(
+                "The group has committed nothing in {id}, although records have waited there for {}.",
+                time(wait)
+            ),
             Self::MaybeFinished => {
                 format!("The group has unfinished offsets in {id}, and their age is not known.")
             }
@@ -168,10 +192,14 @@ pub(super) fn judge(
     let has_members = !group.members.is_empty();
     let is_active = has_members || group_silence.is_some_and(|it| it < WINDOW);
     let is_deserted = !has_members && !group.protocol_type.is_empty();
-    let active_topics = recently_committed(commits);
-    let (mut partitions, mut worst) = (BTreeMap::new(), None);
+    let (active_topics, subscribed) = (recently_committed(commits), subscribed_topics(group));
+    // Between two assignments, a topic that the group has ignored for a while may be one that it has left.
+    let is_between_assignments =
+        subscribed.is_none() && !group.protocol_type.is_empty() && !active_topics.is_empty();
+    let (mut partitions, mut all_waiting, mut worst) = (BTreeMap::new(), BTreeMap::new(), None);
     for (id, position) in &lag.partitions {
-        let commit = commits.offsets.get(id);
+        let (commit, log) = (commits.offsets.get(id), logs.get(id));
+        let facts = log.and_then(|it| it.as_ref().ok());
         let moves = commit.and_then(|it| it.1.as_ref());
         let silence = if is_deserted {
             group_silence
@@ -181,20 +209,28 @@ pub(super) fn judge(
         // A rebalancing group may report no assignments.
         let may_be_assigned =
             has_members && group.state != GroupState::Stable && silence < Some(DAY);
+        let is_subscribed = subscribed.as_ref().is_none_or(|it| it.contains(&*id.topic));
         let case = Case {
             position,
+            waiting: waiting(is_subscribed, position, facts),
             committed: position.committed,
             latest: commit.map(|it| it.0),
             moves,
             silence,
+            standstill: facts.and_then(|it| it.standstills.get(&group.id).copied()),
+            occupied: (commits.occupied).filter(|_| !group.id.starts_with(CONSOLE_GROUP)),
             has_member: assigned.contains(id) || may_be_assigned,
             is_deserted,
             is_batch_job: commits.is_batch_job,
         };
-        let mut state = case.proven_state(logs.get(id));
-        if state == State::Retired && active_topics.contains(&*id.topic) {
+        all_waiting.insert(id.clone(), case.waiting);
+        let mut state = case.proven_state(log);
+        let is_read = active_topics.contains(&*id.topic);
+        if state == State::Retired && is_read {
             // One of several consumers that assign their own partitions has stopped.
             state = State::Stopped(silence);
+        } else if is_between_assignments && !is_read && state.status().needs_attention() {
+            state = State::MaybeMovedOn;
         }
         if state.status() != GroupStatus::Ok {
             partitions.insert(id.clone(), state.status());
@@ -221,6 +257,8 @@ pub(super) fn judge(
     }
     GroupVerdict {
         partitions,
+        waiting: all_waiting,
+        has_hidden_topics: commits.has_hidden_topics,
         ..verdict
     }
 }
@@ -243,6 +281,7 @@ pub(super) fn highest_start(position: &PartitionLag) -> Option<i64> {
 /// A group in one partition.
 struct Case<'a> {
     position: &'a PartitionLag,
+    waiting: Waiting,
     /// The offset at which the group is taken to stand.
     committed: Option<i64>,
     /// The committed offset after the log start was read.
@@ -250,6 +289,10 @@ struct Case<'a> {
     moves: Option<&'a Moves>,
     /// The age of the last commit: in any partition if the group is deserted, else in this one.
     silence: Option<i64>,
+    /// The time since a share group last finished a record here.
+    standstill: Option<i64>,
+    /// The time for which the group has had members without a break.
+    occupied: Option<i64>,
     has_member: bool,
     /// Whether the group had members and has none now. Consumers that assign their own partitions are never members.
     is_deserted: bool,
@@ -275,6 +318,9 @@ impl Case<'_> {
 
     fn state(&self, log: Option<&Result<LogFacts, ClientError>>) -> State {
         let position = self.position;
+        if self.waiting == Waiting::Unsubscribed {
+            return State::MovedOn;
+        }
         let Some(end) = position.end else {
             return State::failed(position.error.as_ref());
         };
@@ -285,7 +331,7 @@ impl Case<'_> {
             other => return State::failed(other.and_then(|it| it.as_ref().err())),
         };
         let Some(committed) = self.committed else {
-            return if log.start >= end {
+            return if self.waiting == Waiting::Nothing {
                 State::CaughtUp
             } else {
                 self.without_commit(log)
@@ -296,6 +342,8 @@ impl Case<'_> {
             .as_ref()
             .and_then(|it| Some((it, *it.unread.get(&committed)?)))
         {
+            _ if self.waiting == Waiting::Nothing => State::CaughtUp,
+            // Only at the highest start of a share group.
             Some((_, None)) => State::CaughtUp,
             Some((arrivals, Some(unread))) => self.with_backlog(arrivals, unread),
             None if position.lag == Some(1) => State::MaybeMarker,
@@ -304,21 +352,26 @@ impl Case<'_> {
             }
             None => State::NoHistory,
         };
-        match log
-            .start
-            .saturating_sub(committed.max(self.latest.unwrap_or(0)))
-        {
-            ..=0 => state,
+        let count = (log.start).saturating_sub(committed.max(self.latest.unwrap_or(0)));
+        match deleted(committed, self.latest, log) {
+            Deleted::Nothing => state,
             _ if state == State::Retired || self.is_retired(self.silence.unwrap_or(0)) => {
                 State::Retired
             }
-            1 => state.max(State::MaybeMarker),
-            lost => State::Lost(lost),
+            Deleted::Unknown => state.max(State::MaybeLost(count)),
+            Deleted::Record => State::Lost(count),
         }
     }
 
-    /// Records from before the group's last commit prove nothing, since it may have started at the end of the log.
+    /// Records from before the group's last commit, or from before its members joined, prove nothing, since the group may
+    /// have started at the end of the log.
     fn without_commit(&self, log: &LogFacts) -> State {
+        let arrivals = log.arrivals.as_ref().filter(|_| self.has_member);
+        let wait = arrivals.zip(self.occupied);
+        let wait = wait.and_then(|(log, occupied)| log.oldest_within(occupied - JOIN_TIME));
+        if let Some(wait) = wait.filter(|it| *it >= WINDOW) {
+            return State::NeverCommitted(wait);
+        }
         match self.silence.zip(log.arrivals.as_ref()) {
             Some((silence, log)) if self.has_ceased() && log.has_grown_within(silence) => {
                 self.stopped(silence)
@@ -371,6 +424,11 @@ impl Case<'_> {
             State::JustStopped
         } else if log.seen_wait(unread).is_some_and(|it| it < MINUTE) {
             State::KeepingUp
+        } else if self.is_batch_job && self.occupied.is_some_and(|it| it < WINDOW) {
+            // The time between two runs is no stall.
+            State::ShortHistory
+        } else if let Some(still) = self.standstill.filter(|it| wait.min(*it) >= WINDOW) {
+            State::Stalled(still)
         } else {
             self.moves
                 .map_or(State::NoHistory, |moves| progress(moves, log, wait))

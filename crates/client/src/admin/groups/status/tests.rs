@@ -29,6 +29,16 @@ struct Scene {
     finished: i64,
     /// The topic of another partition in which the group has just committed.
     also_reads: Option<&'static str>,
+    /// Whether the members are assigned only that topic.
+    has_moved_on: bool,
+    state: GroupState,
+    has_commit: bool,
+    /// The time for which the group has had members.
+    occupied: i64,
+    /// The time since a share group has finished a record.
+    standstill: Option<i64>,
+    /// The leader's byte of `NEXT_RECORDS`.
+    flags: u8,
 }
 
 const fn running(commits: &'static [(i64, i64)]) -> Scene {
@@ -43,6 +53,12 @@ const fn running(commits: &'static [(i64, i64)]) -> Scene {
         is_batch_job: false,
         finished: 0,
         also_reads: None,
+        has_moved_on: false,
+        state: GroupState::Stable,
+        has_commit: true,
+        occupied: DAYS,
+        standstill: None,
+        flags: 3,
     }
 }
 
@@ -88,14 +104,17 @@ impl Scene {
             Arrivals::decode(&bytes(&numbers)).unwrap()
         });
         let member = GroupMember {
-            assignment: vec![id.clone()],
+            assignment: vec![match self.has_moved_on {
+                true => TopicPartition::new("other", 1),
+                false => id.clone(),
+            }],
             ..GroupMember::default()
         };
         let group = GroupDescription {
             id: "g".into(),
             kind: GroupKind::Classic,
             protocol_type: self.protocol.into(),
-            state: GroupState::Stable,
+            state: self.state,
             coordinator: BrokerNode {
                 id: 1,
                 host: "h".into(),
@@ -110,17 +129,18 @@ impl Scene {
             topology: None,
         };
         let position = PartitionLag {
-            committed: Some(committed),
+            committed: self.has_commit.then_some(committed),
             end: Some(END),
-            lag: Some(lag - self.finished),
+            lag: self.has_commit.then_some(lag - self.finished),
             ..PartitionLag::default()
         };
         let mut commits = Commits {
             is_batch_job: self.is_batch_job,
             has_hidden_topics: false,
+            occupied: (self.members > 0).then_some(self.occupied * 1000),
             offsets: [(id.clone(), (committed, moves))].into(),
         };
-        if self.protocol == "share" {
+        if self.protocol == "share" || !self.has_commit {
             commits.offsets.clear();
         }
         commits.offsets.extend(self.also_reads.map(|topic| {
@@ -129,14 +149,16 @@ impl Scene {
                 (0, Moves::decode(&bytes(&[0; 4]))),
             )
         }));
-        let logs = [(
-            id.clone(),
-            Ok(LogFacts {
-                start: self.start,
-                arrivals,
-            }),
-        )]
-        .into();
+        let flags = [committed, committed + self.finished].map(|it| (it, self.flags));
+        let mut log = LogFacts::new(
+            self.start,
+            arrivals,
+            flags.into_iter().filter(|_| self.watched.is_some()),
+        );
+        log.standstills = (self.standstill.iter())
+            .map(|it| ("g".into(), it * 1000))
+            .collect();
+        let logs = [(id.clone(), Ok(log))].into();
         let verdict = judge(
             &GroupLag::new(group, [(id, position)].into()),
             &commits,
@@ -230,7 +252,53 @@ fn lag_without_a_history_is_never_ok() {
     on_kafka(stopped(&[(1, 0)])).is(Unknown);
     on_kafka(stopped(&[(5, 0)]))
         .with(|it| it.start = END)
-        .is(Lost);
+        .is(Unknown);
+}
+
+#[test]
+fn a_loss_needs_evidence_of_a_deleted_record() {
+    let emptied = running(&[(5, 0)]).with(|it| it.start = END);
+    emptied.is(Lost);
+    emptied.with(|it| it.flags = 5).is(OK);
+    emptied.with(|it| it.flags = 1).is(Unknown);
+}
+
+#[test]
+fn a_topic_that_the_group_has_left_raises_no_alarm_even_during_a_restart() {
+    let left =
+        running(&[(700, 0)]).with(|it| (it.has_moved_on, it.also_reads) = (true, Some("other")));
+    left.is(OK);
+    let expired = left.with(|it| it.start = END - 5);
+    expired.is(OK);
+    expired
+        .with(|it| it.state = GroupState::PreparingRebalance)
+        .is(Unknown);
+    expired
+        .with(|it| (it.members, it.state) = (0, GroupState::Empty))
+        .is(Unknown);
+}
+
+#[test]
+fn a_batch_job_stalls_only_within_a_run() {
+    let job = running(&[(3600, 0)]).with(|it| it.is_batch_job = true);
+    job.with(|it| it.occupied = 5).is(Unknown);
+    job.with(|it| it.occupied = 700).is(Stall);
+}
+
+#[test]
+fn a_consumer_that_never_commits_stalls_on_records_that_arrive_after_it() {
+    let stuck = running(&[(0, 900)]).with(|it| it.has_commit = false);
+    stuck.with(|it| it.occupied = 700).is(Stall);
+    stuck.with(|it| it.occupied = 500).is(Unknown);
+    stuck.with(|it| it.watched = Some(0)).is(Unknown);
+}
+
+#[test]
+fn a_share_group_stalls_if_it_finishes_nothing() {
+    let queue = running(&[(700, 0)]).with(|it| it.protocol = "share");
+    queue.with(|it| it.standstill = Some(700)).is(Stall);
+    queue.with(|it| it.standstill = Some(5)).is(Unknown);
+    queue.is(Unknown);
 }
 
 #[test]

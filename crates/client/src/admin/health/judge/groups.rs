@@ -44,7 +44,8 @@ pub(super) fn check(report: &mut Report, groups: &Groups) {
         "consumer-groups --group {} --reset-offsets --topic {} --to-earliest --dry-run",
         &[&first.group, &scope],
     );
-    report.add(Status::Degraded, brief, finding);
+    // Anybody who may read a group can commit such an offset. A loss of records has a finding of its own.
+    report.add(Status::Healthy, brief, finding);
 }
 
 /// Names the groups that need attention. The fault is their applications', so the cluster stays healthy.

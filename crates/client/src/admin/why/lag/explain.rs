@@ -9,7 +9,7 @@ use ottla_types::{
 
 use super::{Facts, progress::Progress};
 use crate::admin::{
-    groups::{GroupKind, GroupMember, GroupState, PartitionLag},
+    groups::{GroupKind, GroupMember, GroupState, PartitionLag, Waiting},
     quotas::{EntityType, Quotas},
     transactions::ProducerState,
     why::{
@@ -137,7 +137,13 @@ impl Facts {
             .committed
             .filter(|_| group.kind != GroupKind::Share);
         let unread = position.end.zip(start).map(|(end, start)| end - start);
-        Some(if position.lag.or(unread).is_none_or(|lag| lag == 0) {
+        Some(if position.waiting == Waiting::Unsubscribed {
+            return (position.committed < position.end).then_some(Cause::Unassigned);
+        } else if committed.is_some() && self.lost.contains(partition.id) {
+            Cause::OffsetOutOfRange
+        } else if position.waiting == Waiting::Nothing
+            || position.lag.or(unread).is_none_or(|lag| lag == 0)
+        {
             return None;
         } else if committed.is_some() && (committed < start || committed > position.end) {
             Cause::OffsetOutOfRange
@@ -149,7 +155,10 @@ impl Facts {
             Cause::Unassigned
         } else if self.blocker(partition).is_some() {
             Cause::OpenTransaction
-        } else if position.lag == Some(1) && self.ends_with_marker(partition.id) {
+        } else if position.waiting == Waiting::Unknown
+            && position.lag == Some(1)
+            && self.ends_with_marker(partition.id)
+        {
             Cause::TransactionMarker
         } else {
             self.cause_by_progress(partition)
@@ -200,7 +209,7 @@ impl Facts {
         ((offset - 1..=offset).contains(&next) && !has_moved).then_some(producer)
     }
 
-    /// Whether the last producer that wrote to the partition has ended a transaction there.
+    /// Whether the last producer that wrote to the partition has ended a transaction there. Apache Kafka tells no more.
     fn ends_with_marker(&self, partition: &TopicPartition) -> bool {
         let producers = self.producers.get(partition).into_iter().flatten();
         let last = producers.max_by_key(|it| it.last_timestamp_ms);

@@ -7,7 +7,10 @@ use std::ops::Add;
 use ottla_types::TopicPartition;
 
 use super::Facts;
-use crate::admin::{groups::GroupKind, why::Cause};
+use crate::admin::{
+    groups::{GroupKind, Waiting},
+    why::Cause,
+};
 
 /// The progress in one partition, or the sum for several. Amounts are in records.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,8 +56,13 @@ impl Facts {
     /// The progress in one partition, if both samples have it.
     pub(super) fn progress_in(&self, id: &TopicPartition) -> Option<Progress> {
         let (before, now) = (self.before(id)?, self.now.partitions.get(id)?);
+        if now.waiting == Waiting::Unsubscribed {
+            return None;
+        }
         // The lag also counts the records that a share group has finished beyond its start offset.
         let [from, to] = [before, now].map(|it| match it.end.zip(it.lag) {
+            // Only the later sample is corrected, which must not look like progress.
+            _ if matches!(it.waiting, Waiting::Record(_)) => it.committed,
             Some((end, lag)) => Some(end.saturating_sub(lag)),
             None => it.committed.or_else(|| self.log_starts.get(id).copied()),
         });

@@ -45,7 +45,7 @@ fn group(positions: &[(i64, i64)]) -> GroupLag {
         members: vec![member],
         topology: None,
     };
-    GroupLag { group, partitions }
+    GroupLag::new(group, partitions)
 }
 
 fn watched(before: &[(i64, i64)], now: &[(i64, i64)]) -> Facts {

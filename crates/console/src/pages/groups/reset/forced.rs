@@ -19,8 +19,8 @@ use crate::{
     urls,
 };
 
-pub(super) const WARNING: &str = "The members read on until they notice the reset. Other partitions continue at their last \
-    commit, so some records may repeat. Consumers that use assign() or keep their own offsets are not moved.";
+pub(super) const WARNING: &str = "The members read on until they notice the reset. Members with an eager assignor \
+    resume their other partitions at their last commit. Consumers that use assign() or keep their own offsets are not moved.";
 
 /// The wait for the members. It exceeds their default heartbeat interval, and fits into the time limit of a request.
 const WAIT: Duration = Duration::from_secs(10);
@@ -79,6 +79,11 @@ fn summary(outcome: &ResetOutcome) -> String {
             "These members have not followed yet: {}. Restart them if they are stuck.",
             abridged(absent, MAX_NAMED)
         ));
+    } else if outcome.members.iter().any(|it| it.was_late) {
+        sentences.push(
+            "All members followed, but some too late, so records of other partitions may repeat."
+                .to_owned(),
+        );
     } else if !outcome.members.is_empty() {
         sentences.push("All members followed.".to_owned());
     }
