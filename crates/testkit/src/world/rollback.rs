@@ -255,9 +255,14 @@ impl Run {
 
     /// The offsets of a topic that a broker's disk or the bucket has.
     fn stored(&self, topic: &str) -> BTreeSet<i64> {
+        self.stored_on(&self.brokers, true, topic)
+    }
+
+    fn stored_on(&self, brokers: &[i32], with_bucket: bool, topic: &str) -> BTreeSet<i64> {
         let directory = Path::new("/data").join(format!("{topic}-0"));
         let mut files = self.cluster.world.remote_logs_of(topic);
-        for disk in self.brokers.iter().map(|it| self.cluster.disk(*it)) {
+        files.retain(|_| with_bucket);
+        for disk in brokers.iter().map(|it| self.cluster.disk(*it)) {
             let entries = disk.read_dir(&directory).expect("a replica").into_iter();
             let logs = entries.filter(|it| it.name.as_encoded_bytes().ends_with(b".log"));
             files.extend(logs.map(|it| disk.read(&directory.join(it.name)).expect("a file")));
@@ -276,11 +281,17 @@ impl Run {
         (logs.map(|it| it.log().log_start_offset().0).max()).expect("a replica")
     }
 
-    /// For each topic, the offsets that its present settings keep for ever.
+    /// For each topic, the offsets that its present settings keep for ever. These exclude what compaction has removed from some
+    /// replica, and the remote segments of a topic that is no longer tiered.
     fn kept_records(&self) -> Vec<BTreeSet<i64>> {
         let kept = |(topic, policy): (&str, Policy)| match policy.expires || policy.is_compacted {
             true => BTreeSet::new(),
-            false => self.stored(topic).split_off(&self.log_start(topic)),
+            false => (self.brokers.iter())
+                .filter(|id| self.cluster.world.machines[place_of(**id)].is_running())
+                .map(|id| self.stored_on(&[*id], policy.is_tiered, topic))
+                .reduce(|all, next| &all & &next)
+                .expect("a broker")
+                .split_off(&self.log_start(topic)),
         };
         TOPICS.into_iter().zip(self.policies).map(kept).collect()
     }
@@ -312,7 +323,10 @@ impl Run {
         loop {
             self.cluster.wait_until("the nodes serve or refuse", |it| {
                 let mut machines = it.world.machines.iter();
-                it.world.ailment().is_none() || machines.any(|it| it.refusal.is_some())
+                // While deletions wait, a follower cannot skip to the local start of a topic that is no longer tiered.
+                let may_lag = changes::reported_loss(it.image()).is_some();
+                let is_lag = |text: String| may_lag && text.contains("leader: Some");
+                it.world.ailment().is_none_or(is_lag) || machines.any(|it| it.refusal.is_some())
             });
             let Some(id) = (1..=nodes).find(|id| self.cluster.take_refusal(*id).is_some()) else {
                 assert!(
@@ -354,6 +368,9 @@ impl Run {
         self.cluster.confirm_settings();
         self.pass(60);
         assert_eq!(self.log_start(EXPIRING), 1, "R3: retention continues");
+        (self.cluster).wait_until("R3: all replicas are in sync", |it| {
+            it.world.ailment().is_none()
+        });
     }
 }
 

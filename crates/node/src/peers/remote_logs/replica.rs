@@ -272,7 +272,11 @@ impl Replica {
         }
         self.hold.observe(turn, &self.partition);
         let mut work = Maintenance::default();
-        if now >= self.keeps_local_until && !tiering.is_copy_disabled {
+        // The lost settings may have turned tiering off. Correcting them then deletes the remote segments.
+        if now >= self.keeps_local_until
+            && !tiering.is_copy_disabled
+            && turn.node.directories().may_delete(turn.image)
+        {
             work.confirmed = self.checks.confirm(turn, services, &view);
         }
         self.lag.describe(turn, &view, report);
