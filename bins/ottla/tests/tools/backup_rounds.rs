@@ -167,11 +167,12 @@ fn a_recorded_loss_is_reported_and_marked_until_it_is_acknowledged() {
     });
     site.wait_for_text("health", "--acknowledge-losses");
     site.ends_with(3, "health");
-    let found = marks(&site.round(&mut job, &now));
-    assert!(
-        found.contains("plain-0: the brokers have lost offset 0"),
-        "{found}"
-    );
+    // A broker reports a loss before the controller has stored it.
+    until(|| {
+        let found = marks(&site.round(&mut job, &now));
+        let is_marked = found.contains("plain-0: the brokers have lost offset 0");
+        is_marked.then_some(()).ok_or(found)
+    });
     let said = site.ok("health --acknowledge-losses --topic plain");
     assert!(said.contains("Acknowledged 1 recorded"), "{said}");
     assert_sound(&site.round(&mut job, &now));
