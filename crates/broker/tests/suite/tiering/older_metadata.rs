@@ -32,6 +32,22 @@ fn copy(tiered: &mut Tiered, directory: &str) -> impl FnOnce(&mut Tiered) + use<
     }
 }
 
+/// Waits for the broker's report of the rollback, and confirms the settings.
+fn confirm(tiered: &Tiered) {
+    let cluster = ConfigResource::new(ConfigResource::BROKER, "");
+    let report = || {
+        let described = tiered.admin(async |it| it.describe_configs(from_ref(&cluster)).await);
+        let mut keys = described.unwrap().into_iter().flat_map(|it| it.1);
+        keys.find_map(|it| Rollback::parse(&it.name))
+    };
+    eventually("the report", || report().is_some());
+    let key = report().unwrap().confirmed().key();
+    let change = [AlterConfig::set(key, Rollback::VALUE)];
+    tiered
+        .admin(async |it| it.alter_configs(&cluster, &change).await)
+        .unwrap();
+}
+
 #[test]
 fn remote_records_outlast_the_loss_of_their_topics_settings() {
     let topic = Topic::new(TOPIC, 1).set("internal.segment.bytes", 3500);
@@ -56,6 +72,7 @@ fn remote_records_outlast_the_loss_of_their_topics_settings() {
         .unwrap();
     tiered.assert_readable_from(0);
     tiered.alter(&enable).unwrap();
+    confirm(&tiered);
     tiered.fill();
     assert_eq!(tiered.offset(OffsetQuery::Earliest), Some(0));
     tiered.assert_readable_from(0);
@@ -84,18 +101,15 @@ fn a_longer_retention_protects_segments_until_the_settings_are_confirmed() {
             own != before && last_change(&tiered).is_some_and(|it| it.contains(time))
         });
         roll_back(&mut tiered);
-        tiered.fill();
-        tiered.fill();
+        let local_start = tiered.offset(OffsetQuery::EarliestLocal);
+        tiered.produce(20);
+        eventually("the uploads", || {
+            tiered.offset(OffsetQuery::LatestTiered) >= Some(25)
+        });
+        assert_eq!(tiered.offset(OffsetQuery::EarliestLocal), local_start);
         tiered.assert_readable_from(0);
 
-        let cluster = ConfigResource::new(ConfigResource::BROKER, "");
-        let described = tiered.admin(async |it| it.describe_configs(from_ref(&cluster)).await);
-        let mut keys = described.unwrap().into_iter().flat_map(|it| it.1);
-        let record = keys.find_map(|it| Rollback::parse(&it.name)).unwrap();
-        let confirm = [AlterConfig::set(record.confirmed().key(), Rollback::VALUE)];
-        tiered
-            .admin(async |it| it.alter_configs(&cluster, &confirm).await)
-            .unwrap();
+        confirm(&tiered);
         eventually("the expiry", || {
             tiered.offset(OffsetQuery::Earliest) > Some(0)
         });
