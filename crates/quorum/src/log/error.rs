@@ -44,6 +44,7 @@ pub enum MetadataLogError {
     #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
     #[error("the active controller lacks records of the metadata log in {}. {DIVERGED}", path.display())]
+    #[doc(hidden)]
     OtherHistory { path: PathBuf },
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
