@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{Context as _, Error, state::Version, utc};
 
-/// What is known about the objects of a backup.
+/// The objects of a backup that were found, and those that are missing.
 #[derive(Debug, Default)]
 pub(super) struct Objects {
     present: BTreeSet<String>,

@@ -81,7 +81,7 @@ impl Coordinator {
         ids.collect()
     }
 
-    /// Those of `partitions` that a member may be reading. A static member that has left reads none.
+    /// The partitions in `partitions` that a member may be reading. A static member that has left reads none.
     fn held_of(
         &self,
         group: &str,

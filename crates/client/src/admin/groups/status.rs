@@ -91,7 +91,7 @@ pub struct GroupVerdict {
     pub reason: String,
     /// The partitions whose status is not [`GroupStatus::Ok`].
     pub partitions: BTreeMap<TopicPartition, GroupStatus>,
-    /// What waits for the group in each partition. A partition that is left out is [`Waiting::Unknown`].
+    /// The first waiting record of each partition. A partition that is left out is [`Waiting::Unknown`].
     pub waiting: BTreeMap<TopicPartition, Waiting>,
     /// Whether the group also has offsets in topics that the caller may not describe.
     pub has_hidden_topics: bool,

@@ -45,7 +45,7 @@ pub(super) struct LogFacts {
     pub(super) arrivals: Option<Arrivals>,
     /// The offsets in the request whose next record the leader has seen in the log.
     certain: BTreeSet<i64>,
-    /// What was deleted from each offset in the request on.
+    /// For each offset in the request, whether a record at or after it was deleted.
     pub(super) deleted: BTreeMap<i64, Deleted>,
     /// The time since each share group last finished a record.
     pub(super) standstills: BTreeMap<String, i64>,

@@ -53,7 +53,7 @@ const BATCHED_FETCH: i16 = 8;
 
 type Questions = BTreeMap<TopicPartition, Question>;
 
-/// What the leader of a partition is asked.
+/// The offsets and share groups about which the leader of a partition is asked.
 #[derive(Default)]
 struct Question {
     /// The distinct offsets at which groups stand.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::facts::{Deleted, LogFacts};
 use crate::admin::groups::{GroupDescription, GroupState, PartitionLag};
 
-/// What waits for a group in one partition. Transaction markers, aborted records and deleted records do not wait.
+/// The first waiting record of a group in one partition. Transaction markers, aborted records and deleted records do not wait.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Waiting {
