@@ -1,6 +1,7 @@
 //! The operator's logic that Ottla's console and command-line tools share. It reaches the cluster
 //! through `ottla-client`, so it also works with Apache Kafka.
 
+mod brokers;
 #[doc(hidden)]
 pub mod deleted;
 pub mod records;

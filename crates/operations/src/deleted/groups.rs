@@ -6,7 +6,8 @@ use ottla_client::Admin;
 use ottla_protocol::saved_offsets::{GroupsQuestion, GroupsReport, SavedGroup};
 use ottla_types::{Saturate, TopicId, text::counted};
 
-use super::{Result, brokers::ask_until};
+use super::Result;
+use crate::brokers::ask_until;
 
 pub(super) struct SavedGroups {
     pub(super) groups: Vec<SavedGroup>,

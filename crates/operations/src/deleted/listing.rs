@@ -15,11 +15,8 @@ use ottla_types::{
     text::{Escaped, Quoted, joined},
 };
 
-use super::{
-    Result,
-    brokers::{Answers, ask_until},
-    refusal,
-};
+use super::{Result, refusal};
+use crate::brokers::{Answers, ask_until};
 
 /// The most candidates that an error names.
 const MAX_CANDIDATES: usize = 10;

@@ -9,11 +9,10 @@ use ottla_types::{
 use regex::Regex;
 
 use super::{
-    Result,
-    brokers::ask_all,
-    refusal,
+    Result, refusal,
     retention::{settings, value},
 };
+use crate::brokers::ask_all;
 
 const RETENTION: &str = "ottla.deleted.topic.retention.ms";
 /// The default of [`RETENTION`]. Brokers describe that setting only if it is set.
