@@ -8,6 +8,7 @@ import java.util.Scanner;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.CommitFailedException;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -96,7 +97,7 @@ public final class Driver {
                             record.partition(), record.offset(), quoted(value.split(" ", 2)[0]), value.length(), record.timestamp());
                     if (value.startsWith("last")) return;
                 }
-                if (job.containsKey("commits") && !records.isEmpty()) commitLate(consumer, producer, records.nextOffsets());
+                if (job.containsKey("commits") && !records.isEmpty()) commitLate(consumer, producer, records);
             }
         }
     }
@@ -110,7 +111,9 @@ public final class Driver {
     }
 
     /** Works on a poll for a second, and then commits it, in a transaction if there is a producer. */
-    private static void commitLate(KafkaConsumer<?, ?> consumer, KafkaProducer<?, ?> producer, Map<TopicPartition, OffsetAndMetadata> offsets) {
+    private static void commitLate(KafkaConsumer<?, ?> consumer, KafkaProducer<?, ?> producer, ConsumerRecords<?, ?> records) {
+        var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+        records.forEach(it -> offsets.put(new TopicPartition(it.topic(), it.partition()), new OffsetAndMetadata(it.offset() + 1)));
         LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
         try {
             if (producer == null) {
