@@ -144,6 +144,20 @@ impl Bucket {
         self.confirm_recently().await
     }
 
+    /// Deletes the temporary files that killed writers have left below `folder`, which ends with a slash. No listing shows them.
+    ///
+    /// # Errors
+    /// When the store fails or does not exist.
+    #[doc(hidden)]
+    pub async fn delete_abandoned(&self, folder: &str) -> Result<(), StoreError> {
+        let folder = self.full_key(folder);
+        let request = async {
+            self.check_writable()?;
+            self.backend.delete_abandoned(&folder).await
+        };
+        (self.request("clean", folder.trim_end_matches('/'), request)).await
+    }
+
     /// Encrypts `contents` with a new key if encryption is configured, and otherwise returns it unchanged.
     ///
     /// # Errors

@@ -414,9 +414,15 @@ impl Erasure {
             }
             let deletions = stream::iter(keys).map(|key| archive.delete(key));
             let rewrites = stream::iter(&shared.packs).map(|it| shared.erase(archive, *it));
-            let mut results = deletions
-                .buffer_unordered(CONCURRENT_REQUESTS)
-                .chain(rewrites.buffer_unordered(CONCURRENT_PACKS));
+            // A pack that a killed node was writing may have the erased records too.
+            let folder = archive.id.key("");
+            let abandoned = stream::iter([&folder]).then(|it| archive.bucket.delete_abandoned(it));
+            let mut results = std::pin::pin!(
+                deletions
+                    .buffer_unordered(CONCURRENT_REQUESTS)
+                    .chain(rewrites.buffer_unordered(CONCURRENT_PACKS))
+                    .chain(abandoned)
+            );
             while let Some(result) = results.next().await {
                 match result {
                     Err(error) if error.reason() == StoreCause::Refused => {

@@ -2,9 +2,10 @@
 //!
 //! I1  the root is never created; while it is missing, every request fails as `Unavailable`
 //! I2  a file gets its name only after its contents are synced, and a write returns after all its directories are synced
+//! I3  a writer locks its temporary file before it writes to it, so a file with contents and without a lock is abandoned
 
 use std::{
-    fs::{self, File},
+    fs::{self, File, TryLockError},
     io::{self, ErrorKind, Write},
     ops::Range,
     os::unix::fs::FileExt,
@@ -122,6 +123,10 @@ impl Backend for Directory {
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
         Box::pin(self.run(key, TIMEOUT, Root::delete))
     }
+
+    fn delete_abandoned<'a>(&'a self, folder: &'a str) -> Reply<'a, ()> {
+        Box::pin(self.run(folder, LIST_TIMEOUT, Root::delete_abandoned))
+    }
 }
 
 /// The blocking operations.
@@ -190,6 +195,10 @@ impl Root {
                 .and_then(|()| File::create_new(&path))
             {
                 Ok(file) => {
+                    // Without the lock, an erasure may delete the file. The write then fails, and is repeated.
+                    if let Err(error) = file.try_lock() {
+                        tracing::debug!("A new file of the store was not locked: {error}");
+                    }
                     let path = Some(path);
                     return Ok(PartFile {
                         file,
@@ -251,6 +260,25 @@ impl Root {
             break;
         }
         self.sync_directories(key)
+    }
+
+    fn delete_abandoned(&self, folder: &str) -> StoreResult<()> {
+        let entries = self.found(fs::read_dir(self.0.join(folder)))?;
+        for entry in entries.into_iter().flatten() {
+            let entry = entry.map_err(unavailable)?;
+            let key = format!("{folder}{}", entry.file_name().to_string_lossy());
+            if self.found(entry.file_type())?.is_some_and(|it| it.is_dir()) {
+                self.delete_abandoned(&format!("{key}/"))?;
+            } else if key.ends_with(TEMPORARY_SUFFIX)
+                && let Some(file) = self.found(File::open(entry.path()))?
+                && file.metadata().map_err(unavailable)?.len() > 0
+                && !matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock))
+            {
+                self.found(fs::remove_file(entry.path()))?;
+                self.sync_directories(&key)?;
+            }
+        }
+        Ok(())
     }
 
     fn list(&self, query: &ListQuery) -> StoreResult<Listing> {

@@ -64,6 +64,12 @@ pub(crate) trait Backend: fmt::Debug + Send + Sync {
 
     /// A missing object is no error.
     fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()>;
+
+    /// Deletes what the writes of dead processes have left in `folder`, which ends with a slash. Only a directory has such
+    /// leftovers.
+    fn delete_abandoned<'a>(&'a self, _folder: &'a str) -> Reply<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
 }
 
 pub(crate) fn open(place: &Place) -> Result<Arc<dyn Backend>, SettingsError> {

@@ -131,6 +131,26 @@ async fn an_interrupted_upload_leaves_no_object_and_is_deleted_completely() {
 }
 
 #[tokio::test]
+async fn only_the_files_of_dead_writers_are_abandoned() {
+    let root = tempdir().unwrap();
+    let (bucket, _) = in_directory(root.path(), "");
+    for key in ["a/b/object", "other/object"] {
+        bucket.put(key, "whole".into()).await.unwrap();
+    }
+    let names = ["a/b/dead", "a/b/live", "other/dead"];
+    let parts = names.map(|it| root.path().join(format!("{it}.ottla-part")));
+    for path in &parts {
+        fs::write(path, "half").unwrap();
+    }
+    let writer = fs::File::open(&parts[1]).unwrap();
+    writer.lock().unwrap();
+    bucket.delete_abandoned("a/").await.unwrap();
+    bucket.delete_abandoned("absent/").await.unwrap();
+    assert_eq!(parts.map(|it| it.exists()), [false, true, true]);
+    assert_eq!(bucket.list("").await.unwrap().len(), 2);
+}
+
+#[tokio::test]
 async fn a_check_finds_each_missing_or_truncated_object() {
     let root = tempdir().unwrap();
     let (bucket, store) = in_directory(root.path(), "");
