@@ -66,7 +66,7 @@ def test_a_restricted_user_sees_and_changes_nothing_forbidden(
     expect(alice.locator("#quorum")).to_contain_text("Your ACLs do not allow")
     expect(alice.get_by_text("Bytes in")).to_have_count(0)
     screenshot(alice, "overview-restricted")
-    lists = ["/", "/topics", "/topics?show=internal", "/unused?days=0", "/unused?show=groups", "/brokers", "/brokers/1"]
+    lists = ["/", "/topics", "/topics?show=internal", "/unused?days=0", "/unused?show=groups", "/brokers", "/brokers/1", "/clients"]
     for path in [*lists, *(f"/topics/public-news/{tab}" for tab in TABS)]:
         response = alice.request.get(path)
         assert response.status == 200, path

@@ -224,9 +224,9 @@ def test_the_shown_command_makes_the_same_change(page: Page, cluster: Cluster, t
 def test_30_unused_topics_and_groups(page: Page, screenshot: Screenshot) -> None:
     page.goto("/topics")
     page.get_by_role("link", name="Find unused").click()
-    page.get_by_role("link", name="Topics of unknown age").click()
-    expect(row(page, "unused", "legacy-events")).to_contain_text("Never written")
-    expect(row(page, "unused", "payments")).to_have_count(0)
+    expect(row(page, "unused", "legacy-events")).to_have_count(0)
+    page.goto("/unused?days=0")
+    expect(row(page, "unused", "legacy-events")).to_contain_text("Never Never")
     screenshot(page, "unused")
     page.get_by_role("navigation", name="Kind").get_by_role("link", name="Groups").click()
     expect(row(page, "unused", "billing")).to_contain_text("orders")
@@ -237,7 +237,7 @@ def test_pages_fit_a_phone_and_keep_the_theme(visit: Callable[..., Page], consol
     page.goto("/")
     page.locator("#theme").click()
     tabs = [f"/topics/orders/{tab}" for tab in ("partitions", "consumers", "producers", "settings", "manage")]
-    for path in ["/", "/brokers", "/brokers/1", "/topics", "/unused", "/deleted-topics", "/create-topic", "/nowhere", *tabs]:
+    for path in ["/", "/brokers", "/brokers/1", "/topics", "/clients", "/unused", "/deleted-topics", "/create-topic", "/nowhere", *tabs]:
         page.goto(path)
         assert not overflows(page), path
     expect(page.locator("html")).to_have_css("color-scheme", "dark")

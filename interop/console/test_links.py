@@ -7,6 +7,7 @@ from pathlib import Path
 
 from harness import Cluster, Console, overflows
 from playwright.sync_api import Page, expect
+from staged_clients import reload_until
 from test_records import MARKUP, Screenshot
 
 
@@ -46,7 +47,8 @@ def test_a_link_shows_its_state_and_its_copies_offer_no_refused_action(
     screenshot(page, "links-overview")
 
     mirrors(target, "--promote", "--topics", "moved", "--execute")
-    page.goto("/unused?show=undated")
+    page.goto("/unused?days=0")
+    reload_until(page, page.locator("main td.name a"))
     expect(page.locator("main td.name a")).to_have_text(["moved"])
     page.goto("/topics")
     expect(page.locator("#topics tr", has_text="orders")).to_contain_text("copy")

@@ -57,25 +57,24 @@ def test_idle_topics_are_deleted_together(page: Page, cluster: Cluster, screensh
         assert write(cluster, topic, age_s=10 * 86_400) == 0
     page.goto("/unused?q=stale")
     reload_until(page, page.locator("#unused tbody tr"), 2)
-    expect(page.locator("#unused")).to_contain_text("1 topic without a dated record")
+    expect(page.locator("#unused")).to_contain_text("New copy of old records")
     expect(page.locator("#unused :checked")).to_have_count(0)
     page.get_by_label("Select all").check()
     screenshot(page, "unused-idle")
     page.get_by_role("button", name="Delete selected").click()
-    expect(page.locator("#confirmation")).to_contain_text(re.compile("Not checked.*consumers without a group"))
+    expect(page.locator("#confirmation")).to_contain_text(re.compile("Not checked.*jobs that run less often"))
     screenshot(page, "unused-delete")
     assert shlex.split(shown_commands(page)[0])[-1] == r"stale\.a|stale\.b"
     confirm(page, "delete 2 topics")
     eventually(lambda: [name for name in cluster.topics() if name.startswith("stale")] == ["stale-new"])
 
 
-@pytest.mark.parametrize("event", ["written", "created", "committed", "read"])
+@pytest.mark.parametrize("event", ["written", "created", "committed", "read", "followed"])
 def test_use_since_the_listing_stops_a_deletion(page: Page, cluster: Cluster, event: str) -> None:
     topic = f"revived-{event}"
     cluster.create_topic(topic, 1, "retention.ms=-1")
-    if event == "committed":
-        assert write(cluster, topic, age_s=10 * 86_400) == 0
-    page.goto(f"/unused?q={topic}" + ("" if event == "committed" else "&show=undated"))
+    assert write(cluster, topic, age_s=10 * 86_400) == 0
+    page.goto(f"/unused?q={topic}")
     reload_until(page, page.get_by_label(f"Select {topic}"))
     listed = page.get_by_label(f"Select {topic}").input_value()
     assert post(page, "/unused/delete", topic=listed, phrase="wrong").status == 400
@@ -94,7 +93,10 @@ def test_use_since_the_listing_stops_a_deletion(page: Page, cluster: Cluster, ev
     elif event == "committed":
         cluster.run("consumer-groups", "--group", topic, "--topic", topic, "--reset-offsets", "--to-earliest", "--execute")
         check_refusal("offsets changed")
-    else:
+    elif event == "read":
         with running(cluster, "console-consumer", "--topic", topic, "--group", topic):
             check_refusal("is read by a group")
+    else:
+        with running(cluster, "console-consumer", "--topic", topic, "--partition", "0"):
+            check_refusal("was used since it was listed")
     assert topic in cluster.topics()

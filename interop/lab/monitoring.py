@@ -73,7 +73,8 @@ def run(ottla: Path | None, cache: Path, work: Path, table: Table) -> None:
             prometheus = Prometheus(cache, work / "prometheus", trial.admins)
             prometheus.check_files()
             with process.lowered_on_exit(prometheus):
-                for name, check in (("dashboard", check_dashboard), ("set of metrics", check_set), ("alerts", check_alerts)):
+                checks = {"dashboard": check_dashboard, "set of metrics": check_set, "cruise control": check_recordings, "alerts": check_alerts}
+                for name, check in checks.items():
                     with table.row(SCENARIO, name) as details:
                         details.append(check(trial, prometheus))
         shown.append("promtool accepts the sample configuration and the rules")
@@ -112,6 +113,18 @@ def check_set(trial: Trial, _: Prometheus) -> str:
     if faults := [fault for row in rows for fault in scrape.faults(row)]:
         raise Failure("required metrics differ:\n      " + "\n      ".join(faults))
     return f"all {len(rows)} required metrics have their types and labels"
+
+
+def check_recordings(_: Trial, prometheus: Prometheus) -> str:
+    """Cruise Control's sampler selects the recorded series by their labels, and takes the broker from `instance`."""
+    queries = []
+    for rule in prometheus.rules("recording"):
+        labels = "".join(f',{key}="{value}"' for key, value in rule["labels"].items())
+        requests = [f',request="{it}"' for it in ("Produce", "FetchConsumer", "FetchFollower")] if "RequestMetrics" in rule["name"] else [""]
+        queries += [f'{rule["name"]}{{instance!=""{labels}{request}}}' for request in requests]
+    if not queries or (empty := without_data(prometheus, queries, 60)):
+        raise Failure("no data for:\n      " + "\n      ".join(empty if queries else ["any recording rule"]))
+    return f"all {len(queries)} selections of the recording rules return data"
 
 
 def check_alerts(trial: Trial, prometheus: Prometheus) -> str:

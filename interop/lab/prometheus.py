@@ -18,6 +18,7 @@ from .process import Failure
 
 FILES = Path(__file__).resolve().parents[2] / "packaging" / "monitoring"
 SAMPLE_PORTS = (9644, 9645, 9646)
+CRUISE_CONTROL = "cruise-control-rules.yml"
 
 
 def fetch(url: str) -> str:
@@ -35,7 +36,8 @@ class Prometheus:
         home.mkdir(parents=True)
         replacements = {f"localhost:{port}": target for port, target in zip(SAMPLE_PORTS, targets)}
         text = re.sub(r"localhost:\d+", lambda found: replacements[found[0]], (FILES / "prometheus.yml").read_text())
-        (home / "prometheus.yml").write_text(text.replace("15s", "2s"))
+        (home / "prometheus.yml").write_text(text.replace("15s", "2s").replace("- alerts.yml", f"- alerts.yml\n  - {CRUISE_CONTROL}"))
+        (home / CRUISE_CONTROL).write_text((FILES / CRUISE_CONTROL).read_text().replace("15s", "2s"))
         shutil.copy(FILES / "alerts.yml", home)
 
     def _program(self, name: str) -> Path | str:
@@ -82,5 +84,5 @@ class Prometheus:
     def has_data(self, query: str) -> bool:
         return any(series["value"][1] != "NaN" for series in self.api("query", query=query)["result"])
 
-    def rules(self) -> list[dict[str, Any]]:
-        return [rule for group in self.api("rules")["groups"] for rule in group["rules"]]
+    def rules(self, kind: str = "alerting") -> list[dict[str, Any]]:
+        return [rule for group in self.api("rules")["groups"] for rule in group["rules"] if rule["type"] == kind]

@@ -32,7 +32,7 @@ for file in "$here"/config/*; do
     "$file" >"$home/config/kraft/${file##*/}"
 done
 install -m 644 -t "$home" "$source"/{LICENSE,README.md,CHANGELOG.md} "$notices"
-install -D -m 644 -t "$home/monitoring" "$here"/../monitoring/{alerts.yml,mirror-alerts.yml,prometheus.yml,dashboard.json}
+install -D -m 644 -t "$home/monitoring" "$here"/../monitoring/{alerts.yml,mirror-alerts.yml,cruise-control-rules.yml,prometheus.yml,dashboard.json}
 for folder in guide operate reference develop develop/decisions; do
   install -D -m 644 -t "$home/docs/$folder" "$source/docs/$folder"/*.md
 done

@@ -60,7 +60,7 @@ run "$binary" completions zsh >$share/zsh/vendor-completions/_ottla
 run "$binary" completions fish >$share/fish/vendor_completions.d/ottla.fish
 run "$binary" man $share/man/man1 >/dev/null
 
-install -D -m 644 -t $share/ottla/monitoring "$here"/../monitoring/{alerts.yml,mirror-alerts.yml,prometheus.yml,dashboard.json}
+install -D -m 644 -t $share/ottla/monitoring "$here"/../monitoring/{alerts.yml,mirror-alerts.yml,cruise-control-rules.yml,prometheus.yml,dashboard.json}
 install -D -m 644 -t $share/doc/ottla "$here/copyright" "$source/CHANGELOG.md" "$notices"
 for folder in guide operate reference develop develop/decisions; do
   install -D -m 644 -t "$share/doc/ottla/$folder" "$source/docs/$folder"/*.md

@@ -1,6 +1,25 @@
-# Tests of the rules for links and groups: promtool test rules packaging/monitoring/alerts-test.yml
+# Tests of the rules for outages, links and groups: promtool test rules packaging/monitoring/alerts-test.yml
 rule_files: [alerts.yml]
 tests:
+  - name: all nodes fail or vanish, beside a cluster that has lost only the target of its cluster metrics
+    interval: 5m
+    input_series:
+      - {series: 'up{job="ottla-failed",instance="1"}', values: 1x2 0x400}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="ottla-failed",instance="1"}', values: 3x2 stale}
+      - {series: 'up{job="ottla-vanished",instance="1"}', values: 1x2 stale}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="ottla-vanished",instance="1"}', values: 3x2 stale}
+      - {series: 'up{job="ottla",instance="1"}', values: 1x2 0x400}
+      - {series: 'up{job="ottla",instance="2"}', values: 1x402}
+      - {series: 'kafka_server_kafkaserver_brokerstate{job="ottla",instance="2"}', values: 3x402}
+      - {series: 'up{job="ottla-cluster",instance="1"}', values: 1x2 0x400}
+    promql_expr_test:
+      - expr: &down group by (job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 20m
+        exp_samples: [{labels: '{job="ottla-failed"}', value: 1}, {labels: '{job="ottla-vanished"}', value: 1}]
+      - expr: *down
+        eval_time: 25h
+        exp_samples: [{labels: '{job="ottla-failed"}', value: 1}]
+
   - name: a failure that only one leader knows
     interval: 1m
     input_series:

@@ -9,6 +9,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer the scrapes of {{ $labels.job }}."
 
+      # A job counts as a cluster if it has had a node in the last day, so this also fires if its targets leave the service discovery.
+      # After that day, it keeps firing for as long as the job has targets.
+      - alert: OttlaClusterDown
+        expr: >-
+          (
+            group by (job) (last_over_time(kafka_server_kafkaserver_brokerstate{job=~"ottla.*"}[1d]))
+            or group by (job) (last_over_time(kafka_controller_kafkacontroller_activecontrollercount{job=~"ottla.*"}[1d]))
+            or (group by (job) (ALERTS{alertname="OttlaClusterDown",alertstate="firing"}) and on (job) up)
+          ) unless on (job) up == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers the scrapes of Prometheus."
+          description: "Run: ottla health"
+
       - alert: OttlaClusterFailing
         expr: max by (job) (ottla_health_status{job=~"ottla.*",status="failing"}) == 1
         for: 1m
@@ -204,7 +219,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} leaves only {{ $value | humanizePercentage }} of its processors idle."
+          summary: "{{ $labels.instance }} is idle for only {{ $value | humanizePercentage }} of the time. It needs more processors, or a higher CPU limit."
 
       - alert: OttlaFileDescriptorsLow
         # Clients wait from 65% of the limit on. Files of logs do not count, since they are closed when needed.

@@ -3,6 +3,7 @@
 mod cgroup;
 #[cfg(feature = "console")]
 pub(crate) mod procfs;
+pub(crate) mod run_queue;
 
 use std::path::Path;
 

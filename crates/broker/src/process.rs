@@ -17,6 +17,7 @@ use crate::{
     platform::{
         self,
         procfs::{self, MachineTicks, Status},
+        run_queue,
     },
 };
 
@@ -31,24 +32,28 @@ pub(crate) struct ProcessMetrics {
     clock: Clock,
     roles: Roles,
     processors: u32,
-    first: Sample,
     /// In milliseconds since 1970.
     started: i64,
     state: Mutex<State>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct State {
     /// The samples of the window, after the newest one that is older.
     samples: VecDeque<Sample>,
+    /// The sample of the last scrape.
+    last: Sample,
     peak_threads: u64,
-    idle: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     time: Mono,
     cpu: Duration,
+    /// The time for which threads for connections have waited for a processor.
+    waited: Duration,
+    /// The time per processor without work. [`State::advance`] sets it.
+    idle: Duration,
     machine: Option<MachineTicks>,
 }
 
@@ -58,20 +63,35 @@ impl Sample {
         Self {
             time: clock.mono(),
             cpu: Duration::new(cpu.tv_sec.saturate(), cpu.tv_nsec.saturate()),
+            waited: run_queue::total(),
+            idle: Duration::ZERO,
             machine: procfs::machine_ticks(),
         }
     }
 
-    /// The time per processor that the process has left unused since `earlier`.
+    /// The time per processor since `earlier` in which the process has neither run nor waited for its turn.
     fn idle_since(&self, earlier: &Self, processors: u32) -> Duration {
-        let busy = self.cpu.saturating_sub(earlier.cpu) / processors;
+        let busy =
+            (self.cpu + self.waited).saturating_sub(earlier.cpu + earlier.waited) / processors;
         self.time.since(earlier.time).saturating_sub(busy)
     }
 }
 
 impl State {
-    /// Adds a sample, and returns the one at the start of its window.
-    fn advance(&mut self, now: Sample) -> Sample {
+    fn new(first: Sample) -> Self {
+        Self {
+            samples: [first].into(),
+            last: first,
+            peak_threads: 0,
+        }
+    }
+
+    /// Completes and adds a sample, and returns the one at the start of its window.
+    fn advance(&mut self, now: &mut Sample, processors: u32) -> Sample {
+        // Many waiting threads make up for no idle time before or after their interval.
+        now.idle = self.last.idle + now.idle_since(&self.last, processors);
+        self.last = *now;
+        let now = *now;
         let is_old = |sample: &Sample| now.time.since(sample.time) >= WINDOW;
         while self.samples.get(1).is_some_and(is_old) {
             self.samples.pop_front();
@@ -93,12 +113,8 @@ impl ProcessMetrics {
             clock,
             roles,
             processors: processors.saturate(),
-            first,
             started: clock.now().wall.0 - age,
-            state: Mutex::new(State {
-                samples: [first].into(),
-                ..State::default()
-            }),
+            state: Mutex::new(State::new(first)),
         }
     }
 
@@ -192,16 +208,14 @@ impl ProcessMetrics {
 
     fn processors(&self, scrape: &mut Scrape) {
         let mut state = self.state.lock();
-        let now = Sample::take(self.clock);
-        let earlier = state.advance(now);
-        // A counter must not fall, even if the process has used more than its quota for a moment.
-        state.idle = state.idle.max(now.idle_since(&self.first, self.processors));
+        let mut now = Sample::take(self.clock);
+        let earlier = state.advance(&mut now, self.processors);
         let nanos = |time: Duration| -> u64 { time.as_nanos().saturate() };
-        scrape.set(&process::IDLE_NANOS, nanos(state.idle));
+        scrape.set(&process::IDLE_NANOS, nanos(now.idle));
         scrape.set(&process::CPU_SECONDS, now.cpu.as_secs_f64());
         scrape.set(&process::CPU_NANOS, nanos(now.cpu));
         let elapsed = now.time.since(earlier.time).max(Duration::from_nanos(1));
-        let idle = now.idle_since(&earlier, self.processors);
+        let idle = now.idle.saturating_sub(earlier.idle);
         scrape.set(&process::IDLE_RATIO, idle.div_duration_f64(elapsed));
         if let Some((now, earlier)) = now.machine.zip(earlier.machine) {
             scrape.set(&process::MACHINE_CPU_RATIO, now.busy_share_since(earlier));
@@ -233,21 +247,41 @@ impl ProcessMetrics {
 mod tests {
     use super::*;
 
-    #[test]
-    fn idleness_covers_the_last_minute() {
-        // Both processors are busy for 100 seconds, and then one half of one.
+    /// The idle seconds in the window of each scrape, for two processors. `load` gives the milliseconds of running and
+    /// of waiting in each second.
+    fn idle_seconds(load: fn(u64) -> (u64, u64)) -> Vec<u64> {
         let at = |second: u64| Sample {
             time: Mono(0) + Duration::from_secs(second),
-            cpu: Duration::from_millis(second.min(100) * 2000 + second.saturating_sub(100) * 500),
+            cpu: Duration::from_millis((0..second).map(|it| load(it).0).sum()),
+            waited: Duration::from_millis((0..second).map(|it| load(it).1).sum()),
+            idle: Duration::ZERO,
             machine: None,
         };
-        let mut state = State::default();
-        let mut idle_seconds = Vec::new();
-        for second in (0..=200).step_by(20) {
-            let earlier = state.advance(at(second));
-            idle_seconds.push(at(second).idle_since(&earlier, 2).as_secs());
-        }
-        assert_eq!(idle_seconds, [0, 0, 0, 0, 0, 0, 15, 30, 45, 45, 45]);
-        assert_eq!(state.samples.len(), 4);
+        let mut state = State::new(at(0));
+        let scrapes = (0..=200).step_by(20).map(|second| {
+            let mut now = at(second);
+            let earlier = state.advance(&mut now, 2);
+            assert!(state.samples.len() <= 4);
+            (now.idle - earlier.idle).as_secs()
+        });
+        scrapes.collect()
+    }
+
+    #[test]
+    fn idleness_covers_the_last_minute() {
+        let idle = idle_seconds(|second| (if second < 100 { 2000 } else { 500 }, 0));
+        assert_eq!(idle, [0, 0, 0, 0, 0, 0, 15, 30, 45, 45, 45]);
+    }
+
+    #[test]
+    fn a_starved_process_is_not_idle() {
+        let idle = idle_seconds(|second| {
+            if second < 100 {
+                (200, 12_000)
+            } else {
+                (500, 0)
+            }
+        });
+        assert_eq!(idle, [0, 0, 0, 0, 0, 0, 15, 30, 45, 45, 45]);
     }
 }

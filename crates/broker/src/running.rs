@@ -127,6 +127,7 @@ impl Running {
         }
         // A disk that hung may have created logs after the publisher thread had ended. They must be closed too.
         log_faults(&node.host_created(clock.now(), &mut Vec::new()));
+        node.store_last_topic_use(clock.now());
         node.close()?;
         metadata_outcome?;
         let id = node.node_id().0;

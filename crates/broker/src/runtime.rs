@@ -5,7 +5,7 @@ use std::{io, panic::resume_unwind, thread, time::Duration};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tracing::warn;
 
-use crate::error::StartError;
+use crate::{error::StartError, platform::run_queue};
 
 /// The minimum number of threads for connections. Threads beyond the number of processors are used
 /// only while others wait for a disk.
@@ -51,6 +51,8 @@ impl NodeRuntime {
             .max_blocking_threads(MAX_WAITING_THREADS)
             .thread_keep_alive(WAITING_THREAD_KEEP_ALIVE)
             .thread_name("connections")
+            .on_thread_start(run_queue::join)
+            .on_thread_stop(run_queue::leave)
             .enable_all()
             .build()
             .map_err(StartError::system("start the runtime"))?;

@@ -260,6 +260,7 @@ impl Service for NodeService {
         if self.apply_certificate(connection) && connection.is_tls() && !needs_login {
             connection.session.metrics.authenticated_by_tls();
         }
+        (self.node).list_client(self.clock.mono(), &mut connection.session.node);
     }
 
     fn handle(

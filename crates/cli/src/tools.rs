@@ -5,6 +5,7 @@ mod backup;
 mod balance;
 pub mod broker_api_versions;
 mod client_metrics;
+mod clients;
 mod cluster;
 mod cluster_mirrors;
 mod configs;
@@ -134,6 +135,7 @@ tools! {
     Groups "transactions" transactions "list, describe and abort transactions",
     Cluster "health" health "check the cluster, and whether a node can stop",
     Cluster "top" top "show brokers, topics, throughput and group lag, live",
+    Cluster "clients" clients "list the connected clients, with their libraries, topics and rates",
     Cluster "why" why "name the cause of lag, of under-replicated partitions or of a denied request",
     Cluster "cluster" cluster "show the cluster id and the nodes, and unregister a broker",
     Cluster "profile" profile "store the address and credentials of a cluster under a name",

@@ -22,6 +22,7 @@ pub mod tiering;
 pub mod tokens;
 mod topics;
 pub mod transactions;
+mod usage;
 pub mod why;
 
 use std::sync::Arc;

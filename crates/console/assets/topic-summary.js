@@ -19,7 +19,7 @@ async function load() {
 function show(figures) {
   for (const cell of summary.querySelectorAll("[data-figure]")) {
     const figure = figures[cell.getAttribute("data-figure")];
-    // Only tiered topics have the optional figures. After a failed request, they stay in place.
+    // Only some topics have the optional figures. After a failed request, they stay in place.
     if (cell.parentElement.hasAttribute("data-optional") && figure !== undefined) cell.parentElement.hidden = figure === null;
     const text = figure ?? "Unknown";
     if (cell.textContent !== text) cell.textContent = text;

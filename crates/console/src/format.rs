@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use jiff::Timestamp;
+use ottla_operations::topic_use::Last;
 
 const UNKNOWN: &str = "–";
 
@@ -172,6 +173,22 @@ pub(crate) fn ago(epoch_ms: impl Number) -> String {
         Some(..-1000) => "in the future".to_owned(),
         Some(..1000) => "just now".to_owned(),
         Some(age) => format!("{} ago", duration(age)),
+    }
+}
+
+/// `5 min ago`, `Never`, `Not for 3 days`, `Unknown`
+pub(crate) fn last_use(last: Last) -> String {
+    let mut text = last.text(|time| duration(time.as_secs_f64() * 1000.0));
+    text[..1].make_ascii_uppercase();
+    text
+}
+
+/// The seconds that have certainly passed since a last use, for sorting.
+pub(crate) const fn least_age(last: Last) -> Option<f64> {
+    match last {
+        Last::Ago(time) | Last::NotWithin(time) => Some(time.as_secs_f64()),
+        Last::Never => Some(f64::MAX),
+        Last::Unknown => None,
     }
 }
 

@@ -27,6 +27,7 @@
 
 mod backups;
 mod brokers;
+mod clients;
 mod configs;
 mod groups;
 mod mirrors;
@@ -52,6 +53,7 @@ pub(crate) fn routes() -> Router {
         .merge(brokers::routes())
         .merge(topics::routes())
         .merge(groups::routes())
+        .merge(clients::routes())
         .merge(mirrors::routes())
         .merge(reassignments::routes())
         .merge(records::routes())

@@ -1,8 +1,19 @@
 //! The reference page of all metrics.
 
+use std::str::Lines;
+
 use crate::{Metric, Name, catalog::SECTIONS};
 
 const INTRODUCTION: &str = include_str!("introduction.md");
+const MISSING_INTRODUCTION: &str = "
+## Names that are not served
+
+The JMX exporter 1.0.1 serves these names for Apache Kafka 4.3.1 with Strimzi's rules. Ottla serves every other name of that scrape. An alert on a
+missing name never fires, so change it. The names that other rules give to these metrics are missing too.
+
+| Names | Replacement or reason |
+|---|---|
+";
 
 /// All metrics as a page of Markdown, for `docs/reference/metrics.md`.
 #[must_use]
@@ -13,7 +24,20 @@ pub fn documentation() -> String {
         page.push_str("| Names and styles | Type | Labels | Meaning |\n|---|---|---|---|\n");
         page.extend(section.metrics.iter().map(|metric| row(metric)));
     }
+    page.push_str(MISSING_INTRODUCTION);
+    for (replacement, names) in missing() {
+        let names = Vec::from_iter(names.map(|name| format!("`{name}`")));
+        page.extend(["| ", &names.join("<br>"), " | ", replacement, " |\n"]);
+    }
     page
+}
+
+/// The names of Apache Kafka that are not served, in groups with the same replacement or reason.
+pub(crate) fn missing() -> impl Iterator<Item = (&'static str, Lines<'static>)> {
+    include_str!("missing.txt").split("\n\n").map(|group| {
+        let mut lines = group.lines();
+        (lines.next().unwrap_or_default(), lines)
+    })
 }
 
 fn row(metric: &Metric) -> String {

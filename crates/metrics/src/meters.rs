@@ -1,11 +1,11 @@
 //! [`Meters`]: rates and means, derived from totals when they are scraped.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_types::Mono;
 
-/// The time constant of the moving averages, in seconds.
-const DECAY_SECONDS: f64 = 60.0;
+/// The usual time constant of the moving averages.
+const DECAY: Duration = Duration::from_secs(60);
 /// A mean is unknown if its events have decayed to fewer than this per second: five minutes after a single one.
 const LEAST_RATE: f64 = 1e-4;
 /// A lower rate becomes 0, instead of decaying into a number with hundreds of digits.
@@ -49,6 +49,11 @@ impl<K: Ord> Meters<K> {
 
     /// The rate per second of the total with this key.
     pub fn rate(&mut self, key: K, total: u64) -> f64 {
+        self.rate_over(DECAY, key, total)
+    }
+
+    /// Like [`Self::rate`], with another time constant than one minute. A key must always have the same one.
+    pub fn rate_over(&mut self, decay: Duration, key: K, total: u64) -> f64 {
         let meter = self.meters.entry(key).or_insert(Meter {
             at: self.previous,
             total: 0,
@@ -58,7 +63,7 @@ impl<K: Ord> Meters<K> {
         if seconds > 0.0 {
             let recent = total.saturating_sub(meter.total) as f64 / seconds;
             // The weights are normalized, so that the time before the start does not count as idle.
-            let weight = |seconds: f64| -(-seconds / DECAY_SECONDS).exp_m1();
+            let weight = |seconds: f64| -(-seconds / decay.as_secs_f64()).exp_m1();
             let share = weight(seconds) / weight(self.now.since(Mono(0)).as_secs_f64());
             meter.rate += share * (recent - meter.rate);
             if meter.rate < NEGLIGIBLE_RATE {

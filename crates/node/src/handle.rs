@@ -175,6 +175,9 @@ impl Node {
         let admitted = api.and_then(|api| admit(self, now, connection, api, &header, frame.len()));
         let client_id = header.client_id.unwrap_or_default();
         connection.client_id.get_or_init(|| (&*client_id).into());
+        if let Ok(context) = &admitted {
+            self.note_request(connection, &client_id, context);
+        }
         match admitted {
             Ok(context) if context.api.key == ApiKey::PRODUCE => {
                 RequestContext::limit_data_request(&mut body);

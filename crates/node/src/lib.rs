@@ -19,6 +19,7 @@
 
 mod admission;
 mod api;
+mod clients;
 mod context;
 mod coordinators;
 mod fetch_session;

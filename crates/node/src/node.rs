@@ -49,6 +49,7 @@ pub use self::{
 };
 use crate::{
     admission::{Access, Admission, Caller, ConnectionFacts, Quotas, Rights},
+    clients::Clients,
     context::{NodeContext, SchemaValidator},
     coordinators::{AllCoordinators, groups::GroupEvent, producer_ids::ProducerIds},
     fetch_session::FetchSessions,
@@ -77,6 +78,7 @@ pub struct Node {
     remote: Arc<RemoteLogs>,
     machines: Arc<StateMachines>,
     fetch_sessions: FetchSessions,
+    clients: Clients,
     controller_replies: Replies<MetadataReply>,
     /// Verdicts of transaction coordinators for requests that wait for them.
     verdicts: Replies<Verdict>,
@@ -123,6 +125,7 @@ impl Node {
             remote,
             machines,
             fetch_sessions: FetchSessions::new(slots),
+            clients: Clients::default(),
             controller_replies: Replies::default(),
             verdicts: Replies::default(),
             auto_creations: AutoCreations::default(),
@@ -166,6 +169,10 @@ impl Node {
 
     pub(crate) const fn partitions(&self) -> &HostedPartitions {
         &self.partitions
+    }
+
+    pub(crate) const fn clients(&self) -> &Clients {
+        &self.clients
     }
 
     /// The authorization checks for a request of `client` that needs `rights`.
@@ -409,6 +416,7 @@ impl Node {
     /// To be called when a connection is closed. If a broker has sent its heartbeats on it, the controller
     /// soon ends the session of that broker.
     pub fn connection_closed(&self, connection: &ConnectionFacts, out: &mut Vec<Output>) {
+        self.clients.close(connection.id);
         self.machines.shares.connection_closed(connection.id, out);
         self.partitions().postponed.connection_closed(connection.id);
         if let Some((broker, epoch)) = connection.broker.lock().take() {

@@ -53,6 +53,7 @@ mod storage;
 mod sync_retries;
 mod tiered;
 mod topic_changes;
+mod topic_use;
 mod watch;
 
 use std::{sync::Arc, time::Duration};
@@ -129,6 +130,7 @@ pub(crate) struct HostedPartitions {
     moves: Moves,
     cleaning: Cleaning,
     counters: ReplicaCounters,
+    uses: topic_use::TopicUses,
     /// Incarnation ids of this broker's registrations that were seen in the metadata log.
     incarnations: Mutex<Vec<Uuid>>,
 }
@@ -168,6 +170,7 @@ impl HostedPartitions {
             moves: Moves::default(),
             cleaning: Cleaning::default(),
             counters: ReplicaCounters::default(),
+            uses: topic_use::TopicUses::default(),
             incarnations: Mutex::default(),
         }
     }

@@ -88,6 +88,8 @@ impl Node {
         let has_changes =
             partitions.is_some() || !changed_configs.is_empty() || !has_metadata(&old);
         self.partitions().note_registration(&image);
+        self.partitions()
+            .follow_use(now.wall, &old, &image, &changes);
         let faults = self
             .partitions()
             .host_finished(now, &image, partitions, out);

@@ -19,6 +19,7 @@ mod refusal;
 mod reply;
 mod size;
 mod slow;
+mod usage;
 mod verification;
 
 pub(crate) use admit::{Refused, admit};

@@ -12,12 +12,13 @@ use std::sync::{
 
 pub use login::LoginReply;
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
-use ottla_types::{Now, RequestToken};
+use ottla_types::{Mono, Now, RequestToken};
 use parking_lot::Mutex;
 
 use self::login::{Login, Turn};
 use crate::{
     admission::{Caller, ConnectionFacts, OffsetsCall, Throttle},
+    clients::Client,
     context::PolicyAgent,
     node::Node,
 };
@@ -33,6 +34,8 @@ pub struct Session {
     is_internal: AtomicBool,
     /// Set if the client is librdkafka.
     offsets_call: Option<Mutex<Option<OffsetsCall>>>,
+    /// Set if the connection is in the list of clients.
+    client: Option<Arc<Client>>,
 }
 
 impl Session {
@@ -46,6 +49,7 @@ impl Session {
             throttle: Throttle::new(),
             is_internal: AtomicBool::new(false),
             offsets_call: None,
+            client: None,
         }
     }
 
@@ -125,7 +129,15 @@ impl Session {
             throttle: Some(&self.throttle),
             is_internal: Some(&self.is_internal),
             offsets_call: self.offsets_call.as_ref(),
+            client: self.client.as_deref(),
             ..caller
+        }
+    }
+
+    /// Tells the list of clients who has authenticated.
+    fn publish_user(&self) {
+        if let Some(client) = &self.client {
+            client.set_user((!self.needs_login()).then(|| &self.caller().identity.principal));
         }
     }
 }
@@ -136,6 +148,19 @@ impl Node {
     pub fn set_policy_agent(&self, agent: Arc<dyn PolicyAgent>) {
         if let Some(delegation) = self.context().delegation() {
             delegation.agent.get_or_init(|| agent);
+        }
+    }
+
+    /// Adds a connection to the list of clients, until [`Self::connection_closed`]. Its TLS handshake must have ended.
+    #[doc(hidden)]
+    pub fn list_client(&self, now: Mono, session: &mut Session) {
+        let facts = &session.facts;
+        if !facts.is_controller {
+            session.client = Some(
+                self.clients()
+                    .open(now, facts.id, facts.peer, &facts.listener),
+            );
+            session.publish_user();
         }
     }
 
@@ -150,12 +175,14 @@ impl Node {
         token: RequestToken,
         frame: &[u8],
     ) -> Option<LoginReply> {
-        session.login.as_mut()?.on_frame(&Turn {
+        let reply = session.login.as_mut()?.on_frame(&Turn {
             node: self,
             now,
             facts: &session.facts,
             token,
             frame,
-        })
+        })?;
+        session.publish_user();
+        Some(reply)
     }
 }

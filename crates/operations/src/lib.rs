@@ -3,7 +3,11 @@
 
 mod brokers;
 #[doc(hidden)]
+pub mod clients;
+#[doc(hidden)]
 pub mod deleted;
 pub mod records;
 pub mod schemas;
+#[doc(hidden)]
+pub mod topic_use;
 pub mod units;

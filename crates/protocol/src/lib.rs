@@ -185,6 +185,8 @@
 
 mod any;
 mod api_key;
+#[doc(hidden)]
+pub mod client_report;
 mod compat;
 #[doc(hidden)]
 pub mod deleted_topics;
@@ -220,6 +222,8 @@ pub mod saved_offsets;
 #[cfg_attr(not(api_check), doc(hidden))]
 pub mod scrub_report;
 mod splitter;
+#[doc(hidden)]
+pub mod use_report;
 
 /// Every message and stored record: a struct for each, and a module for the structs within it.
 pub mod messages {

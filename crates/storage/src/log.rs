@@ -282,6 +282,12 @@ impl Log {
         self.producers.lock().get(id).cloned()
     }
 
+    /// The number of producers whose state is kept.
+    #[must_use]
+    pub fn producer_count(&self) -> usize {
+        self.producers.lock().iter().len()
+    }
+
     /// The state of all producers, by id.
     #[must_use]
     pub fn producers(&self) -> Vec<(ProducerId, ProducerState)> {

@@ -140,6 +140,8 @@ extensions! {
         SHARE_WAITS: u32 = 0x4f64, "ListOffsets: the records of a share group that wait for a retry or for their key. Needs Describe on the group and the topic.";
         NEXT_RECORDS: u32 = 0x4f65, "ListOffsets: whether the next records of `GROUP_STATUS` are certain, and whether records before them were deleted.";
         SHARE_PROGRESS: u32 = 0x4f66, "ListOffsets: the time since share groups last finished a record. Needs Describe on the groups and the topic.";
+        CLIENTS: u32 = 0x4f67, "DescribeLogDirs: the open connections of a broker. Needs Describe.";
+        TOPIC_USE: u32 = 0x4f68, "DescribeLogDirs: when clients have last written and read each topic. Needs Describe.";
         WRAPPED_RECORD: u32 = 0x6f74_746c, "`NoOpRecord`: carries a metadata record of Kafka 4.4 within a process. It is never stored or sent.";
     }
 
@@ -191,6 +193,7 @@ extensions! {
         UNCONFIRMED: &str = "ottla.unconfirmed", "Log or metadata directory: the operator deletes this marker to confirm that missing data is lost.";
         HANDOVER: &str = "ottla.handover", "Log directory: the records that this broker had appended as a leader, and not acknowledged, at its last clean stop.";
         LAST_CHANGE: &str = "ottla.last-change", "Log directory: the time of the latest change of settings that the broker has applied.";
+        TOPIC_USE: &str = "ottla.topic-use", "Log directory: when clients have last written and read each topic on this broker.";
         SCRUB: &str = "ottla.scrub", "Log directory: the position and the findings of the scan for damage.";
         SPACE_PROBE: &str = ".ottla-probe", "Log directory: a temporary file that tests for free space.";
         SEGMENT_LIST: &str = "09223372036854775807.index.cleaned",

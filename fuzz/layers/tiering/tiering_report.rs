@@ -1,6 +1,9 @@
 #![no_main]
 
-use ottla_protocol::{health_report::HealthReport, scrub_report::ScrubReport};
+use ottla_protocol::{
+    client_report::ClientReport, health_report::HealthReport, scrub_report::ScrubReport,
+    use_report::UseReport,
+};
 use ottla_tiering::TieringReport;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
@@ -10,6 +13,12 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     }
     if let Ok(report) = HealthReport::decode(data) {
         assert_eq!(HealthReport::decode(&report.encode()).unwrap(), report);
+    }
+    if let Ok(report) = ClientReport::decode(data) {
+        assert_eq!(ClientReport::decode(&report.encode()).unwrap(), report);
+    }
+    if let Ok(report) = UseReport::decode(data) {
+        assert_eq!(UseReport::decode(&report.encode()).unwrap(), report);
     }
     if let Ok(report) = ScrubReport::decode(data) {
         assert_eq!(ScrubReport::decode(&report.encode()).unwrap(), report);

@@ -6,6 +6,7 @@ mod node;
 mod production;
 mod replication;
 mod report;
+mod reporters;
 mod stored;
 
 use std::{path::PathBuf, process::ExitCode};

@@ -67,6 +67,32 @@ fn a_file_with_five_obstacles_gets_five_findings() {
 }
 
 #[test]
+fn reporters_and_exporter_rules_that_stop_working_are_named() {
+    let directory = TempDir::new().unwrap();
+    let rules = directory.path().join("rules.yml");
+    fs::write(&rules, "rules:\n- pattern: .*\n").unwrap();
+    let mut command = server::command(&directory.path().join("data"), "127.0.0.1:0");
+    let agent = format!(
+        "-javaagent:jmx_prometheus_javaagent.jar=127.0.0.1:0:{}",
+        rules.display()
+    );
+    command.env("KAFKA_OPTS", agent).args(server::overrides([
+        "metric.reporters=org.apache.kafka.common.metrics.JmxReporter,a.CruiseControlMetricsReporter",
+        "kafka.metrics.reporters=com.example.Graphite",
+    ]));
+    let (code, findings) = server::check(&command, &[]);
+    let warnings = messages(&findings, "warning").join("\n");
+    for part in [
+        "Cruise Control gets no metrics",
+        "com.example.Graphite",
+        "lowercaseOutputName",
+    ] {
+        assert!(warnings.contains(part), "{part}\n{warnings}");
+    }
+    assert!(code == 0 && !warnings.contains("JmxReporter"), "{warnings}");
+}
+
+#[test]
 fn a_system_that_refuses_threads_is_an_obstacle() {
     let directory = TempDir::new().unwrap();
     let mut command = server::command(directory.path(), "127.0.0.1:0");

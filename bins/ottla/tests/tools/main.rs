@@ -4,6 +4,7 @@
 mod admin;
 mod backup_rounds;
 mod client;
+mod clients;
 mod cluster;
 mod commands;
 mod conventions;

@@ -24,7 +24,12 @@ const USAGE: &str = "cargo xtask release [--rehearse | --no-pgo] [--platforms x8
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The files of `packaging/monitoring` that a release has beside its packages.
-const MONITORING: [&str; 3] = ["dashboard.json", "alerts.yml", "mirror-alerts.yml"];
+const MONITORING: [&str; 4] = [
+    "dashboard.json",
+    "alerts.yml",
+    "mirror-alerts.yml",
+    "cruise-control-rules.yml",
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Build {

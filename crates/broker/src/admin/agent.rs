@@ -1,6 +1,8 @@
 //! The JMX exporter agent among the JVM options.
 
-use std::{fs, io};
+use std::{collections::BTreeSet, fs, io};
+
+use ottla_types::text::{Escaped, abridged};
 
 /// The argument of `-javaagent:jmx_prometheus_javaagent.jar=[HOST:]PORT:FILE`.
 #[derive(Debug, PartialEq, Eq)]
@@ -54,6 +56,57 @@ impl<'a> Agent<'a> {
             )),
         }
     }
+}
+
+/// What the names of an exporter's `file` lack on this node, as a clause. `None` if the file is missing, or gives served names.
+pub(super) fn lost_names(file: &str) -> Option<String> {
+    // `read_filters` reports a file that cannot be read.
+    lost_names_in(&fs::read_to_string(file).ok()?)
+}
+
+fn lost_names_in(text: &str) -> Option<String> {
+    let is_lower = |line: String| line.contains("lowercaseOutputName:true");
+    if !bare_lines(text).any(is_lower) {
+        return Some(
+            "it lacks lowercaseOutputName: true, and Ottla's names are in lower case".to_owned(),
+        );
+    }
+    if !filters(text).contains(&"rules") {
+        return Some(
+            "it has no rules, and Ottla serves few of the exporter's default names".to_owned(),
+        );
+    }
+    let templates = bare_lines(text).filter_map(|line| {
+        let (before, rest) = line.split_once("name:")?;
+        let is_key = before.is_empty() || before.ends_with(['-', ',', '{']);
+        is_key.then(|| {
+            rest.split([',', '}', '#'])
+                .next()
+                .unwrap_or(rest)
+                .to_owned()
+        })
+    });
+    // Rules for metrics that Kafka has too are left to the manual, which lists those that are missing.
+    let foreign = templates.filter(|it| it.contains('_') && !it.starts_with('$'));
+    let foreign = BTreeSet::from_iter(foreign.filter(|it| !has_served_prefix(it)));
+    (!foreign.is_empty()).then(|| {
+        format!(
+            "Ottla serves no name like {}",
+            abridged(foreign.iter().map(Escaped), 5)
+        )
+    })
+}
+
+/// Whether a served name begins like the name `template` of a rule, up to its first placeholder.
+fn has_served_prefix(template: &str) -> bool {
+    let prefix = template
+        .split('$')
+        .next()
+        .unwrap_or(template)
+        .to_lowercase()
+        .replace(['.', '-'], "_");
+    let mut names = ottla_metrics::catalog::metrics().flat_map(|it| it.names);
+    names.any(|it| it.name.starts_with(&prefix))
 }
 
 /// The keys with which the exporter leaves metrics out. With `rules`, it drops those that match no rule.
@@ -119,6 +172,41 @@ mod tests {
             ["includeObjectNames"]
         );
         assert!(filters("lowercaseOutputName: true\n").is_empty());
+    }
+
+    #[test]
+    fn rules_that_give_other_names_are_found() {
+        let rule = |name: &str| {
+            lost_names_in(&format!(
+                "lowercaseOutputName: true\nrules:\n- pattern: a<name=(.+)>\n  name: {name}\n  labels:\n    name: \"$3\"\n"
+            ))
+        };
+        for served in [
+            "kafka_$1_$2_$3_total",
+            "kafka_server_ReplicaManager_$1",
+            "$1_$2",
+        ] {
+            assert_eq!(rule(served), None, "{served}");
+        }
+        assert_eq!(
+            rule("acme_kafka_$1").unwrap(),
+            "Ottla serves no name like acme_kafka_$1"
+        );
+        assert!(
+            lost_names_in("lowercaseOutputName: true")
+                .unwrap()
+                .contains("no rules")
+        );
+        for text in [
+            "",
+            "# lowercaseOutputName: true",
+            "lowercaseOutputName: false",
+        ] {
+            assert!(
+                lost_names_in(text).unwrap().contains("lower case"),
+                "{text}"
+            );
+        }
     }
 
     #[test]

@@ -10,7 +10,10 @@ use ottla_types::text::{Escaped, Quoted};
 use socket2::{Domain, Socket, Type};
 use tracing::{info, warn};
 
-use super::{agent::Agent, exposure};
+use super::{
+    agent::{Agent, lost_names},
+    exposure,
+};
 use crate::{
     admin_defaults::AdminDefaults,
     error::StartError,
@@ -123,6 +126,13 @@ pub(super) fn bind_agent<T>(
             agent.file,
             filters.join(", "),
             agent.port
+        );
+    }
+    if let Some(reason) = lost_names(agent.file) {
+        warn!(
+            "Dashboards and alerts on the metric names of {} get no data: {reason}. Change them to the names in \
+             reference/metrics.md. For Cruise Control, load cruise-control-rules.yml into Prometheus; see operate/monitoring.md.",
+            agent.file
         );
     }
     let bound = bind(agent.host, agent.port, listen).map_err(|error| StartError::Admin {

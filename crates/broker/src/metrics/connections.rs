@@ -131,6 +131,10 @@ impl Listeners {
 fn collect_listener(out: &mut Collector<'_>, name: &Arc<str>, life: &Lifecycle, work: &Work) {
     let subject = || Subject::Named(Arc::clone(name));
     for (metric, total) in [
+        (&connections::CREATIONS, life.opened),
+        (&connections::CLOSES, life.closed),
+        (&connections::REQUESTS, work.requests),
+        (&connections::RESPONSES, work.responses),
         (&connections::AUTHENTICATIONS, life.logins),
         (&connections::FAILED_AUTHENTICATIONS, life.failed_logins),
         (&connections::REAUTHENTICATIONS, life.renewals),

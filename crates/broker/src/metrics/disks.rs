@@ -62,6 +62,8 @@ pub(super) fn collect(out: &mut Collector<'_>, node: &Node, by_id: &DiskMetricsB
         strays += state.strays;
         stray_bytes += state.stray_bytes;
         let labels = [&*path];
+        let uncleanable = node.uncleanable_logs(directory.id());
+        scrape.add(&logs::UNCLEANABLE, &[&format!("\"{path}\"")], uncleanable);
         scrape.add(&disks::READY, &labels, state.has_journal);
         scrape.add(&disks::USED_BYTES, &labels, state.journal_used);
         scrape.add(&disks::CAPACITY_BYTES, &labels, state.journal_capacity);

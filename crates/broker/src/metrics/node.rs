@@ -71,6 +71,7 @@ pub(super) fn collect_broker(out: &mut Collector<'_>, node: &Snapshot) {
     );
     scrape.set(&placeholders::DECLARED_METRICS, catalog::metrics().count());
     for metric in [
+        &placeholders::BROKER_METADATA_ERRORS,
         &placeholders::DEAD_GROUPS,
         &placeholders::MISCLASSIFIED_STRAYS,
     ] {

@@ -9,7 +9,7 @@ use ottla_metrics::{
 };
 use ottla_node::Node;
 use ottla_quorum::QuorumMetrics as Member;
-use ottla_types::{BrokerId, Mono, Offset, Saturate, WallMs};
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, Saturate, WallMs};
 use parking_lot::Mutex;
 
 use super::{Collector, NodeMetrics, Subject};
@@ -45,6 +45,8 @@ struct Observed {
 #[derive(Clone, Copy, Debug, Default)]
 struct Totals {
     state: BrokerState,
+    /// The epochs whose leader this node has known.
+    leaders: u64,
     appended: u64,
     fetched: u64,
     commits: u64,
@@ -72,6 +74,8 @@ pub(crate) struct QuorumObserver {
     /// The ends of this leader's uncommitted appends, and when their turns began.
     uncommitted: VecDeque<(Offset, Mono)>,
     election_began: Option<Mono>,
+    /// The last epoch whose leader is counted.
+    led_epoch: Option<LeaderEpoch>,
 }
 
 impl QuorumObserver {
@@ -83,6 +87,7 @@ impl QuorumObserver {
             totals: Totals::default(),
             uncommitted: VecDeque::new(),
             election_began: None,
+            led_epoch: None,
         }
     }
 
@@ -147,6 +152,9 @@ impl QuorumObserver {
         }
         let has_ended = matches!(member.role, "leader" | "follower" | "observer");
         let election = self.election_began.take_if(|_| has_ended);
+        if member.leader.is_some() && self.led_epoch.replace(member.epoch) != Some(member.epoch) {
+            self.totals.leaders += 1;
+        }
         self.totals.state = state;
         let mut shared = self.shared().lock();
         (shared.member, shared.totals) = (Some(member), self.totals);
@@ -174,6 +182,7 @@ impl QuorumMetrics {
         let roles = &node.config().identity.roles;
         if roles.broker {
             out.scrape.set(&replicas::BROKER_STATE, totals.state as u8);
+            collect_applied(out.scrape, &node.image(), wall);
         }
         collect_totals(out, &totals);
         let scrape = &mut *out.scrape;
@@ -187,6 +196,7 @@ impl QuorumMetrics {
             scrape
                 .series(&controller::EVENT_PROCESSING_TIME)
                 .add_quantiles(&[], &times);
+            scrape.set(&controller::NEW_CONTROLLERS, totals.leaders);
             collect_controller(scrape, &member, wall);
         }
         if member.is_active {
@@ -215,6 +225,17 @@ fn collect_totals(out: &mut Collector<'_>, totals: &Totals) {
     out.scrape.set(&quorum::RESPONSES, totals.responses);
     out.scrape
         .set(&quorum::INCOMING_BYTES, totals.response_bytes);
+}
+
+/// The position of the metadata with which the broker answers clients.
+fn collect_applied(scrape: &mut Scrape, image: &Image, now: WallMs) {
+    let position = image.position();
+    scrape.set(&replicas::METADATA_OFFSET, position.offset.0);
+    if position.timestamp.0 > 0 {
+        let lag = now.0.saturating_sub(position.timestamp.0).max(0);
+        scrape.set(&replicas::METADATA_TIMESTAMP, position.timestamp.0);
+        scrape.set(&replicas::METADATA_LAG, lag);
+    }
 }
 
 fn collect_member(scrape: &mut Scrape, member: &Member) {
@@ -249,6 +270,7 @@ fn collect_controller(scrape: &mut Scrape, member: &Member, now: WallMs) {
     );
     scrape.set(&placeholders::METADATA_ERRORS, 0);
     if member.applied_timestamp.0 > 0 {
+        scrape.set(&controller::APPLIED_TIMESTAMP, member.applied_timestamp.0);
         scrape.set(
             &controller::APPLIED_LAG,
             now.0.saturating_sub(member.applied_timestamp.0).max(0),

@@ -21,6 +21,8 @@ pub(crate) struct ThreadMetrics {
     pub(crate) dead_peer_clients: Deaths,
     /// The duration of the last compaction, by cleaner thread.
     last_cleanings: Mutex<BTreeMap<i32, Duration>>,
+    /// When a cleaner thread has last looked for a log.
+    last_cleaner_run: Mutex<Mono>,
     transaction_loads: Mutex<SlidingWindow>,
 }
 
@@ -48,6 +50,10 @@ impl ThreadMetrics {
         self.last_cleanings.lock().insert(thread, took);
     }
 
+    pub(crate) fn cleaner_ran(&self, now: Mono) {
+        *self.last_cleaner_run.lock() = now;
+    }
+
     pub(crate) fn loaded_transactions(&self, began: Mono, now: Mono) {
         self.transaction_loads
             .lock()
@@ -57,7 +63,9 @@ impl ThreadMetrics {
     pub(super) fn collect(&self, out: &mut Collector<'_>) {
         let longest = self.last_cleanings.lock().values().max().copied();
         let loads = self.transaction_loads.lock().distribution(out.now);
+        let since_run = out.now.since(*self.last_cleaner_run.lock());
         let scrape = &mut *out.scrape;
+        scrape.set(&logs::SINCE_CLEANER_RUN, since_run.as_millis() as f64);
         scrape.set(
             &logs::MAX_CLEAN_TIME,
             longest.unwrap_or_default().as_secs_f64(),

@@ -1,6 +1,6 @@
 //! The series of topics and partitions, and their totals.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use ottla_metrics::{
     Metric, Scrape, Value,
@@ -29,7 +29,9 @@ static TRAFFIC: [Column<Traffic, u64>; 9] = [
     (&topics::FETCH_CONVERSIONS, |_| 0),
 ];
 
-static FAILURES: [Column<Traffic, u64>; 5] = [
+static FAILURES: [Column<Traffic, u64>; 7] = [
+    (&topics::INVALID_CHECKSUMS, |it| it.invalid_checksums),
+    (&topics::KEYLESS_BATCHES, |it| it.keyless_batches),
     (&topics::BYTES_REJECTED, |it| it.bytes_rejected),
     (&topics::FAILED_PRODUCE_REQUESTS, |it| it.failed_appends),
     (&topics::FAILED_FETCH_REQUESTS, |it| it.failed_reads),
@@ -41,17 +43,33 @@ static FAILURES: [Column<Traffic, u64>; 5] = [
     }),
 ];
 
-static RATES: [Column<Traffic, u64>; 3] = [
-    (&topics::MESSAGES_IN_RATE, |it| it.messages_in),
-    (&topics::BYTES_IN_RATE, |it| it.bytes_in),
-    (&topics::BYTES_OUT_RATE, |it| it.bytes_out),
+/// Each rate has a key for its meters, since rates share their names, and its time constant in minutes.
+static RATES: [(&str, u64, Column<Traffic, u64>); 5] = [
+    (
+        "records",
+        1,
+        (&topics::MESSAGES_IN_RATE, |it| it.messages_in),
+    ),
+    ("in", 1, (&topics::BYTES_IN_RATE, |it| it.bytes_in)),
+    ("out", 1, (&topics::BYTES_OUT_RATE, |it| it.bytes_out)),
+    (
+        "slow in",
+        15,
+        (&topics::SLOW_BYTES_IN_RATE, |it| it.bytes_in),
+    ),
+    (
+        "slow out",
+        15,
+        (&topics::SLOW_BYTES_OUT_RATE, |it| it.bytes_out),
+    ),
 ];
 
-static PARTITIONS: [Column<ReplicaMetrics, Value>; 9] = [
+static PARTITIONS: [Column<ReplicaMetrics, Value>; 10] = [
     (&logs::SIZE, |it| it.bytes.into()),
     (&logs::START_OFFSET, |it| it.log_start.0.into()),
     (&logs::END_OFFSET, |it| it.log_end.0.into()),
     (&logs::SEGMENTS, |it| it.segments.into()),
+    (&logs::LAST_STABLE_LAG, |it| it.unstable_offsets.into()),
     (&replicas::REPLICAS, |it| led(it).replicas.into()),
     (&replicas::IN_SYNC_REPLICAS, |it| led(it).in_sync.into()),
     (&replicas::UNDER_REPLICATED, |it| {
@@ -104,19 +122,17 @@ pub(super) fn collect_traffic(out: &mut Collector<'_>, node: &Snapshot) {
             }
         }
     }
-    for (metric, value) in &RATES {
-        // These metrics share their name, so the key is the value of the `name` label.
-        let key = metric.names[0].fixed[0].1;
+    for (key, minutes, (metric, value)) in &RATES {
+        let decay = Duration::from_secs(60 * minutes);
+        let mut rate =
+            |subject, traffic| out.meters.rate_over(decay, (key, subject), value(traffic));
         let mut series = out.scrape.series(metric);
-        series.add(
-            &[],
-            out.meters.rate((key, Subject::Node), value(&node.traffic)),
-        );
+        series.add(&[], rate(Subject::Node, &node.traffic));
         for topic in &used {
-            let rate = out
-                .meters
-                .rate((key, Subject::Topic(topic.id)), value(&topic.traffic));
-            series.add(&[&topic.name], rate);
+            series.add(
+                &[&topic.name],
+                rate(Subject::Topic(topic.id), &topic.traffic),
+            );
         }
     }
     out.scrape.set(
@@ -135,6 +151,8 @@ pub(super) fn collect_replicas(out: &mut Collector<'_>, node: &Snapshot) {
         out.scrape
             .set(metric, all().filter(|it| counts(it)).count());
     }
+    let producers: usize = all().map(|it| it.producers).sum();
+    out.scrape.set(&logs::PRODUCER_IDS, producers);
     let max_lag = all().filter_map(|it| it.lag).max();
     out.scrape.set(&replicas::MAX_LAG, max_lag.unwrap_or(0));
     collect_fetch_rate(out, node);

@@ -167,6 +167,10 @@ impl CleanerThread {
     fn clean_one(&mut self) -> bool {
         let mut faults = Vec::new();
         let job = self.node.take_filthiest(self.clock.now(), &mut faults);
+        self.dispatch
+            .metrics
+            .threads()
+            .cleaner_ran(self.clock.mono());
         for (partition, fault) in faults {
             warn!(
                 "{} cannot be cleaned until the next start: {}",

@@ -162,7 +162,8 @@ impl PeriodicTask {
         match self {
             Self::ApplyRetention => node.apply_retention(now, directory, out)?,
             Self::Checkpoint | Self::CheckpointOffsets => {
-                node.checkpoint(now, directory, u64::MAX, out)?
+                node.checkpoint(now, directory, u64::MAX, out)?;
+                node.store_topic_use(now, directory);
             }
             Self::ExpireProducers => node.expire_producers(now, directory),
             Self::FlushOld => node.flush_old(now, directory, out)?,

@@ -4,6 +4,8 @@ use std::{borrow::Cow, sync::LazyLock};
 
 use regex::Regex;
 
+use ottla_client::ClientError;
+
 use crate::{
     io::{Io, Sink},
     java::exception::Exception,
@@ -266,6 +268,17 @@ pub(crate) fn uncaught(io: &Io, exception: &Exception) -> i32 {
             .line(format_args!("Exception in thread \"main\" {exception}"));
         1
     })
+}
+
+/// Converts an error without replacing a text that names its remedy.
+pub(crate) fn own_words(error: ClientError) -> Exception {
+    match error {
+        ClientError::Argument(_)
+        | ClientError::Api {
+            message: Some(_), ..
+        } => Exception::kafka(error.to_string()),
+        _ => error.into(),
+    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ mod commands;
 mod deleted;
 mod describe;
 mod options;
+mod usage;
 
 use std::ffi::OsString;
 
@@ -72,7 +73,7 @@ async fn execute(action: Action, parsed: &Parsed, admin: &Admin, io: &Io) -> Res
     match action {
         Action::Create => commands::create(admin, parsed, out).await,
         Action::Alter => commands::alter(admin, parsed, err).await,
-        Action::List => commands::list(admin, parsed, format, out).await,
+        Action::List => commands::list(admin, parsed, format, io).await,
         Action::Delete => commands::delete(admin, parsed, err).await,
         Action::Describe => describe::describe(admin, parsed, format, io).await,
     }

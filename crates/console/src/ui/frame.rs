@@ -16,6 +16,7 @@ pub(crate) enum Section {
     Topics,
     Schemas,
     Groups,
+    Clients,
     Mirrors,
     Reassignments,
     Transactions,
@@ -69,6 +70,13 @@ const NAVIGATION: &[Entry] = &[
         path: "/groups",
         key: 'g',
         icon: "M7.5 9a2.75 2.75 0 1 0 0-5.5A2.75 2.75 0 0 0 7.5 9zM2 16.5a5.5 4.5 0 0 1 11 0M13.5 4a2.5 2.5 0 0 1 0 4.7M15.5 12.5a5 4.5 0 0 1 2.5 4",
+    },
+    Entry {
+        section: Section::Clients,
+        label: "Clients",
+        path: "/clients",
+        key: 'l',
+        icon: "M4 4.5h12v8.5H4zM2 16h16",
     },
     Entry {
         section: Section::Mirrors,

@@ -38,6 +38,11 @@ impl TopicHeader {
         }
     }
 
+    /// The list of the topic's connected clients.
+    pub(crate) fn clients_path(&self) -> String {
+        urls::with_query("/clients", [("topic", self.name.as_str())])
+    }
+
     /// The label and the last path segment of each tab, and whether it is the current one.
     fn tabs(&self) -> impl Iterator<Item = (&'static str, &'static str, bool)> {
         let tabs = [

@@ -37,6 +37,12 @@ declare! {
     /// `metadata.max.idle.interval.ms`.
     APPLIED_LAG: Gauge [] = Core "kafka_controller_kafkacontroller_lastappliedrecordlagms";
 
+    /// The timestamp of the last applied metadata record, in milliseconds since 1970.
+    APPLIED_TIMESTAMP: Gauge [] = Core "kafka_controller_kafkacontroller_lastappliedrecordtimestamp";
+
+    /// Times that this node has learned of a new active controller, including the first. A total, although its type is gauge.
+    NEW_CONTROLLERS: Gauge [] = Core "kafka_controller_kafkacontroller_newactivecontrollerscount";
+
     /// Brokers that this controller has fenced because their session had ended. A total, although its type is
     /// gauge.
     TIMED_OUT_HEARTBEATS: Gauge [] = Core "kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount";

@@ -22,12 +22,20 @@ declare! {
     /// Segments of the log.
     SEGMENTS: Gauge ["topic", "partition"] = Core "kafka_log_log_numlogsegments";
 
+    /// Offsets between the last stable offset and the high watermark, which `read_committed` consumers cannot read yet.
+    LAST_STABLE_LAG: Gauge ["topic", "partition"] = Core "kafka_cluster_partition_laststableoffsetlag";
+
+    /// Idempotent and transactional producers whose state the broker keeps. Each counts once for each replica.
+    PRODUCER_IDS: Gauge [] = Core "kafka_server_replicamanager_produceridcount";
+
     /// Milliseconds for the sync of a segment file. Most appends are made durable by the journal instead, which has
     /// its own metrics.
     FLUSH_TIME: Gauge ["quantile"] = Core "kafka_log_logflushstats_logflushrateandtimems";
 
     /// Syncs of segment files.
-    FLUSHES: Counter [] = Reporter "kafka_log_logflushstats_logflushrateandtimems_count";
+    FLUSHES: Counter [] =
+        Reporter "kafka_log_logflushstats_logflushrateandtimems_count",
+        Jmx "kafka_log_logflushstats_logflushrateandtimems_count_total";
 
     /// The 99.9th percentile of the milliseconds for a write to a segment file. One in eight writes is timed.
     APPEND_LATENCY: Gauge [] = Extra "kafka_server_brokertopicmetrics_logappendlatencymspercentile999";
@@ -47,6 +55,13 @@ declare! {
 
     /// Seconds of the last compaction, for the cleaner thread that took longest.
     MAX_CLEAN_TIME: Gauge [] = Core "kafka_log_logcleaner_max_clean_time_secs";
+
+    /// Milliseconds since a cleaner thread has last looked for a log to compact.
+    SINCE_CLEANER_RUN: Gauge [] = Core "kafka_log_logcleanermanager_time_since_last_run_ms";
+
+    /// Compacted logs that the cleaner skips after an error, or until their damage is repaired. The label has the path in
+    /// quotes, as in Apache Kafka.
+    UNCLEANABLE: Gauge ["logDirectory"] = Core "kafka_log_logcleanermanager_uncleanable_partitions_count";
 
     /// Cleaner threads that have ended in a panic. In the `ottla` binary, a panic ends the process instead.
     DEAD_CLEANERS: Gauge [] = Core "kafka_log_logcleaner_deadthreadcount";

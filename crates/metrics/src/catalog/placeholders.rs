@@ -19,6 +19,13 @@ declare! {
     /// Always 0, on controllers: a node that cannot apply a metadata record stops.
     METADATA_ERRORS: Gauge [] = Core "kafka_controller_kafkacontroller_metadataerrorcount";
 
+    /// Always 0: a broker that cannot load or apply a metadata record stops. A log that cannot be opened is an offline replica.
+    BROKER_METADATA_ERRORS: Gauge [] =
+        Jmx "kafka_server_brokermetadatametrics_metadata_apply_error_count",
+        Jmx "kafka_server_brokermetadatametrics_metadata_load_error_count",
+        Reporter "kafka_server_broker_metadata_metrics_metadata_apply_error_count",
+        Reporter "kafka_server_broker_metadata_metrics_metadata_load_error_count";
+
     /// Always 0: Ottla removes a dead group at once.
     DEAD_GROUPS: Gauge [] = Core "kafka_coordinator_group_groupmetadatamanager_numgroupsdead";
 

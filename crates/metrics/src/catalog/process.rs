@@ -11,16 +11,19 @@ declare! {
     CPU_SECONDS: Counter [] = Process "process_cpu_seconds_total";
     /// CPU time of the process, in nanoseconds.
     CPU_NANOS: Gauge [] = Jvm "java_lang_operatingsystem_processcputime";
-    /// Share of the available processors that the process left unused in the last minute, from 0 to 1. The same threads serve sockets and requests, and are replaced while they wait for a disk, so this is the idleness of both.
+    /// Share of the last minute in which the available processors had no work of this process, from 0 to 1. On Linux, time in which a thread for connections waits for a processor counts as work, such as beside a busy neighbour or under a container's limit. The same threads serve sockets and requests, and are replaced while they wait for a disk.
     IDLE_RATIO: Gauge [] =
         Core "kafka_network_socketserver_networkprocessoravgidlepercent",
         Jmx "kafka_network_socketserver_networkprocessoravgidle_percent",
         Jmx "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
         Confluent "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate",
+        Jmx "kafka_network_processor_idle_percent".fixed(&[("networkProcessor", "0")]),
         Legacy "kafka_network_processor_value".fixed(&[("name", "IdlePercent"), ("networkProcessor", "0")]),
         Legacy "kafka_server_kafkarequesthandlerpool_oneminuterate".fixed(&[("name", "RequestHandlerAvgIdlePercent")]);
-    /// Nanoseconds that the process left unused, per available processor.
-    IDLE_NANOS: Counter [] = Reporter "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total";
+    /// Nanoseconds without such work, per available processor.
+    IDLE_NANOS: Counter [] =
+        Reporter "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total",
+        Jmx "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count_total";
     /// Share of time that the machine's processors were busy in the last minute, from 0 to 1.
     MACHINE_CPU_RATIO: Gauge [] =
         Jvm "java_lang_operatingsystem_cpuload",

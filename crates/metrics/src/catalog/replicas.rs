@@ -110,4 +110,19 @@ declare! {
     FETCH_SESSION_EVICTIONS: Counter [] =
         Jmx "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total",
         Confluent "kafka_server_fetchsessioncache_incrementalfetchsessionevictionspersec";
+
+    /// The offset of the last metadata record that the broker has applied.
+    METADATA_OFFSET: Gauge [] =
+        Jmx "kafka_server_brokermetadatametrics_last_applied_record_offset",
+        Reporter "kafka_server_broker_metadata_metrics_last_applied_record_offset";
+
+    /// The timestamp of that record, in milliseconds since 1970.
+    METADATA_TIMESTAMP: Gauge [] =
+        Jmx "kafka_server_brokermetadatametrics_last_applied_record_timestamp",
+        Reporter "kafka_server_broker_metadata_metrics_last_applied_record_timestamp";
+
+    /// Milliseconds since that timestamp. It grows in an idle cluster, up to `metadata.max.idle.interval.ms`.
+    METADATA_LAG: Gauge [] =
+        Jmx "kafka_server_brokermetadatametrics_last_applied_record_lag_ms",
+        Reporter "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms";
 }

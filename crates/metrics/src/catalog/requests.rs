@@ -30,38 +30,50 @@ declare! {
     QUEUE_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_requestqueuetimems";
 
     /// Requests whose queue time was measured.
-    QUEUE_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_requestqueuetimems_count";
+    QUEUE_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_requestqueuetimems_count",
+        Jmx "kafka_network_requestmetrics_requestqueuetimems_count_total";
 
     /// Milliseconds in the handler. This includes a commit of the journal if the handler makes it itself.
     LOCAL_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_localtimems";
 
     /// Requests whose local time was measured.
-    LOCAL_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_localtimems_count";
+    LOCAL_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_localtimems_count",
+        Jmx "kafka_network_requestmetrics_localtimems_count_total";
 
     /// Milliseconds that a request was parked: for replicas, a commit by another thread, new records or a
     /// rebalance.
     REMOTE_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_remotetimems";
 
     /// Requests whose remote time was measured.
-    REMOTE_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_remotetimems_count";
+    REMOTE_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_remotetimems_count",
+        Jmx "kafka_network_requestmetrics_remotetimems_count_total";
 
     /// Milliseconds that a response has waited behind earlier ones.
     RESPONSE_QUEUE_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_responsequeuetimems";
 
     /// Requests whose response queue time was measured.
-    RESPONSE_QUEUE_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_responsequeuetimems_count";
+    RESPONSE_QUEUE_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_responsequeuetimems_count",
+        Jmx "kafka_network_requestmetrics_responsequeuetimems_count_total";
 
     /// Milliseconds from the first write of a response until the socket has accepted its last byte.
     SEND_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_responsesendtimems";
 
     /// Requests whose send time was measured.
-    SEND_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_responsesendtimems_count";
+    SEND_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_responsesendtimems_count",
+        Jmx "kafka_network_requestmetrics_responsesendtimems_count_total";
 
     /// Milliseconds of all five stages together.
     TOTAL_TIME: Gauge ["request", "quantile"] = Core "kafka_network_requestmetrics_totaltimems";
 
     /// Requests whose total time was measured.
-    TOTAL_COUNT: Counter ["request"] = Reporter "kafka_network_requestmetrics_totaltimems_count";
+    TOTAL_COUNT: Counter ["request"] =
+        Reporter "kafka_network_requestmetrics_totaltimems_count",
+        Jmx "kafka_network_requestmetrics_totaltimems_count_total";
 
     /// Received requests that wait for an earlier request of their connection, for the end of a throttle, or for
     /// memory.

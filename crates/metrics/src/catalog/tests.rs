@@ -60,6 +60,28 @@ fn every_required_name_is_declared() {
     assert!(faults.is_empty(), "{faults:#?}");
 }
 
+#[test]
+fn every_name_of_apache_kafka_is_either_served_or_listed() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/apache-4.3.1.txt");
+    let (recorded, declared) = (std::fs::read_to_string(path).unwrap(), by_name());
+    let absent = BTreeSet::from_iter(recorded.lines().filter(|it| !declared.contains_key(it)));
+    let mut listed = BTreeSet::new();
+    for (replacement, names) in crate::documentation::missing() {
+        listed.extend(names);
+        let quoted = replacement.split('`').skip(1).step_by(2);
+        for name in
+            quoted.filter(|it| it.contains('_') && !it.starts_with('_') && !it.contains([' ', '=']))
+        {
+            assert!(
+                declared.contains_key(name) || name == "scrape_duration_seconds",
+                "{name}"
+            );
+        }
+    }
+    assert!(recorded.lines().count() > 300);
+    assert_eq!(absent, listed);
+}
+
 fn samples(selection: Selection) -> Vec<String> {
     let mut scrape = Scrape::new(selection);
     scrape.add(&topics::BYTES_IN, &["a\"b\\c\nd"], 7);

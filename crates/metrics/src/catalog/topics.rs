@@ -33,6 +33,18 @@ declare! {
         Jmx "kafka_server_brokertopicmetrics_bytesrejected_total",
         Confluent "kafka_server_brokertopicmetrics_bytesrejectedpersec";
 
+    /// Batches that were refused for a wrong checksum.
+    INVALID_CHECKSUMS: Counter ["topic"] =
+        Jmx "kafka_server_brokertopicmetrics_invalidmessagecrcrecords_total",
+        Confluent "kafka_server_brokertopicmetrics_invalidmessagecrcrecordspersec",
+        Reporter "kafka_server_brokertopicmetrics_invalidmessagecrcrecordspersec_total";
+
+    /// Batches that a compacted topic has refused for a record without a key.
+    KEYLESS_BATCHES: Counter ["topic"] =
+        Jmx "kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total",
+        Confluent "kafka_server_brokertopicmetrics_nokeycompactedtopicrecordspersec",
+        Reporter "kafka_server_brokertopicmetrics_nokeycompactedtopicrecordspersec_total";
+
     /// Batches that schema validation has refused with `INVALID_RECORD`.
     SCHEMA_INVALID_BATCHES: Counter ["topic"] = Ottla "ottla_schema_validation_invalid_batches_total";
 
@@ -105,4 +117,12 @@ declare! {
     /// Bytes sent to consumers per second.
     BYTES_OUT_RATE: Gauge ["topic"] =
         Legacy "kafka_server_brokertopicmetrics_oneminuterate".fixed(&[("name", "BytesOutPerSec")]);
+
+    /// Bytes appended per second, with a time constant of 15 minutes.
+    SLOW_BYTES_IN_RATE: Gauge ["topic"] =
+        Legacy "kafka_server_brokertopicmetrics_fifteenminuterate".fixed(&[("name", "BytesInPerSec")]);
+
+    /// Bytes sent to consumers per second, with a time constant of 15 minutes.
+    SLOW_BYTES_OUT_RATE: Gauge ["topic"] =
+        Legacy "kafka_server_brokertopicmetrics_fifteenminuterate".fixed(&[("name", "BytesOutPerSec")]);
 }

@@ -249,9 +249,16 @@ impl<'a> Access<'a> {
         (Admitted(admitted), refused)
     }
 
-    /// Checks the right on a group that the request names.
+    /// Checks the right on a group that the request names, and notes the group of a consumer for the list of clients.
     pub(crate) fn group<T: AsRef<str>>(self, id: T) -> Result<Admitted<T>, ErrorCode> {
         let is_allowed = self.may(self.rights.groups, Resource::Group(id.as_ref()));
+        // The requests that need this right are those of members, and those that change offsets.
+        if is_allowed
+            && self.rights.groups == Some(Operation::Read)
+            && let Some(client) = self.client.client
+        {
+            client.note_group(id.as_ref());
+        }
         admitted(is_allowed, id, ErrorCode::GROUP_AUTHORIZATION_FAILED)
     }
 

@@ -14,6 +14,7 @@ use ottla_types::Mono;
 use parking_lot::Mutex;
 
 use super::{ConnectionFacts, OffsetsCall, Throttle};
+use crate::clients;
 
 static ANONYMOUS: LazyLock<Identity> = LazyLock::new(Identity::anonymous);
 
@@ -31,6 +32,8 @@ pub struct Caller<'a> {
     pub(crate) is_internal: Option<&'a AtomicBool>,
     /// Set if the client is librdkafka.
     pub(crate) offsets_call: Option<&'a Mutex<Option<OffsetsCall>>>,
+    /// Set if the connection is in the list of clients.
+    pub(crate) client: Option<&'a clients::Client>,
 }
 
 impl<'a> Caller<'a> {
@@ -43,6 +46,7 @@ impl<'a> Caller<'a> {
             throttle: None,
             is_internal: None,
             offsets_call: None,
+            client: None,
         }
     }
 

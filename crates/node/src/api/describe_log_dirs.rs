@@ -3,13 +3,14 @@
 //! KIPs: 113, 827 (total and usable bytes), 1066 (cordoned).
 //!
 //! Unlike in Kafka, a directory whose disk hangs has the error `REQUEST_TIMED_OUT`, in addition to its replicas.
-//! Ottla's tools also get the reports on tiered storage, damaged records, health and links here.
+//! Ottla's tools also get the reports on tiered storage, damaged records, health, links, clients and the use of topics here.
 
 mod deleted;
 mod health;
 mod scrub;
 mod tiering;
 mod uploads;
+mod usage;
 
 use std::{
     borrow::Cow,
@@ -48,7 +49,8 @@ pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsRequest<'_>>) -> Reply {
     let tags = &request.unknown_tags;
-    if let Some(reply) = uploads::answer(call, tags).or_else(|| links(call, &request)) {
+    let own = uploads::answer(call, tags).or_else(|| links(call, &request));
+    if let Some(reply) = own.or_else(|| usage::answer(call, &request)) {
         return reply;
     }
     let asked = request.topics.as_ref().map(|topics| {

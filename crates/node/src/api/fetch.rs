@@ -40,6 +40,7 @@ use self::{
 };
 use super::raft;
 use crate::{
+    clients::Transfer,
     fetch_session::{FetchPartition, FetchPlan, PartitionAnswer, SessionRequest, TopicRef},
     messages::repair::REPAIR_TAG,
     node::Node,
@@ -334,6 +335,10 @@ fn finish_or_park(call: &mut Call<'_>, mut state: FetchState, mut deadline: Mono
             }
             return respond(call, &state, parts);
         }
+        // A consumer may wait for a long time.
+        if state.waited_in.is_empty() {
+            note_use(call, &state, &parts, |_| 0);
+        }
         if state.subscribe(call.token, &parts, missing) {
             return call.park(Some(deadline), Box::new(state));
         }
@@ -542,6 +547,7 @@ fn respond(call: &mut Call<'_>, state: &FetchState, mut parts: Vec<PartitionResu
             (read.size, read.records, read.aborted) = Default::default();
         }
     }
+    note_use(call, state, &parts, |read| read.size);
     let answers: Vec<PartitionAnswer> = parts.iter().map(answer_of).collect();
     let selected = state.plan.select(&answers);
     let mut response = FetchResponse {
@@ -584,6 +590,26 @@ fn respond(call: &mut Call<'_>, state: &FetchState, mut parts: Vec<PartitionResu
         response.node_endpoints = node_endpoints!(call, &leaders);
     }
     call.respond(response)
+}
+
+/// Notes the topics that a consumer fetches, each with the sum of the `size` of its reads.
+fn note_use(
+    call: &Call<'_>,
+    state: &FetchState,
+    parts: &[PartitionResult],
+    size: fn(&ReadOutcome) -> usize,
+) {
+    if !state.is_consumer() {
+        return;
+    }
+    let topic = |part: &PartitionResult| part.partition.as_ref().map(|it| it.topic_id());
+    for of_topic in parts.chunk_by(|a, b| topic(a) == topic(b)) {
+        if let Some(partition) = of_topic.first().and_then(|it| it.partition.as_deref()) {
+            let reads = of_topic.iter().filter_map(|it| it.read.as_ref());
+            let transfer = Transfer::read(Some(call.version()), reads.map(size).sum());
+            (call.node).note_traffic(call.now, call.connection, partition, transfer);
+        }
+    }
 }
 
 fn answer_of(part: &PartitionResult) -> PartitionAnswer {

@@ -47,6 +47,7 @@ use self::{
 };
 use crate::{
     admission::{Access, Admitted, Caller, TopicKey},
+    clients::Transfer,
     node::Node,
     partitions::{
         Acks, Append, Destination, Output, Partition, ProduceRefusal, SchemaOutcome, Schemas,
@@ -443,6 +444,7 @@ impl<'a> ProduceRequests<'a> {
             }
             let appends = of_partition.iter().map(|pending| &pending.append);
             let outcomes = partition.append_each(self.now, appends, out);
+            let mut written = None;
             for (pending, outcome) in of_partition.iter().zip(outcomes) {
                 let Some(request) = self.requests.get_mut(pending.request) else {
                     continue;
@@ -470,12 +472,18 @@ impl<'a> ProduceRequests<'a> {
                     );
                 }
                 if outcome.is_ok() {
+                    let (_, bytes) = written.get_or_insert((request.context.version, 0));
+                    *bytes += pending.append.sent_bytes;
                     request
                         .state
                         .pacing
                         .note(self.now.mono, partition, pending.append.acks);
                 }
                 request.state.appended(pending.position, partition, outcome);
+            }
+            if let Some((version, bytes)) = written {
+                let transfer = Transfer::written(version, bytes);
+                (self.node).note_traffic(self.now, self.connection, partition, transfer);
             }
         }
         self.appends.clear();

@@ -25,6 +25,7 @@ use ottla_types::{ErrorCode, Mono, Offset, PartitionIndex, RequestToken, Saturat
 
 use super::share_acknowledge::{Acknowledged, find, session_of};
 use crate::{
+    clients::Transfer,
     node::Node,
     partitions::FetchWait,
     request::{Call, Reply, WaitingRequest, node_endpoints},
@@ -338,6 +339,11 @@ fn respond(call: &Call<'_>, state: ShareFetchState) -> Reply {
     let mut data = Vec::new();
     for partition in state.partitions {
         let place = partition.place;
+        if let Some(shared) = &partition.shared {
+            let bytes = partition.acquired.as_ref().map_or(0, |it| it.records.len());
+            let transfer = Transfer::read(None, bytes);
+            (call.node).note_traffic(call.now, call.connection, shared.partition(), transfer);
+        }
         let outcome = places
             .get(&place)
             .and_then(|at| outcomes.get_mut(*at)?.take());

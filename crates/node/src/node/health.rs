@@ -87,6 +87,7 @@ impl Node {
             cluster_id: _,
             features: _,
             fetch_sessions: _,
+            clients: _,
             controller_replies: _,
             verdicts: _,
             coordinator_moves: _,

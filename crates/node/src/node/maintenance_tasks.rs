@@ -100,6 +100,24 @@ impl Node {
         self.partitions.checkpoint_log(now, partition, out)
     }
 
+    /// Stores the last use of topics, if that is due and the log directory is the one that holds it. A failure is logged.
+    #[doc(hidden)]
+    pub fn store_topic_use(&self, now: Now, directory: Uuid) {
+        self.partitions.store_use(now.wall, directory);
+    }
+
+    /// Stores the last use of topics at a shutdown, after the last client has gone. A failure is logged.
+    #[doc(hidden)]
+    pub fn store_last_topic_use(&self, now: Now) {
+        self.partitions.store_last_use(now.wall);
+    }
+
+    /// The number of logs in a log directory that the cleaner skips after an error. Never waits for a disk.
+    #[doc(hidden)]
+    pub fn uncleanable_logs(&self, directory: Uuid) -> usize {
+        self.partitions.uncleanable_logs(directory)
+    }
+
     /// Closes files of one log directory while more are open than the limit of the file system allows. Files with
     /// unsynced records are synced first. If that fails, so does the next flush of their log.
     pub fn close_excess_files(&self, directory: Uuid) {

@@ -16,7 +16,7 @@ use ottla_records::OutputLimit;
 use ottla_storage::{
     CleanError, CleanTools, Cleaned, Dirtiness, OffsetMap, StorageError, next_to_clean,
 };
-use ottla_types::{Now, Offset, PartitionIndex, TopicId};
+use ottla_types::{Now, Offset, PartitionIndex, TopicId, Uuid};
 use parking_lot::Mutex;
 
 use super::{
@@ -30,13 +30,14 @@ use crate::support::with_causes;
 #[derive(Debug, Default)]
 pub(crate) struct Cleaning {
     state: Mutex<State>,
+    /// It is changed under the lock of `state`, but has its own, since that one is held while logs are read.
+    uncleanable: Mutex<BTreeSet<(TopicId, PartitionIndex)>>,
     others: Mutex<other_replicas::CleanedOffsets>,
 }
 
 #[derive(Debug, Default)]
 struct State {
     in_progress: BTreeSet<(TopicId, PartitionIndex)>,
-    uncleanable: BTreeSet<(TopicId, PartitionIndex)>,
 }
 
 /// A log that no cleaner takes until this is dropped. Then it is tried again, even if it has failed before (K1).
@@ -49,7 +50,7 @@ impl Drop for LogClaim<'_> {
     fn drop(&mut self) {
         let mut state = self.cleaning.state.lock();
         state.in_progress.remove(&self.id);
-        state.uncleanable.remove(&self.id);
+        self.cleaning.uncleanable.lock().remove(&self.id);
     }
 }
 
@@ -119,7 +120,7 @@ impl HostedPartitions {
                     );
                 }
                 Err(fault) => {
-                    state.uncleanable.insert(id);
+                    self.cleaning.uncleanable.lock().insert(id);
                     faults.push((Arc::clone(partition), fault));
                 }
             }
@@ -151,6 +152,18 @@ impl HostedPartitions {
         Ok(Some(CleaningJob { partition, dirty }))
     }
 
+    /// Implements [`Node::uncleanable_logs`](crate::Node::uncleanable_logs).
+    pub(crate) fn uncleanable_logs(&self, directory: Uuid) -> usize {
+        let (failed, hosted) = (self.cleaning.uncleanable.lock().clone(), self.map.load());
+        let compacted = hosted
+            .iter()
+            .filter(|it| it.directory() == directory && it.config().cleanup.compact);
+        let is_skipped = |it: &&Arc<Partition>| {
+            failed.contains(&id_of(it)) || !it.log().damaged_segments().is_empty()
+        };
+        compacted.filter(is_skipped).count()
+    }
+
     fn may_clean(&self, state: &State, partition: &Arc<Partition>) -> bool {
         partition.config().cleanup.compact && self.may_rewrite(state, partition)
     }
@@ -161,7 +174,7 @@ impl HostedPartitions {
             && partition.log().fault().is_none()
             && self.moves.of(partition).is_none()
             && !state.in_progress.contains(&id)
-            && !state.uncleanable.contains(&id)
+            && !self.cleaning.uncleanable.lock().contains(&id)
             && partition.log().damaged_segments().is_empty()
     }
 
@@ -212,7 +225,7 @@ impl HostedPartitions {
         let mut state = self.cleaning.state.lock();
         state.in_progress.remove(&id);
         if outcome.as_ref().is_err_and(|fault| !fault.is_passing()) && !partition.is_retired() {
-            state.uncleanable.insert(id);
+            self.cleaning.uncleanable.lock().insert(id);
         }
     }
 

@@ -2,13 +2,16 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, OnceLock, atomic::AtomicUsize},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicI64, AtomicUsize, Ordering::Relaxed},
+    },
 };
 
-use ottla_types::{BrokerId, PartitionIndex, Saturate, TopicId};
+use ottla_types::{BrokerId, PartitionIndex, Saturate, TopicId, WallMs};
 use parking_lot::Mutex;
 
-use crate::support::Counter;
+use crate::{clients::Direction, support::Counter};
 
 macro_rules! traffic {
     ($($(#[$doc:meta])+ $field:ident,)+) => {
@@ -52,6 +55,12 @@ traffic! {
     failed_appends,
     /// The bytes of batches that were too large.
     bytes_rejected,
+    /// Batches whose checksum was wrong.
+    #[doc(hidden)]
+    invalid_checksums,
+    /// Batches with a record without a key, for a compacted topic.
+    #[doc(hidden)]
+    keyless_batches,
     /// Batches that schema validation has refused for invalid records.
     schema_invalid_batches,
     /// Batches that were refused because their schemas could not be checked.
@@ -74,20 +83,44 @@ traffic! {
 
 /// A prime, since the partitions on one broker often have evenly spaced indexes.
 const TOPIC_SHARDS: usize = 13;
+/// The precision of the time of a topic's last use.
+const USE_STEP_MS: i64 = 100;
 
 /// The counters of a topic, in shards that are allocated on first use.
 #[derive(Debug, Default)]
-pub(crate) struct TopicCounters([OnceLock<Box<TrafficCounters>>; TOPIC_SHARDS]);
+pub(crate) struct TopicCounters {
+    shards: [OnceLock<Box<TrafficCounters>>; TOPIC_SHARDS],
+    /// The times of the last write and of the last read by a client; 0 for none.
+    times: [AtomicI64; 2],
+}
 
 impl TopicCounters {
+    /// Notes a use of the topic. The time advances in steps, since the threads of all its clients share it.
+    pub(crate) fn note_use(&self, direction: Direction, now: WallMs) {
+        let time = &self.times[direction as usize];
+        if now.0.saturating_sub(time.load(Relaxed)) >= USE_STEP_MS {
+            time.fetch_max(now.0, Relaxed);
+        }
+    }
+
+    pub(super) fn times(&self) -> [WallMs; 2] {
+        self.times.each_ref().map(|it| WallMs(it.load(Relaxed)))
+    }
+
+    pub(super) fn raise_times(&self, times: [WallMs; 2]) {
+        for (own, time) in self.times.iter().zip(times) {
+            own.fetch_max(time.0, Relaxed);
+        }
+    }
+
     pub(crate) fn of(&self, partition: PartitionIndex) -> &TrafficCounters {
         let index: usize = partition.0.saturate();
-        self.0[index % TOPIC_SHARDS].get_or_init(Box::default)
+        self.shards[index % TOPIC_SHARDS].get_or_init(Box::default)
     }
 
     pub(crate) fn get(&self) -> Traffic {
         let mut total = Traffic::default();
-        for shard in self.0.iter().filter_map(OnceLock::get) {
+        for shard in self.shards.iter().filter_map(OnceLock::get) {
             total.add(&shard.get());
         }
         total

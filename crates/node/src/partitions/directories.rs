@@ -29,6 +29,7 @@ mod removal;
 mod replica_list;
 mod space;
 mod start;
+mod stored_use;
 mod unclaimed;
 mod unclaimed_index;
 mod unconfirmed;
@@ -55,7 +56,10 @@ use ottla_storage::{
     Fault, Log, LogConfig, OpenState,
     directory::{
         DirectoryError as StorageDirectoryError, LogDirectory, PartitionDirectory,
-        PartitionOffsets, inventory::DirectoryHistory, kept::KeptReplicas, scrub_state::ScrubState,
+        PartitionOffsets,
+        inventory::{DirectoryHistory, topic_use::StoredUse},
+        kept::KeptReplicas,
+        scrub_state::ScrubState,
     },
     fs::FileSystem,
     journal::Journal,
@@ -101,6 +105,8 @@ pub struct Directory {
     history: Option<DirectoryHistory>,
     last_change: known_changes::StoredChange,
     scrub_state: ScrubState,
+    /// Its file with the last use of topics, until the first image is published.
+    stored_use: Mutex<Option<StoredUse>>,
     requests: Arc<DirectoryRequests>,
     /// Partitions of deleted topics whose directories are not marked as deleted yet.
     retired: Mutex<Vec<Arc<Partition>>>,

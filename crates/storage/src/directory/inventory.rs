@@ -8,6 +8,8 @@
 pub mod handover;
 #[doc(hidden)]
 pub mod last_change;
+#[doc(hidden)]
+pub mod topic_use;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -165,7 +165,7 @@ impl Producers {
         self.states.get(&id.0)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (ProducerId, &ProducerState)> {
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (ProducerId, &ProducerState)> {
         self.states
             .iter()
             .map(|(id, state)| (ProducerId(*id), state))

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import errno
+import json
 import math
 import os
+import re
 import signal
 import time
 from pathlib import Path
 
 from ...client_parity import wire
+from ...process import Failure
 from ...servers import OttlaNode
 from ..broker import Broker, eventually
+from ..driver import wait_at_most
 from ..traffic import SPREAD, Cluster, Event
 
 # Fast failover replaces a paused node, where Apache Kafka waits. These clients have the same faults in its failovers.
@@ -128,6 +132,37 @@ def quotas(cluster: Cluster) -> None:
 def reauthentication(_cluster: Cluster) -> None:
     """Each session expires twice."""
     time.sleep(20)
+
+
+# The library that each client names in its ApiVersions request. The others name none.
+LIBRARIES = {
+    "sarama": "sarama",
+    "franz-go": "kgo",
+    "platformatic": "platformatic-kafka",
+    "kafka-python": "kafka-python",
+    "confluent-kafka": "confluent-kafka-python",
+    "java-2.8": "apache-kafka-java",
+}
+
+
+@Event(job={"user": "app"}, like="reauthentication")
+def listed_clients(cluster: Cluster) -> None:
+    """`ottla clients` names the user, the library, the topic and the group of each producer and consumer."""
+
+    def faults() -> list[str]:
+        rows = json.loads(cluster.first.tool("clients", "--user", "app", "--output", "json"))["clients"]
+        found = []
+        for client, topic in cluster.topics.items():
+            for use in ("writes", "reads", "groups"):
+                own = [row for row in rows if topic in [it if use == "groups" else it["topic"] for it in row[use]]]
+                seen = {(row["user"], row["listener"], row["library"], bool(re.match(r"v?\d+\.\d", row["version"] or ""))) for row in own}
+                if seen != {("User:app", "SASL", LIBRARIES.get(client), client in LIBRARIES)}:
+                    found.append(f"{client} {use}: {[(row['user'], row['library'], row['version']) for row in own]}")
+        return found
+
+    wait_at_most(20, lambda: not faults())
+    if wrong := faults():
+        raise Failure("; ".join(wrong))
 
 
 def require_replicas(cluster: Cluster, count: int) -> None:

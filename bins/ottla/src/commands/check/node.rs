@@ -99,6 +99,7 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
     for warning in loaded.warnings.iter().filter(|it| it.holds_with(&dynamic)) {
         report_warning(warning, &inspection, report);
     }
+    super::reporters::check(&dynamic, report);
     report_run(&run, &inspection, report);
     for (level, line) in lines {
         match level {

@@ -13,10 +13,10 @@ use ottla_types::{
 };
 use tokio::time::sleep;
 
-use super::deleted::advice;
+use super::{deleted::advice, usage};
 use crate::{
     args::{lists::topic_pattern, options::Parsed},
-    io::Sink,
+    io::{Io, Sink},
     java::exception::Exception,
     print::output::{self, Format},
 };
@@ -224,11 +224,16 @@ pub(super) async fn list(
     admin: &Admin,
     parsed: &Parsed,
     format: Format,
-    out: &Sink,
+    io: &Io,
 ) -> Result<(), Exception> {
-    let topics = matching(admin, parsed).await?;
+    let (mut topics, out) = (matching(admin, parsed).await?, &io.out);
+    let period = text(parsed, "unused")?;
+    if let Some(period) = period {
+        Box::pin(usage::keep_unused(admin, period, &mut topics, &io.err)).await?;
+    }
     let names: Vec<_> = topics.iter().map(|topic| topic.name.as_str()).collect();
     match format {
+        Format::Text if names.is_empty() && period.is_some() => {}
         Format::Text => out.line(names.join("\n")),
         Format::Json => output::json(out, &names.into()),
     }
@@ -243,6 +248,9 @@ pub(super) async fn delete(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result
         return Ok(());
     }
     let names: Vec<_> = topics.iter().map(|topic| topic.name.clone()).collect();
+    if err.is_ottla() {
+        Box::pin(usage::name_clients(admin, &names, err)).await;
+    }
     if let Some(error) = first_error(admin.delete_topics(&names).await?) {
         return Err(error.into());
     }

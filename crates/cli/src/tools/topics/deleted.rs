@@ -4,7 +4,7 @@ pub(super) mod advice;
 mod pattern;
 
 use indicatif::HumanBytes;
-use ottla_client::{Admin, ClientError};
+use ottla_client::Admin;
 use ottla_operations::deleted::{self, DeletedTopic, Listing, Options, Plan, Selector, Undeleted};
 use ottla_types::{
     WallMs,
@@ -20,6 +20,7 @@ use crate::{
     print::{
         output::{self, Format},
         pretty_table,
+        report::own_words as failure,
     },
 };
 
@@ -82,17 +83,6 @@ pub(super) async fn run(
         (Action::Purge, Choice::Pattern(it)) => pattern::purge(admin, it, parsed, io).await?,
     }
     Ok(0)
-}
-
-/// Converts an error without replacing a text that names its remedy.
-fn failure(error: ClientError) -> Exception {
-    match error {
-        ClientError::Argument(_)
-        | ClientError::Api {
-            message: Some(_), ..
-        } => Exception::kafka(error.to_string()),
-        _ => error.into(),
-    }
 }
 
 async fn list(admin: &Admin, only: &Choice, format: Format, io: &Io) -> Result<(), Exception> {

@@ -6,10 +6,14 @@ use ottla_client::{
     Admin, ClientError, ConfigEntry, ConfigResource, DescribedPartition, DescribedTopic,
     Reassignment, TopicListing,
 };
+use ottla_operations::topic_use::TopicUse;
 use ottla_types::{ErrorCode, Uuid, java::string_hash};
 use serde_json::{Map, Value, json};
 
-use super::commands::{ensure_found, keep_matching, listed, number, text};
+use super::{
+    commands::{ensure_found, keep_matching, listed, number, text},
+    usage,
+};
 use crate::{
     args::options::Parsed,
     io::{Io, Sink},
@@ -65,22 +69,37 @@ pub(super) async fn describe(
         .map(|(resource, entries)| (resource.name, entries))
         .collect();
     let brokers = admin.brokers().await?;
+    let filters = Filters::of(parsed);
+    // Scripts parse the text, so it has the last use only on a terminal.
+    let shows_use = format == Format::Json
+        || out.is_terminal() && io.err.is_ottla() && !filters.looks_at_replicas();
+    let names = Vec::from_iter(topics.iter().map(|it| it.name.as_str()));
+    let uses = match shows_use && !names.is_empty() {
+        true => Box::pin(usage::load(admin, &names, &io.err)).await,
+        false => None,
+    };
+    let use_of = |topic: &DescribedTopic| uses.as_ref().map(|it| it.of(topic.id));
     // This request is the last, since an unanswered one blocks its connection.
     let moves = moves(admin, &io.err).await;
     let live: Vec<i32> = brokers.iter().map(|broker| broker.id).collect();
-    let filters = Filters::of(parsed);
     let selected = topics.iter().filter_map(|topic| {
         let entries = configs.get(&topic.name).map_or(&[][..], Vec::as_slice);
         filters.select(topic, entries, &moves, &live)
     });
     if format == Format::Json {
-        output::json(out, &selected.map(|it| it.document(&moves)).collect());
+        output::json(
+            out,
+            &selected
+                .map(|it| it.document(&moves, &use_of(it.topic).unwrap_or_default()))
+                .collect(),
+        );
         return Ok(());
     }
     let mut text = String::new();
     for it in selected {
         if !filters.looks_at_replicas() {
             print_topic(&mut text, it.topic, &it.configs, &moves);
+            text.extend(use_of(it.topic).as_ref().map(usage::line));
         }
         for (partition, moving) in it.partitions {
             print_partition(&mut text, it.topic, partition, moving);
@@ -101,7 +120,7 @@ struct Selected<'a> {
 }
 
 impl Selected<'_> {
-    fn document(&self, moves: &Moves) -> Value {
+    fn document(&self, moves: &Moves, last: &TopicUse) -> Value {
         let configs = self
             .configs
             .iter()
@@ -124,6 +143,8 @@ impl Selected<'_> {
             "internal": self.topic.is_internal,
             "partitionCount": self.topic.partitions.len(),
             "replicationFactor": replication_factor(self.topic, moves),
+            "lastWritten": usage::document(last.written()),
+            "lastRead": usage::document(last.read()),
             "configs": configs.collect::<Map<_, _>>(),
             "partitions": partitions.collect::<Value>(),
         })

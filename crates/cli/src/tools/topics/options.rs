@@ -131,6 +131,7 @@ const OPTIONS: &[Opt] = &[
     )
     .of(Kind::Int),
     flag("exact", "Read --topic as one name, not as a regular expression. `describe`, `alter` and `delete` with a name imply this.").extension(),
+    text("unused", "time", "With --list, only the topics that no client has written or read for this long, such as 7d.").extension(),
     flag("list-deleted", "List the deleted topics, and what is left of them.").extension(),
     flag("undelete", "Show the plan to bring back the deleted topics given as --topic NAME[:ID] or a regular expression.").extension(),
     flag("purge", "Erase the deleted topic given as --topic NAME[:ID] for good, at once. With a regular expression, show the plan.").extension(),
@@ -245,6 +246,7 @@ fn check_combinations(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
     for option in ["as", "execute", "accept-loss", "no-acls", "keep-retention"] {
         not_with(option, &ACTIONS.map(|(name, _)| name))?;
     }
+    not_with("unused", &["create", "alter", "describe", "delete"])?;
     not_with("config", &["alter", "list", "describe", "delete"])?;
     not_with("delete-config", &["list", "describe", "delete"])?;
     not_with("partitions", &["describe", "list", "delete"])?;

@@ -9,7 +9,7 @@ use axum::response::Response;
 use ottla_client::admin::groups::{GroupListing, GroupState};
 use ottla_types::text::Quoted;
 
-use super::{contents::Contents, deleted::with_consequences, manage::literal_pattern};
+use super::{contents::Contents, deleted::with_consequences, manage::literal_pattern, unused};
 use crate::{
     change::{Change, Done, settle},
     error::{Error, Result},
@@ -125,14 +125,27 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
             Quoted(&group.listing.id)
         )));
     }
-    let back = match form.text("show") {
-        "undated" => "/unused?show=undated",
-        _ => "/unused",
-    };
+    let (days, back) = (unused::days(&form)?, "/unused");
+    let offered = Box::pin(unused::find(admin, &snapshot, days))
+        .await?
+        .offered;
+    let mut warnings = Vec::new();
+    for name in selection.keys() {
+        let Some(row) = offered.iter().find(|it| it.name == *name) else {
+            return Err(Error::invalid(format!(
+                "Nothing was deleted: {name} was used since it was listed, or its use is unknown. Reload the list."
+            )));
+        };
+        if row.is_copied() {
+            let time = format::last_use(row.usage.written()).to_lowercase();
+            warnings.push(format!("{name} was written {time}, with old records. If it is a new copy, its consumers may not have started yet."));
+        }
+    }
     let count = format::plural(topics.len(), "topic");
     let names: Vec<_> = selection.keys().map(|it| (*it).to_owned()).collect();
     let pattern = Vec::from_iter(names.iter().map(|it| literal_pattern(it))).join("|");
     let change = Change::new(Section::Topics, format!("Delete {count}"), back);
+    let change = warnings.into_iter().fold(change, Change::warning);
     let change = with_consequences(change, admin, &names)
         .await
         .confirm_by_typing(match &*names {
@@ -191,8 +204,7 @@ fn describe(
         .collect();
     if !compacted.is_empty() {
         change = change.warning(format!(
-            "Compacted: {}. Schema registries and Kafka Connect keep their state in such topics, rarely write to them, \
-             and read them without a group.",
+            "Compacted: {}. Applications keep their state in such topics, and some read them only when they start.",
             format::list(compacted)
         ));
     }
@@ -214,8 +226,7 @@ fn describe(
         ));
     }
     change.table(&["Topic", "Records", "On disk", "Groups without members"], rows).unchecked(
-        "The cluster does not reveal when a topic was created, consumers without a group, idle producers, or groups \
-         that your ACLs hide.",
+        "The cluster does not know of jobs that run less often than the period, and does not reveal groups that your ACLs hide.",
     )
 }
 

@@ -203,12 +203,28 @@ pub(super) async fn purge(visit: Visit, form: Fields) -> Result<Response> {
         .await
 }
 
+/// Names the connected clients of `topics` in a preview.
+async fn with_clients(change: Change, admin: &Admin, topics: &[String]) -> Change {
+    match ottla_operations::clients::Listing::load(admin).await {
+        Ok(listing) => {
+            let users = topics.iter().filter_map(|it| listing.users_of(it));
+            let unknown = listing.unanswered.iter();
+            let change = unknown.fold(change, |change, broker| {
+                change.unchecked(format!("{broker} Its clients are unknown."))
+            });
+            users.fold(change, Change::warning)
+        }
+        Err(error) => change.unchecked(format!("The connected clients are unknown. {error}")),
+    }
+}
+
 /// Adds the consequences of deleting `topics` to a preview, or refuses it for a protected topic.
 pub(super) async fn with_consequences(change: Change, admin: &Admin, topics: &[String]) -> Change {
     let subject = match topics {
         [_] => "The topic, its records and the offsets of its groups",
         _ => "These topics, their records and the offsets of their groups",
     };
+    let change = Box::pin(with_clients(change, admin, topics)).await;
     let policy = match Policy::load(admin, topics).await {
         Ok(policy) => policy,
         Err(error) => {

@@ -1,10 +1,14 @@
 //! The figures above a topic's tabs, which `topic-summary.js` loads.
 
+use std::time::Duration;
+
 use axum::{
     http::header,
     response::{IntoResponse, Response},
 };
+use ottla_operations::topic_use::{TopicUse, Uses, is_unavailable};
 use serde_json::json;
+use tokio::time::timeout;
 
 use super::{
     contents::Contents,
@@ -17,6 +21,9 @@ use crate::{
     visit::Visit,
 };
 
+/// The wait for the last use of the topic. A broker that has just failed must not hold up the other figures.
+const USE_WAIT: Duration = Duration::from_secs(2);
+
 pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> {
     let snapshot = visit.snapshot().await?;
     let topic = snapshot.topics.get(&*name);
@@ -24,10 +31,18 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         Error::not_found("The latest sample of the cluster does not have this topic.")
     })?;
     let topics = [(&*name, topic)];
-    let (contents, tiers) = tokio::join!(
+    let names = [&*name];
+    let (uses, contents, tiers) = tokio::join!(
+        timeout(USE_WAIT, Uses::load(visit.admin(), &names)),
         Contents::load(visit.admin(), &topics),
         Tiers::load(visit.admin(), &topics)
     );
+    // A visitor without the right, or a cluster that keeps no such record, gets no figure.
+    let usage = match uses {
+        Ok(Ok(uses)) => Some(uses.of(topic.id)),
+        Ok(Err(error)) if is_unavailable(&error) => None,
+        _ => Some(TopicUse::default()),
+    };
     let tiered = tiers.topic(&name);
     let groups = match (topic.readers.len(), &snapshot.group_error) {
         (count, None) => Some(format::count(count)),
@@ -58,6 +73,8 @@ pub(super) async fn figures(visit: Visit, Name(name): Name) -> Result<Response> 
         "remote": tiered.map(Tiered::remote_size),
         "uploadLag": tiered.map(Tiered::upload_lag),
         "rate": format::rate(topic.records_per_second()),
+        "lastWritten": usage.map(|it| format::last_use(it.written())),
+        "lastRead": usage.map(|it| format::last_use(it.read())),
         "partitions": format::count(topic.partitions()),
         "replicas": format::count(topic.replication_factor),
         "cleanup": contents.policy(&name),

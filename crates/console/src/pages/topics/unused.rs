@@ -1,16 +1,19 @@
-//! The topics and groups that nothing seems to use.
-//!
-//! The protocol has no creation time of a topic. One without a dated record may be new, so it is listed separately.
+//! The topics and groups that nothing uses.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::{Admin, ClientError, ErrorCode, Isolation, TopicPartition, admin::OffsetQuery};
+use ottla_client::{Admin, Isolation, TopicPartition, admin::OffsetQuery};
+use ottla_operations::{
+    clients,
+    topic_use::{Judged, TopicUse, Uses, Verdict},
+};
 
 use super::delete_unused::listed;
 use crate::{
     error::{Error, Result},
+    form::Fields,
     format,
     snapshot::{Group, Snapshot, Topic},
     ui::{Frame, Listing, Section, SortKey, render},
@@ -18,7 +21,7 @@ use crate::{
     visit::Visit,
 };
 
-const DAY_MS: i64 = 86_400_000;
+const DAY_SECONDS: u32 = 86_400;
 
 #[derive(Template)]
 #[template(path = "topics/unused.html")]
@@ -27,113 +30,133 @@ struct Page<'a> {
     list: Listing,
     days: u16,
     shows_groups: bool,
-    /// Whether the list has the topics without a dated record.
-    shows_undated: bool,
+    /// Whether the list has the topics whose use is unknown.
+    shows_unknown: bool,
     /// The number of these topics.
-    undated: usize,
-    /// The number of topics that are left out because an end offset is unknown.
-    unchecked: usize,
+    unknown: usize,
+    unanswered: Vec<String>,
     error: Option<Error>,
     topics: Vec<Row<'a>>,
     groups: Vec<&'a Group>,
 }
 
-struct Row<'a> {
-    name: &'a str,
+pub(super) struct Row<'a> {
+    pub(super) name: &'a str,
     topic: &'a Topic,
-    /// The newest timestamp, unless the topic is empty or its records have none.
-    last_record_ms: Option<i64>,
+    pub(super) usage: TopicUse,
+    verdict: Verdict,
 }
 
-/// The topics that no group with members reads, and the first error. A topic is left out if anything about it is
-/// unknown: it may be in use.
-async fn unread<'a>(
+impl Row<'_> {
+    /// Whether a copy or a replay has written the topic within the period, but only with records from before it.
+    pub(super) fn is_copied(&self) -> bool {
+        self.verdict == Verdict::Unread
+    }
+}
+
+/// The topics that are not known to be in use.
+#[derive(Default)]
+pub(super) struct Findings<'a> {
+    /// The topics that may be selected for deletion.
+    pub(super) offered: Vec<Row<'a>>,
+    unknown: Vec<Row<'a>>,
+    unanswered: Vec<String>,
+}
+
+/// The period in a URL or a form.
+pub(super) fn days(fields: &Fields) -> Result<u16> {
+    Ok(fields.optional("days")?.unwrap_or(7))
+}
+
+pub(super) async fn find<'a>(
     admin: &Admin,
     snapshot: &'a Snapshot,
-    list: &Listing,
-) -> (Vec<Row<'a>>, Option<Error>) {
-    if snapshot
-        .group_error
-        .as_ref()
-        .is_some_and(|it| !it.is_forbidden())
-    {
-        return (Vec::new(), None);
-    }
-    let (mut rows, mut queries) = (BTreeMap::new(), Vec::new());
-    for (name, topic) in &snapshot.topics {
-        let is_read = topic
-            .readers
-            .iter()
-            .any(|it| snapshot.groups[it.group].members > 0);
-        // A mirror or a replay writes records with old timestamps.
-        let is_written = topic.records_per_second().is_some_and(|it| it > 0.0);
-        let is_known = topic.written().is_some();
-        if !topic.is_internal && !is_read && !is_written && is_known && list.matches(name) {
-            let partitions = topic
-                .readable_partitions()
-                .map(|it| TopicPartition::new(Arc::clone(name), it));
-            queries.extend(partitions.map(|it| (it, OffsetQuery::MaxTimestamp)));
-            rows.insert(
-                &**name,
-                Row {
-                    name,
-                    topic,
-                    last_record_ms: None,
-                },
-            );
+    days: u16,
+) -> Result<Findings<'a>> {
+    // Even a period of 0 days has the fetches of a waiting consumer.
+    let period = Duration::from_secs((u64::from(days) * u64::from(DAY_SECONDS)).max(2));
+    let uses = Uses::load(admin, &[]).await?;
+    let row = |it: Judged| {
+        let (name, topic) = snapshot.topics.get_key_value(&*it.name)?;
+        let verdict = match topic.written() {
+            None if it.verdict != Verdict::Used => Verdict::Unknown,
+            _ => it.verdict,
+        };
+        (topic.id == it.id).then_some(Row {
+            name,
+            topic,
+            usage: it.usage,
+            verdict,
+        })
+    };
+    let (mut findings, mut unread) = (Findings::default(), Vec::new());
+    for row in uses.judge(admin, period).await?.into_iter().filter_map(row) {
+        match row.verdict {
+            Verdict::Used => {}
+            Verdict::Unread => unread.push(row),
+            Verdict::Unused => findings.offered.push(row),
+            Verdict::Unknown => findings.unknown.push(row),
         }
     }
-    let mut first_error = None;
-    let names = Vec::from_iter(rows.keys().copied());
-    for (name, owner) in names.iter().zip(admin.system_topics(&names).await) {
-        if !matches!(owner, Ok(None)) {
-            rows.remove(name);
-            first_error = first_error.or_else(|| owner.err());
-        }
-    }
-    // A link's copy has no readers until the switch.
-    for (name, state) in names.iter().zip(admin.mirror_states(&names).await) {
-        let is_hidden = |it: &ClientError| it.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        if state
-            .as_ref()
-            .map_or_else(|it| !is_hidden(it), |it| it.is_copy())
-        {
-            rows.remove(name);
-            first_error = first_error.or_else(|| state.err());
-        }
-    }
-    for (partition, newest) in admin
+    let since_ms = format::now_ms() - i64::from(days) * i64::from(DAY_SECONDS) * 1000;
+    findings
+        .offered
+        .extend(copies_of_old_records(admin, unread, since_ms).await?);
+    findings.unanswered = uses.unanswered;
+    Ok(findings)
+}
+
+/// Keeps the `unread` topics that have only records from before `since_ms`, and no connected client. A migration leaves an
+/// abandoned topic in that state.
+async fn copies_of_old_records<'a>(
+    admin: &Admin,
+    mut unread: Vec<Row<'a>>,
+    since_ms: i64,
+) -> Result<Vec<Row<'a>>> {
+    let queries = Vec::from_iter(unread.iter().flat_map(|row| {
+        let name = Arc::<str>::from(row.name);
+        let query = move |index| {
+            (
+                TopicPartition::new(Arc::clone(&name), index),
+                OffsetQuery::MaxTimestamp,
+            )
+        };
+        row.topic.readable_partitions().map(query)
+    }));
+    let mut newest = BTreeMap::new();
+    for (partition, found) in admin
         .partition_offsets(&queries, Isolation::ReadUncommitted)
         .await
     {
-        match newest {
-            Ok(newest) => {
-                if let Some(row) = rows.get_mut(&*partition.topic) {
-                    row.last_record_ms = row
-                        .last_record_ms
-                        .max(newest.and_then(|it| it.timestamp).filter(|it| *it >= 0));
-                }
-            }
-            Err(error) => {
-                rows.remove(&*partition.topic);
-                first_error.get_or_insert(error);
-            }
-        }
+        // A partition that does not answer, or whose records have no timestamp, may have new records.
+        let time = match found {
+            Ok(None) => continue,
+            Ok(Some(found)) => found.timestamp.filter(|it| *it >= 0).unwrap_or(i64::MAX),
+            Err(_) => i64::MAX,
+        };
+        let latest = newest.entry(partition.topic).or_insert(time);
+        *latest = time.max(*latest);
     }
-    (rows.into_values().collect(), first_error.map(Error::from))
+    unread.retain(|row| newest.get(row.name).is_some_and(|it| *it < since_ms));
+    if !unread.is_empty() {
+        let listing = clients::Listing::load(admin).await?;
+        unread.retain(|row| {
+            listing.unanswered.is_empty() && listing.of_topic(row.name).next().is_none()
+        });
+    }
+    Ok(unread)
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Response> {
-    let days = visit.query.optional("days")?.unwrap_or(7);
     let snapshot = visit.snapshot().await?;
     let mut page = Page {
         frame: visit.frame(Section::Topics, "Unused topics and groups"),
         list: visit.listing("name"),
-        days,
+        days: days(&visit.query)?,
         shows_groups: visit.query.text("show") == "groups",
-        shows_undated: visit.query.text("show") == "undated",
-        undated: 0,
-        unchecked: snapshot.sum(|it| usize::from(!it.is_internal && it.written().is_none())),
+        shows_unknown: visit.query.text("show") == "undated",
+        unknown: 0,
+        unanswered: Vec::new(),
         error: snapshot.group_error.clone(),
         topics: Vec::new(),
         groups: Vec::new(),
@@ -151,20 +174,24 @@ pub(super) async fn page(visit: Visit) -> Result<Response> {
         });
         page.groups = list.page(groups);
     } else {
-        let (mut rows, error) = unread(visit.admin(), &snapshot, list).await;
-        let since = format::now_ms() - i64::from(days) * DAY_MS;
-        page.undated = rows.iter().filter(|it| it.last_record_ms.is_none()).count();
-        rows.retain(|row| match row.last_record_ms {
-            Some(newest) => !page.shows_undated && newest < since,
-            None => page.shows_undated,
-        });
+        let found = Box::pin(find(visit.admin(), &snapshot, page.days)).await;
+        let found = found
+            .map_err(|it| page.error = Some(it))
+            .unwrap_or_default();
+        (page.unknown, page.unanswered) = (found.unknown.len(), found.unanswered);
+        let mut rows = if page.shows_unknown {
+            found.unknown
+        } else {
+            found.offered
+        };
+        rows.retain(|it| list.matches(it.name));
         list.sort(&mut rows, |row, column| match column {
-            "written" => SortKey::number(row.last_record_ms),
+            "written" => SortKey::number(format::least_age(row.usage.written())),
+            "read" => SortKey::number(format::least_age(row.usage.read())),
             "size" => SortKey::number(row.topic.size),
             _ => SortKey::Text(row.name),
         });
         page.topics = list.page(rows);
-        page.error = page.error.or(error);
     }
     render(&page)
 }

@@ -21,6 +21,7 @@ use super::{
 };
 use crate::{
     admission::{Operation, Resource, TopicKey},
+    clients::Transfer,
     partitions::{Acks, Output, Partition, ProduceRefusal, RestoredBatches},
     topics::is_internal_topic,
 };
@@ -126,10 +127,14 @@ impl<'a> ProduceRequests<'a> {
     pub(super) fn append_restores(&mut self, out: &mut Vec<Output>) {
         for pending in self.restores.drain(..) {
             let partition = &pending.partition;
-            let origin = (Writer::Restore, None);
+            let (origin, bytes) = ((Writer::Restore, None), pending.batches.size());
             let outcome =
                 partition.append_at_offsets(self.now, origin, pending.batches, pending.token, out);
             if let Some(request) = self.requests.get_mut(pending.request) {
+                if outcome.is_ok() {
+                    let transfer = Transfer::written(request.context.version, bytes);
+                    (self.node).note_traffic(self.now, self.connection, partition, transfer);
+                }
                 request.state.appended(pending.position, partition, outcome);
             }
         }

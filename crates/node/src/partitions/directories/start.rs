@@ -13,7 +13,9 @@ use ottla_storage::{
     directory::{
         DirectoryError as StorageDirectoryError, LogDirectory, OffsetCheckpoint,
         PartitionDirectory, PartitionOffsets,
-        inventory::{DirectoryHistory, ReplicaList, is_unconfirmed, last_change},
+        inventory::{
+            DirectoryHistory, ReplicaList, is_unconfirmed, last_change, topic_use::StoredUse,
+        },
         kept::KeptReplicas,
         scrub_state::ScrubState,
     },
@@ -52,6 +54,7 @@ struct DirectoryContents {
     history: Option<DirectoryHistory>,
     last_change: Option<WallMs>,
     scrub_state: ScrubState,
+    stored_use: Option<StoredUse>,
     /// Partitions whose directories were removed while no process of the node ran.
     vanished: Vec<TopicPartition>,
 }
@@ -69,6 +72,7 @@ impl Directory {
         let history = DirectoryHistory::read(fs, handle.path())?;
         let last_change = last_change::read(fs, handle.path())?;
         let scrub_state = ScrubState::read(fs, handle.path())?;
+        let stored_use = StoredUse::read(fs, handle.path())?;
         let is_unconfirmed = is_unconfirmed(fs, handle.path())?;
         let mut clean_shutdown_epoch = handle.take_clean_shutdown()?;
         handle.finish_deletions()?;
@@ -102,6 +106,7 @@ impl Directory {
             history,
             last_change,
             scrub_state,
+            stored_use,
             vanished,
         })
     }
@@ -146,6 +151,7 @@ impl Directories {
                 history,
                 last_change,
                 scrub_state,
+                stored_use,
                 vanished,
             } = Directory::read_contents(&*fs, &handle).or_else(|error| {
                 _ = fault.set(error.fault().ok_or(error)?);
@@ -183,6 +189,7 @@ impl Directories {
                 history,
                 last_change: StoredChange::new(last_change),
                 scrub_state,
+                stored_use: Mutex::new(stored_use),
                 requests: Arc::default(),
                 retired: Mutex::default(),
                 removing: Mutex::default(),

@@ -9,6 +9,7 @@ use ottla_config::Writer;
 use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, cluster_mirror::MirrorState};
 
 use super::{Partition, RestoredBatches};
+use crate::clients::Direction;
 use crate::partitions::output::Output;
 
 /// The state of a led partition, for its link.
@@ -64,7 +65,8 @@ impl Partition {
         let origin = (Writer::Link(state), Some(epoch));
         let appended = RestoredBatches::of_link(batches, end)
             .and_then(|batches| self.append_at_offsets(now, origin, batches, RequestToken(0), out));
-        (appended.map(drop)).map_err(|it| it.message.unwrap_or_else(|| it.code.to_string()))
+        let appended = appended.map(|_| self.note_use(Direction::Write, now.wall));
+        appended.map_err(|it| it.message.unwrap_or_else(|| it.code.to_string()))
     }
 
     /// Deletes the committed records of a copy before `offset`, whatever its cleanup policy.

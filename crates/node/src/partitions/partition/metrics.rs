@@ -1,11 +1,18 @@
 //! The counters and the state of a replica, for monitoring.
 
 use ottla_metadata::Partition as PartitionRecord;
+use ottla_records::{
+    BatchError,
+    validate::{RecordErrorKind, Refusal},
+};
 use ottla_replication::IsrProposal;
 use ottla_types::{BrokerId, ErrorCode, Offset, PartitionIndex, Saturate, WallMs};
 
 use super::{Partition, role::Role};
-use crate::partitions::counters::{IsrChange, Traffic, TrafficCounters};
+use crate::{
+    clients::Direction,
+    partitions::counters::{IsrChange, Traffic, TrafficCounters},
+};
 
 /// The state of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +36,12 @@ pub struct ReplicaMetrics {
     pub follows: Option<BrokerId>,
     /// The committed records that this follower lacks, if its leader has answered.
     pub lag: Option<i64>,
+    /// The offsets between the last stable offset and the high watermark.
+    #[doc(hidden)]
+    pub unstable_offsets: i64,
+    /// The producers whose state is kept.
+    #[doc(hidden)]
+    pub producers: usize,
 }
 
 /// The replication of a partition, as its leader sees it.
@@ -58,6 +71,24 @@ impl LeaderMetrics {
 impl Partition {
     pub(crate) fn counters(&self) -> &TrafficCounters {
         self.identity.counters.of(self.index())
+    }
+
+    /// Notes that a client or a link has used the topic.
+    pub(crate) fn note_use(&self, direction: Direction, now: WallMs) {
+        self.identity.counters.note_use(direction, now);
+    }
+
+    /// Counts the causes of an invalid batch that have a metric.
+    pub(super) fn count_invalid_batch(&self, refusal: &Refusal) {
+        match refusal {
+            Refusal::Corrupt(BatchError::Crc { .. }) => self.counters().invalid_checksums.add(1),
+            Refusal::Records(errors)
+                if errors.iter().any(|it| it.kind == RecordErrorKind::NoKey) =>
+            {
+                self.counters().keyless_batches.add(1);
+            }
+            _ => {}
+        }
     }
 
     /// The totals of the whole topic.
@@ -154,7 +185,10 @@ impl Partition {
         // The transactions of a copy have the source's timestamps, and end with the source's markers.
         let has_late_transaction = log.has_transaction_idle_since(late_before)
             && !self.config.load().mirror_state().is_copy();
+        let high_watermark = self.high_watermark();
         ReplicaMetrics {
+            unstable_offsets: high_watermark.0 - log.last_stable_offset(high_watermark).0,
+            producers: log.producer_count(),
             index: self.index(),
             log_start: log.log_start_offset(),
             log_end: log.log_end_offset(),

@@ -70,6 +70,7 @@ impl ProduceRefusal {
     /// The error of a batch that has failed the validation.
     pub(super) fn of_batch(refusal: &Refusal, partition: &Partition) -> Self {
         let code = refusal.code();
+        partition.count_invalid_batch(refusal);
         match refusal {
             // Apache Kafka checks these before it looks for the log.
             Refusal::NoBatch

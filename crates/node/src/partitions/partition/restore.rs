@@ -38,6 +38,10 @@ pub(crate) struct RestoredBatches {
 }
 
 impl RestoredBatches {
+    pub(crate) const fn size(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Checks the records of a request whose sender expects the log to end at `expected_end`.
     pub(crate) fn check(records: &[u8], expected_end: Offset) -> Result<Self, ProduceRefusal> {
         Self::scan(records.to_vec(), expected_end, true)
