@@ -11,6 +11,7 @@ use std::sync::{
 };
 
 pub use login::LoginReply;
+use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
 use ottla_types::{Mono, Now, RequestToken};
 use parking_lot::Mutex;
@@ -131,6 +132,29 @@ impl Session {
             offsets_call: self.offsets_call.as_ref(),
             client: self.client.as_deref(),
             ..caller
+        }
+    }
+
+    /// Reads the client's library from an ApiVersions request, which most clients send only before their login. Ignores other frames.
+    #[doc(hidden)]
+    pub fn note_software(&mut self, frame: &[u8]) {
+        if !frame.starts_with(&ApiKey::API_VERSIONS.0.to_be_bytes()) {
+            return;
+        }
+        // The handler reports a request that cannot be read.
+        let request = parse_request(frame).and_then(|(header, mut body)| {
+            ApiVersionsRequest::decode(&mut body, header.request_api_version)
+        });
+        let Ok(request) = request else { return };
+        let (name, version) = (
+            request.client_software_name,
+            request.client_software_version,
+        );
+        self.recognize_librdkafka(&name, &version);
+        // The name must have no blank, since one separates it from the version.
+        let is_named = !name.is_empty() && !name.contains(' ');
+        if let Some(client) = self.client.as_ref().filter(|_| is_named) {
+            client.set_library(&name, &version);
         }
     }
 

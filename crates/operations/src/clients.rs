@@ -195,7 +195,12 @@ impl Filter {
         let holds = |wanted: &Option<String>, test: &dyn Fn(&str) -> bool| {
             wanted.as_deref().is_none_or(test)
         };
-        let is_older = |limit: &Version| Version::parse(&own.version).is_none_or(|it| it < *limit);
+        // A binding names librdkafka's version after its own, as in `2.16.2-rdkafka-2.16.0`.
+        let of_library = |it: &String| it.to_lowercase().contains("rdkafka");
+        let inner = own.version.split_once("rdkafka-");
+        let inner = inner.filter(|_| self.library.as_ref().is_some_and(of_library));
+        let version = inner.map_or(own.version.as_str(), |it| it.1);
+        let is_older = |limit: &Version| Version::parse(version).is_none_or(|it| it < *limit);
         (self.has_internal || !own.is_internal)
             && holds(&self.topic, &|it| client.has_more_topics || client.uses(it))
             && holds(&self.group, &|it| client.groups.contains(it))

@@ -76,6 +76,8 @@ pub struct Judged {
     pub usage: TopicUse,
     /// Whether it was used within the period.
     pub verdict: Verdict,
+    /// Whether the members of a group that the user may not describe could have paused it.
+    pub may_be_paused: bool,
 }
 
 impl Last {
@@ -184,6 +186,7 @@ impl Uses {
                 name: topic.name,
                 id: topic.id,
                 usage,
+                may_be_paused: false,
             }
         });
         let mut topics = Vec::from_iter(listed);
@@ -192,9 +195,12 @@ impl Uses {
             .any(|it| matches!(it.verdict, Verdict::Unused | Verdict::Unread))
         {
             // A consumer that has paused its partitions sends no fetches.
-            let held = topics_of_members(admin).await?;
-            for topic in topics.iter_mut().filter(|it| held.contains(&it.name)) {
-                topic.verdict = Verdict::Used;
+            let (held, has_hidden_group) = topics_of_members(admin).await?;
+            for topic in &mut topics {
+                topic.may_be_paused = has_hidden_group;
+                if held.contains(&topic.name) {
+                    topic.verdict = Verdict::Used;
+                }
             }
         }
         topics.sort_by(|a, b| a.name.cmp(&b.name));
@@ -202,27 +208,24 @@ impl Uses {
     }
 }
 
-/// The topics in which a group with members has an assignment or an offset.
-async fn topics_of_members(admin: &Admin) -> Result<BTreeSet<String>, ClientError> {
+/// The topics in which a group with members has an assignment or an offset, and whether ACLs hide such a group.
+async fn topics_of_members(admin: &Admin) -> Result<(BTreeSet<String>, bool), ClientError> {
     let mut groups = admin.list_groups(&GroupFilter::default()).await?;
     groups.retain(|it| !matches!(it.state, GroupState::Empty | GroupState::Dead));
-    let mut topics = BTreeSet::new();
+    let (mut topics, mut has_hidden_group) = (BTreeSet::new(), false);
     for lag in admin.group_lags(&groups).await.into_values() {
         match lag {
             Ok(lag) => topics.extend(lag.partitions.keys().map(|it| it.topic.to_string())),
-            Err(error)
-                if matches!(
-                    error.code(),
-                    Some(
-                        ErrorCode::GROUP_ID_NOT_FOUND
-                            | ErrorCode::GROUP_AUTHORIZATION_FAILED
-                            | ErrorCode::TOPIC_AUTHORIZATION_FAILED
-                    )
-                ) => {}
-            Err(error) => return Err(error),
+            Err(error) => match error.code() {
+                Some(ErrorCode::GROUP_ID_NOT_FOUND) => {}
+                Some(
+                    ErrorCode::GROUP_AUTHORIZATION_FAILED | ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+                ) => has_hidden_group = true,
+                _ => return Err(error),
+            },
         }
     }
-    Ok(topics)
+    Ok((topics, has_hidden_group))
 }
 
 /// Whether `error` only says that this user, or these brokers, cannot be told about clients and the use of topics.

@@ -55,7 +55,7 @@ class Cluster:
                 "listeners": f"{listeners},CONTROLLER://{controllers[index]}",
                 "advertised.listeners": listeners,
             }
-            broker = stage.prepare(stage.server, home / f"node-{index + 1}", **SETTINGS, **own, **settings)
+            broker = stage.prepare(stage.server, home / f"node-{index + 1}", **(SETTINGS | own | settings))
             process.run([stage.binary, "storage", "format", "-t", CLUSTER_ID, "-c", broker.node.properties], 60)
             self.brokers.append(broker)
         self.first = self.brokers[0]
@@ -99,6 +99,7 @@ class Event:
     # Without a layout, the topics are not created.
     layout: Sequence[Sequence[int]] = tuple(SPREAD)
     settings: Settings = field(default_factory=dict)
+    broker_settings: dict[str, str] = field(default_factory=dict)
     job: dict[str, Any] = field(default_factory=dict)
     size: int = 0
     # The sizes of the first records, which are sent together.
@@ -114,7 +115,7 @@ class Event:
 
     def __call__(self, cause: Callable[[Cluster], None]) -> Callable[[Cluster], None]:
         def run(stage: Stage) -> Iterator[Row]:
-            cluster = Cluster(stage)
+            cluster = Cluster(stage, **self.broker_settings)
             cluster.start()
             for topic in cluster.topics.values() if self.layout else ():
                 cluster.first.create(topic, self.layout, **self.settings)

@@ -149,7 +149,7 @@ async fn list(arguments: Arguments, io: &Io) -> Result<i32, Exception> {
     }
     for broker in &unanswered {
         io.err.line(format_args!(
-            "warning: Its clients are not listed: {}",
+            "warning: Some clients may be missing. {}",
             Escaped(broker)
         ));
     }

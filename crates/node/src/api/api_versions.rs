@@ -31,12 +31,6 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ApiVersionsRequest<'_>) -> Re
         };
         return call.respond(response);
     }
-    if let Some(client) = call.connection.client.filter(|_| call.version() >= 3) {
-        client.set_library(
-            &request.client_software_name,
-            &request.client_software_version,
-        );
-    }
     let image = call.node.image();
     let response = ApiVersionsResponse {
         api_keys: served(call.is_controller_listener())

@@ -7,7 +7,6 @@
 
 use std::time::Duration;
 
-use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
 use ottla_types::{Mono, text::Quoted};
 use tracing::info;
 
@@ -18,21 +17,8 @@ use crate::{admission::OffsetsCall, node::Node};
 const PATIENCE: Duration = Duration::from_secs(2);
 
 impl Session {
-    /// Recognizes librdkafka and its bindings by an ApiVersions request. Ignores other frames.
-    #[doc(hidden)]
-    pub fn note_software(&mut self, frame: &[u8]) {
-        if !frame.starts_with(&ApiKey::API_VERSIONS.0.to_be_bytes()) {
-            return;
-        }
-        // The handler reports a request that cannot be read.
-        let request = parse_request(frame).and_then(|(header, mut body)| {
-            ApiVersionsRequest::decode(&mut body, header.request_api_version)
-        });
-        let Ok(request) = request else { return };
-        let (name, version) = (
-            request.client_software_name,
-            request.client_software_version,
-        );
+    /// Recognizes librdkafka and its bindings by the names in an ApiVersions request.
+    pub(super) fn recognize_librdkafka(&mut self, name: &str, version: &str) {
         if name.starts_with("confluent-kafka")
             || name.contains("rdkafka")
             || version.contains("rdkafka")

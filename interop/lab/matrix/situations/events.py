@@ -145,7 +145,7 @@ LIBRARIES = {
 }
 
 
-@Event(job={"user": "app"}, like="reauthentication")
+@Event(job={"user": "app"}, broker_settings={"connections.max.reauth.ms": "0"}, like="reauthentication")
 def listed_clients(cluster: Cluster) -> None:
     """`ottla clients` names the user, the library, the topic and the group of each producer and consumer."""
 

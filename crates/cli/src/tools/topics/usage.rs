@@ -65,7 +65,14 @@ pub(super) async fn keep_unused(
             Escaped(cause)
         ));
     }
+    let is_known = unknown.is_empty();
     topics.retain(|it| verdict(it) == Verdict::Unused);
+    if topics.is_empty() && is_known && err.is_terminal() {
+        err.line(format_args!("No topic has been unused for {period}."));
+    }
+    if !topics.is_empty() && judged.iter().any(|it| it.may_be_paused) {
+        err.line("warning: You may not describe all groups that have members. A listed topic may have a consumer that has paused it.");
+    }
     Ok(())
 }
 
