@@ -6,7 +6,10 @@ groups:
       # The sampler takes a broker's CPU load from this metric of the node exporter. Delete the rule if that exporter runs beside your brokers.
       - record: node_cpu_seconds_total
         labels: {mode: idle}
-        expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count_total{job=~"ottla.*"} / 1e9
+        # A sample is recorded only once. A repeated one would look like a fully loaded CPU.
+        expr: >-
+          kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count_total{job=~"ottla.*"} / 1e9
+          and time() - timestamp(kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count_total{job=~"ottla.*"}) < 15
 
       - record: kafka_server_BrokerTopicMetrics_OneMinuteRate
         labels: {name: BytesInPerSec}

@@ -9,7 +9,7 @@ use std::{
 
 use ottla_client::{
     Admin, ClientError,
-    admin::groups::{GroupFilter, GroupState},
+    admin::groups::{GroupFilter, GroupListing, GroupState},
 };
 use ottla_protocol::use_report;
 use ottla_types::{ErrorCode, TopicId};
@@ -18,6 +18,9 @@ use crate::brokers::ask_all;
 
 /// A time is shown if the true one cannot be later by more than this.
 const PRECISION: Duration = Duration::from_secs(3600);
+
+/// The default topic of schema registries, which may come from a registry that does not mark it.
+const REGISTRY_TOPIC: &str = "_schemas";
 
 /// The last write or read of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,7 +183,7 @@ impl Uses {
     pub async fn judge(&self, admin: &Admin, period: Duration) -> Result<Vec<Judged>, ClientError> {
         let listed = admin.list_topics().await?.into_iter().map(|topic| {
             let mut usage = self.of(topic.id);
-            usage.is_of_service |= topic.is_internal;
+            usage.is_of_service |= topic.is_internal || topic.name == REGISTRY_TOPIC;
             Judged {
                 verdict: usage.verdict(period),
                 name: topic.name,
@@ -195,10 +198,13 @@ impl Uses {
             .any(|it| matches!(it.verdict, Verdict::Unused | Verdict::Unread))
         {
             // A consumer that has paused its partitions sends no fetches.
-            let (held, has_hidden_group) = topics_of_members(admin).await?;
+            let mut groups = admin.list_groups(&GroupFilter::default()).await?;
+            groups.retain(|it| !matches!(it.state, GroupState::Empty | GroupState::Dead));
+            let (held, has_hidden_group) = topics_of_members(admin, &groups).await?;
+            let ids = BTreeSet::from_iter(groups.iter().map(|it| it.id.as_str()));
             for topic in &mut topics {
                 topic.may_be_paused = has_hidden_group;
-                if held.contains(&topic.name) {
+                if held.contains(&topic.name) || is_of_streams(&topic.name, &ids) {
                     topic.verdict = Verdict::Used;
                 }
             }
@@ -208,12 +214,18 @@ impl Uses {
     }
 }
 
-/// The topics in which a group with members has an assignment or an offset, and whether ACLs hide such a group.
-async fn topics_of_members(admin: &Admin) -> Result<(BTreeSet<String>, bool), ClientError> {
-    let mut groups = admin.list_groups(&GroupFilter::default()).await?;
-    groups.retain(|it| !matches!(it.state, GroupState::Empty | GroupState::Dead));
+/// Whether `topic` is named like an internal topic of a Kafka Streams application with one of these `groups`. An
+/// application reads its changelogs only when it starts.
+fn is_of_streams(topic: &str, groups: &BTreeSet<&str>) -> bool {
+    let mut prefixes = topic.match_indices('-').map(|it| &topic[..it.0]);
+    let suffixes = ["-changelog", "-repartition", "-topic"];
+    suffixes.iter().any(|it| topic.ends_with(it)) && prefixes.any(|it| groups.contains(it))
+}
+
+/// The topics in which one of the `groups` has an assignment or an offset, and whether ACLs hide one of them.
+async fn topics_of_members(admin: &Admin, groups: &[GroupListing]) -> Result<(BTreeSet<String>, bool), ClientError> {
     let (mut topics, mut has_hidden_group) = (BTreeSet::new(), false);
-    for lag in admin.group_lags(&groups).await.into_values() {
+    for lag in admin.group_lags(groups).await.into_values() {
         match lag {
             Ok(lag) => topics.extend(lag.partitions.keys().map(|it| it.topic.to_string())),
             Err(error) => match error.code() {
@@ -274,6 +286,13 @@ mod tests {
             text(usage.written()),
             text(usage.read())
         )
+    }
+
+    #[test]
+    fn the_changelog_of_a_running_application_is_in_use() {
+        let groups = BTreeSet::from(["my-app"]);
+        let topics = ["my-app-counts-changelog", "my-app-counts", "my-apple-changelog"];
+        assert_eq!(topics.map(|it| is_of_streams(it, &groups)), [true, false, false]);
     }
 
     #[test]

@@ -155,6 +155,7 @@ fn a_user_sees_clients_only_with_the_right_and_only_the_names_that_it_may_descri
         (&seen["user"], &seen["groups"]),
         (&json!("User:admin"), &json!(["salaries"]))
     );
+    assert_eq!(seen["version"], env!("CARGO_PKG_VERSION"));
 
     for line in ["clients", "topics list --unused 1d"] {
         wait::retry(|| {

@@ -471,8 +471,9 @@ impl<'a> ProduceRequests<'a> {
                         produced.base_offset,
                     );
                 }
+                // A producer whose records are refused still uses the topic.
+                let (_, bytes) = written.get_or_insert((request.context.version, 0));
                 if outcome.is_ok() {
-                    let (_, bytes) = written.get_or_insert((request.context.version, 0));
                     *bytes += pending.append.sent_bytes;
                     request
                         .state

@@ -10,6 +10,8 @@ pub(crate) enum Role {
     Application,
     /// Another broker, or a service with the rights of one.
     Service,
+    /// The schema registry with the rights of a broker. It reads only its own topic, which must not look unused.
+    Registry,
     /// The console or the exporter. They have the rights of their visitor, who may lack those of a broker.
     Viewer {
         is_internal: bool,
@@ -23,21 +25,23 @@ impl Role {
             Self::Viewer {
                 is_internal: is_broker(),
             }
-        } else if names_service(client_id) && is_broker() {
-            Self::Service
-        } else {
+        } else if !names_service(client_id) || !is_broker() {
             Self::Application
+        } else if client_id == client_ids::REGISTRY {
+            Self::Registry
+        } else {
+            Self::Service
         }
     }
 
     pub(super) const fn is_internal(self) -> bool {
-        matches!(self, Self::Service | Self::Viewer { is_internal: true })
+        matches!(self, Self::Service | Self::Registry | Self::Viewer { is_internal: true })
     }
 
     /// Whether the client's traffic is a use of its topics. The console writes only on a visitor's order.
     pub(super) fn uses_topics(self, direction: Direction) -> bool {
         match self {
-            Self::Application => true,
+            Self::Application | Self::Registry => true,
             Self::Service => false,
             Self::Viewer { .. } => direction == Direction::Write,
         }

@@ -106,6 +106,12 @@ pub(super) async fn name_clients(admin: &Admin, topics: &[String], err: &Sink) {
             "warning: {sentence} They fail, or create the topic again."
         ));
     }
+    for broker in listing.iter().flat_map(|it| &it.unanswered) {
+        err.line(format_args!(
+            "warning: Some clients of the topics may be unknown. {}",
+            Escaped(broker)
+        ));
+    }
 }
 
 pub(super) async fn load(admin: &Admin, topics: &[&str], err: &Sink) -> Option<Uses> {
