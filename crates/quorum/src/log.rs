@@ -198,6 +198,12 @@ impl MetadataLog {
         }
     }
 
+    /// Refuses a [state](Self::state) on which `Raft` would panic.
+    pub(crate) fn check_state(&self) -> Result<(), MetadataLogError> {
+        let checked = self.state().check_safety();
+        checked.map_err(|error| MetadataLogError::Damaged(error.to_string()))
+    }
+
     /// Appends a batch that was fetched from the leader. `None` if it is corrupt, has another offset than the
     /// next one, or an epoch above `max_epoch`.
     pub(crate) fn append_fetched(

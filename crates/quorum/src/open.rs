@@ -92,6 +92,7 @@ impl Quorum {
             .as_ref()
             .and_then(|it| it.lost_after(stored.log.end()));
         let seed = start.timer_seed();
+        stored.log.check_state()?;
         let mut raft = start_raft(&start, &stored, vote.state(), lost, now);
         let StoredLog {
             log,

@@ -90,6 +90,7 @@ impl Quorum {
             .then(|| self.raft.voters().to_vec());
         self.log.rebuild(now, &self.committed, &tail)?;
         (self.replayed, self.high_watermark) = (None, next);
+        self.log.check_state()?;
         let (voters, changes) = voter_history(&self.controller_config.broker, &self.log);
         let lost = self
             .end_mark

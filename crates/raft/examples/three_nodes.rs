@@ -2,6 +2,7 @@
 //!
 //! [`Raft`] only decides. It sees offsets and epochs, and asks its caller to store records and to deliver messages.
 //! Here the disk is a `Vec`, the network is a queue and the clock is a counter, so every run is the same.
+//! The example `counter` has files, processes and snapshots.
 //!
 //! ```sh
 //! cargo run -p ottla-raft --example three_nodes
@@ -22,7 +23,7 @@ use ottla_raft::{
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 fn main() -> Result<()> {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::new()?;
     let first = cluster.wait_for_leader()?;
     cluster.append(first, "one")?;
     cluster.run_until(|cluster| cluster.all_committed(&["one"]))?;
@@ -75,8 +76,8 @@ struct Node {
 }
 
 impl Node {
-    fn new(id: BrokerId, voters: &[BrokerId]) -> Self {
-        let raft = Raft::new(RaftStart {
+    fn new(id: BrokerId, voters: &[BrokerId]) -> Result<Self> {
+        let raft = Raft::try_new(RaftStart {
             now: Mono(0),
             local: ReplicaKey::without_directory(id),
             voters: voters
@@ -85,18 +86,18 @@ impl Node {
                 .map(ReplicaKey::without_directory)
                 .collect(),
             voter_changes: Vec::new(),
-            // After a restart, these two come from the disk.
+            // After a restart, pass the stored election state, snapshot and epochs.
             election: ElectionState::default(),
-            log: LogState::default(),
+            log: LogState::from_epochs(None, [])?,
             timing: Timing::default(),
-            // Different seeds give different election timeouts.
+            // Each node needs another seed, and a new one at each start.
             seed: id.0.unsigned_abs().into(),
-        });
-        Self {
+        })?;
+        Ok(Self {
             id,
             raft,
             log: Vec::new(),
-        }
+        })
     }
 
     fn end(&self) -> Result<Offset> {
@@ -209,14 +210,15 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new() -> Self {
+    fn new() -> Result<Self> {
         let voters = [1, 2, 3].map(BrokerId);
-        Self {
+        let nodes = voters.map(|id| Ok((id, Node::new(id, &voters)?)));
+        Ok(Self {
             now: Mono(0),
-            nodes: voters.map(|id| (id, Node::new(id, &voters))).into(),
+            nodes: nodes.into_iter().collect::<Result<_>>()?,
             network: Network::default(),
             isolated: None,
-        }
+        })
     }
 
     fn leader(&self) -> Option<BrokerId> {

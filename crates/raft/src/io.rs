@@ -9,12 +9,15 @@ use crate::{
     replica::{ElectionState, ReplicaKey},
 };
 
-/// Id of a request that this state machine sent; the response to it carries the same id.
+/// Id of a request that this state machine sent; the response to it carries the same id. The ids of a run begin at a
+/// number below 2^47 that depends on [`RaftStart::seed`](crate::RaftStart::seed), so a transport must keep all bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct RequestId(pub u64);
 
 /// Where a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Destination {
     /// A node by its id. The caller knows its endpoint from the voter set, or from a response that
     /// named it.
@@ -163,7 +166,7 @@ pub enum Output {
     },
     /// Make the log durable up to its end, then report [`Input::Synced`].
     SyncLog,
-    /// Truncate the log to `to`, then report [`Input::Truncated`].
+    /// Truncate the log to `to`, durably, then report [`Input::Truncated`].
     Truncate {
         /// New end.
         to: Offset,

@@ -1,16 +1,25 @@
 //! The KRaft quorum as one node sees it: elections with pre-vote, replication by fetching,
 //! snapshots, the high watermark.
 //!
-//! 1. Create a [`Raft`] from a [`RaftStart`], which has the voters and the state on the disk.
+//! [`DurableNode`] is a complete node with its log in a directory: you deliver its packets, and apply its committed records.
+//! The example `counter` runs three of them. To use your own storage, drive the state machine yourself:
+//!
+//! 1. Call [`Raft::try_new`] with a [`RaftStart`], which has the voters and the state on the disk.
 //! 2. Report each event to [`Raft::handle`], as an [`Input`].
 //! 3. Carry out each [`Output`] of [`Raft::poll_output`], and wake up at [`Raft::next_deadline`].
 //!
 //! The crate's README has this loop for one voter, and the example `three_nodes` for three.
 //!
+//! # The transport
+//!
+//! A transport may lose, delay, repeat and reorder messages, also across restarts of either node. It must not change them, and
+//! it must give a response the [`RequestId`] of its request. Only members of the quorum may send messages: nodes do not
+//! authenticate each other. With the feature `serde`, all messages implement `Serialize` and `Deserialize`.
+//!
 //! # Scope and guarantees
 //!
-//! Responsible for electing the leader, for deciding which records are committed, and for the order
-//! of disk writes and messages. Not responsible for records, files or sockets: the state machine
+//! [`Raft`] is responsible for electing the leader, for deciding which records are committed, and for the order
+//! of disk writes and messages. It is not responsible for records, files or sockets: the state machine
 //! deals in offsets and epochs, and its caller (in Ottla, `crates/quorum`) appends, reads,
 //! syncs and sends. The only record contents that it knows are the voter sets.
 //!
@@ -24,9 +33,12 @@
 //! - Q7: a voter that has lost its election state votes only in epochs above those of the other voters
 //! - Q8: a node that has lost records does not stand for election, and votes for no log that may lack committed ones
 //!
+//! Every build asserts Q1, Q3, Q4 and Q6. A failed assertion is a bug of this crate or of its caller, never of a peer.
+//!
 //! Spec: KIP-595 (Raft), KIP-630 (snapshots), KIP-853 (voter sets in the log), KIP-996 (pre-vote).
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod durable;
 mod io;
 mod log;
 mod message;
@@ -34,16 +46,19 @@ mod peers;
 mod raft;
 mod replica;
 mod role;
+mod start;
 mod timing;
 
+pub use durable::{DurableNode, Event, NodeError, Packet, RecordId};
 pub use io::{Destination, Fault, Input, Output, RequestId};
 pub use log::{EpochEnd, EpochStart, LogState, SnapshotId};
 pub use message::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchResponse,
     FetchSnapshotRequest, FetchSnapshotResponse, Outcome, Request, Response, VoteRequest,
 };
-pub use raft::{Detection, LostRecords, Raft, RaftStart, ReplicaStatus};
+pub use raft::{Detection, LostRecords, Raft, ReplicaStatus};
 pub use replica::{ElectionState, ReplicaKey};
+pub use start::{RaftStart, StartError};
 pub use timing::Timing;
 
 // Re-exports, so that programs need only this crate.

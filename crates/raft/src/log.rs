@@ -4,6 +4,7 @@ use ottla_types::{LeaderEpoch, Offset};
 
 /// Names a snapshot: the offset after the last record in it, and that record's epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct SnapshotId {
     /// Offset after the last record that the snapshot covers.
     pub end_offset: Offset,
@@ -13,6 +14,7 @@ pub struct SnapshotId {
 
 /// Where an epoch ends in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct EpochEnd {
     /// Epoch.
     pub epoch: LeaderEpoch,
@@ -22,6 +24,7 @@ pub struct EpochEnd {
 
 /// Where an epoch starts in a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct EpochStart {
     /// Epoch.
     pub epoch: LeaderEpoch,
@@ -30,7 +33,10 @@ pub struct EpochStart {
 }
 
 /// The state of the log when the state machine starts. The log must be synced up to its end.
+///
+/// Build it with [`LogState::from_epochs`]. The default is right only for an empty log.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct LogState {
     /// First offset.
     pub start: Offset,
@@ -76,7 +82,15 @@ pub(crate) enum Position {
 }
 
 impl LogView {
-    pub(crate) fn new(state: LogState) -> Self {
+    /// The view of a log that the caller has described.
+    pub(crate) fn checked(state: LogState) -> Self {
+        if let Err(error) = state.check_safety() {
+            panic!("this LogState could lose committed records: {error}");
+        }
+        Self::new(state)
+    }
+
+    fn new(state: LogState) -> Self {
         Self {
             start: state.start,
             end: state.end,

@@ -16,6 +16,7 @@ use crate::{
 
 /// Asks for a vote; with `pre_vote`, asks whether the receiver would give one (KIP-996).
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct VoteRequest {
     /// Epoch to be elected in; with `pre_vote` the sender's current one.
     pub epoch: LeaderEpoch,
@@ -33,6 +34,7 @@ pub struct VoteRequest {
 
 /// Announces the leader of an epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct BeginQuorumEpochRequest {
     /// The leader, which sends it.
     pub leader: BrokerId,
@@ -44,6 +46,7 @@ pub struct BeginQuorumEpochRequest {
 
 /// Announces that the leader of an epoch has resigned.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct EndQuorumEpochRequest {
     /// The leader, which sends it.
     pub leader: BrokerId,
@@ -55,6 +58,7 @@ pub struct EndQuorumEpochRequest {
 
 /// Asks for records, and reports how far the sender has synced its log.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FetchRequest {
     /// The fetching replica; its id is `NONE` for a reader that is not a replica.
     pub replica: ReplicaKey,
@@ -73,6 +77,7 @@ pub struct FetchRequest {
 
 /// Asks for a part of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FetchSnapshotRequest {
     /// The fetching replica.
     pub replica: ReplicaKey,
@@ -87,6 +92,7 @@ pub struct FetchSnapshotRequest {
 /// A request between peers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "each variant is the request of the same name")]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Request {
     Vote(VoteRequest),
     BeginQuorumEpoch(BeginQuorumEpochRequest),
@@ -97,6 +103,7 @@ pub enum Request {
 
 /// The part that all responses have in common: the error, and the leader as far as the responder knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Outcome {
     /// Error of the partition, or of the whole response.
     pub error: ErrorCode,
@@ -108,6 +115,7 @@ pub struct Outcome {
 
 /// Answer to [`FetchRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FetchResponse {
     /// The error code, and the leader and epoch that the responder knows.
     pub outcome: Outcome,
@@ -132,6 +140,7 @@ pub struct FetchResponse {
 /// the bytes at `position`, or replaces the error with `SNAPSHOT_NOT_FOUND` or
 /// `POSITION_OUT_OF_RANGE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FetchSnapshotResponse {
     /// The error code, and the leader and epoch that the responder knows.
     pub outcome: Outcome,
@@ -151,6 +160,7 @@ pub struct FetchSnapshotResponse {
     missing_docs,
     reason = "each variant answers the request of the same name"
 )]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Response {
     Vote { outcome: Outcome, granted: bool },
     BeginQuorumEpoch(Outcome),

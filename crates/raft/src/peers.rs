@@ -22,10 +22,10 @@ enum Peer {
 }
 
 impl Peers {
-    pub(crate) const fn new() -> Self {
+    pub(crate) const fn new(first_id: RequestId) -> Self {
         Self {
             states: BTreeMap::new(),
-            next_id: 0,
+            next_id: first_id.0,
         }
     }
 

@@ -6,16 +6,18 @@ use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
 
 use crate::{
     io::{Fault, Input, Output},
-    log::{LogState, LogView},
+    log::LogView,
     message::{Outcome, Request, Response},
     peers::Peers,
     replica::{ElectionState, ReplicaKey, VoterHistory},
     role::{Role, Unattached, Work},
+    start::{RaftStart, StartError},
     timing::{Jitter, Timing},
 };
 
 mod detection;
 mod following;
+mod invariants;
 mod leading;
 mod lost_records;
 mod lost_vote;
@@ -27,27 +29,6 @@ mod voting;
 pub use detection::Detection;
 pub use leading::ReplicaStatus;
 pub use lost_records::LostRecords;
-
-/// The initial state of a [`Raft`] machine.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RaftStart {
-    /// The current time.
-    pub now: Mono,
-    /// Id of this node, and directory id of its metadata log.
-    pub local: ReplicaKey,
-    /// The voters before the first record of the log: those of the latest snapshot, else the configured ones.
-    pub voters: Vec<ReplicaKey>,
-    /// Voter sets in the log after that, with the offsets of their records, ascending.
-    pub voter_changes: Vec<(Offset, Vec<ReplicaKey>)>,
-    /// The content of `quorum-state`; the default if there is no such file.
-    pub election: ElectionState,
-    /// The log, durable up to its end.
-    pub log: LogState,
-    /// Timeouts.
-    pub timing: Timing,
-    /// Seed of the random part of the election timers; should differ between nodes.
-    pub seed: u64,
-}
 
 /// One node of the quorum, voter or observer.
 ///
@@ -104,6 +85,18 @@ impl Raft {
     ///
     /// A node that led the stored epoch, or voted for itself in it, does not resume that role, since it may
     /// have lost records of that epoch. It can lead in a later epoch only (Q5).
+    ///
+    /// # Errors
+    /// [`StartError`] if the parts of `start` contradict each other, or the timeouts cannot work.
+    pub fn try_new(start: RaftStart) -> Result<Self, StartError> {
+        start.check().map(|()| Self::new(start))
+    }
+
+    /// Like [`Self::try_new`], but accepts any state that is safe. A voter that is listed twice counts once. With records
+    /// and the default election state, the node [recovers its lost vote](Self::recover_lost_vote).
+    ///
+    /// # Panics
+    /// If the epochs or snapshots of the log contradict its offsets, since the node could then lose committed records.
     #[must_use]
     pub fn new(start: RaftStart) -> Self {
         Self::with_lost_records(start, None)
@@ -111,13 +104,19 @@ impl Raft {
 
     /// Like [`Self::new`], for a log that may have lost records. Until they are back, the node does not stand for
     /// election, and votes as if it still had them (Q8). The caller must remember the loss across restarts.
+    ///
+    /// # Panics
+    /// As [`Self::new`] does.
     #[must_use]
     pub fn with_lost_records(start: RaftStart, lost: Option<LostRecords>) -> Self {
+        let first_id = start.first_request_id();
+        let has_lost_vote =
+            start.election == ElectionState::default() && start.log.last_epoch() > LeaderEpoch(0);
         let mut voters = VoterHistory::new(start.voters);
         for (offset, set) in start.voter_changes {
             voters.appended(offset, set);
         }
-        let log = LogView::new(start.log);
+        let log = LogView::checked(start.log);
         let mut raft = Self {
             local: start.local,
             voters,
@@ -132,7 +131,7 @@ impl Raft {
             role: Role::Unattached(Unattached {
                 election_deadline: None,
             }),
-            peers: Peers::new(),
+            peers: Peers::new(first_id),
             last_asked: 0,
             outputs: VecDeque::new(),
             halted: false,
@@ -146,6 +145,9 @@ impl Raft {
             split_votes: 0,
         };
         raft.begin();
+        if has_lost_vote {
+            raft.recover_lost_vote();
+        }
         raft
     }
 
@@ -222,6 +224,7 @@ impl Raft {
             }
         }
         self.proceed();
+        self.check_invariants();
     }
 
     /// The next output. The caller carries it out before it polls again.
@@ -365,35 +368,6 @@ impl Raft {
     #[must_use]
     pub const fn is_halted(&self) -> bool {
         self.halted
-    }
-
-    /// Checks the invariants that hold after every input: the high watermark and the synced end lie
-    /// within the log; a leader is the one that its election state names, and a follower follows
-    /// that leader.
-    ///
-    /// # Panics
-    /// When it does not hold: a bug of this crate, or of a caller that reported something that did
-    /// not happen.
-    pub fn check_invariants(&self) {
-        let end = self.log.end();
-        assert!(self.log.synced() <= end, "synced past the log end");
-        assert!(
-            self.high_watermark.is_none_or(|committed| committed <= end),
-            "high watermark past the log end"
-        );
-        match &self.role {
-            Role::Leader(leader) => {
-                assert_eq!(leader.epoch, self.election.epoch);
-                assert_eq!(self.election.leader, Some(self.local.id));
-                assert_eq!(self.election.voted, Some(self.local));
-            }
-            Role::Follower(follower) => {
-                assert_eq!(self.election.leader, Some(follower.leader));
-                assert_ne!(follower.leader, self.local.id);
-            }
-            Role::Candidate(_) => assert_eq!(self.election.voted, Some(self.local)),
-            Role::Unattached(_) | Role::Prospective(_) | Role::Resigned(_) => {}
-        }
     }
 
     /// Whether an output no longer applies, since the role or the log has changed while it was
@@ -577,6 +551,13 @@ impl Raft {
             Role::Unattached(_) | Role::Prospective(_) | Role::Candidate(_) | Role::Resigned(_) => {
             }
         }
+    }
+
+    fn raise_high_watermark(&mut self, offset: Offset) {
+        self.assert_committed(offset);
+        self.high_watermark = Some(offset);
+        self.voters.committed(offset);
+        self.output(Output::HighWatermark(offset));
     }
 
     fn queue_sync(&mut self) {

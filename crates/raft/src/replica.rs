@@ -1,9 +1,12 @@
 //! Replicas of the metadata log, the voter sets, and the election state that must survive a crash.
 
+use std::collections::BTreeSet;
+
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 /// A replica of the metadata log: a node, and the directory its log is in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct ReplicaKey {
     /// Node id; `NONE` for a reader that is no replica.
     pub id: BrokerId,
@@ -32,6 +35,7 @@ impl ReplicaKey {
 /// The election state that a node stores in the file `quorum-state`: its epoch, the leader, and its
 /// vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct ElectionState {
     /// Epoch.
     pub epoch: LeaderEpoch,
@@ -71,7 +75,7 @@ pub(crate) struct VoterHistory {
 impl VoterHistory {
     pub(crate) fn new(initial: Vec<ReplicaKey>) -> Self {
         Self {
-            initial,
+            initial: distinct(initial),
             changes: Vec::new(),
         }
     }
@@ -89,7 +93,7 @@ impl VoterHistory {
 
     pub(crate) fn appended(&mut self, offset: Offset, voters: Vec<ReplicaKey>) {
         self.truncated(offset);
-        self.changes.push((offset, voters));
+        self.changes.push((offset, distinct(voters)));
     }
 
     pub(crate) fn truncated(&mut self, end: Offset) {
@@ -111,4 +115,11 @@ impl VoterHistory {
     pub(crate) fn contains(&self, replica: &ReplicaKey) -> bool {
         self.current().iter().any(|voter| voter.covers(replica))
     }
+}
+
+/// Keeps the first entry of each node, which would otherwise count twice toward a majority.
+fn distinct(mut voters: Vec<ReplicaKey>) -> Vec<ReplicaKey> {
+    let mut seen = BTreeSet::new();
+    voters.retain(|voter| seen.insert(voter.id));
+    voters
 }

@@ -17,6 +17,7 @@ use std::fmt;
 ///
 /// Spec: the error table of the Kafka protocol guide, Apache Kafka 4.3.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct ErrorCode(pub i16);
 
 /// One row of the table.

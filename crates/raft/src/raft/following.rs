@@ -96,9 +96,16 @@ impl Raft {
 
     fn on_fetched(&mut self, id: RequestId, from: Destination, fetch: &FetchResponse) {
         let (deadline, still_leads) = (self.fetch_deadline(), !self.has_leader_resigned());
-        let Role::Follower(follower) = &mut self.role else {
-            self.peers.back_off(self.now, from, &self.timing);
-            return;
+        let is_late = self.discards_current_records(fetch);
+        let follower = match &mut self.role {
+            // A follower with unfinished work has sent no fetch.
+            Role::Follower(follower) if follower.work == Work::Nothing && !is_late => follower,
+            Role::Follower(_)
+            | Role::Unattached(_)
+            | Role::Prospective(_)
+            | Role::Candidate(_)
+            | Role::Leader(_)
+            | Role::Resigned(_) => return self.peers.back_off(self.now, from, &self.timing),
         };
         if still_leads {
             follower.deadline = deadline;
@@ -126,9 +133,25 @@ impl Raft {
         }
     }
 
-    fn truncate(&mut self, from: Destination, to: Offset) {
+    /// Whether a response discards records that the current leader has written. That leader has them, so the response is a late
+    /// one to an earlier run of this node, whose request had the same id.
+    fn discards_current_records(&self, fetch: &FetchResponse) -> bool {
+        let (epoch, end) = (self.election.epoch, self.log.end());
+        self.log.last_epoch() == epoch
+            && (fetch.diverging.is_some_and(|it| it.epoch < epoch)
+                || fetch.snapshot.is_some_and(|it| it.end_offset < end))
+    }
+
+    /// Halts if a log that ends at `to` lacks committed records (Q6). Returns whether it does.
+    fn halts_at(&mut self, to: Offset) -> bool {
         if let Some(high_watermark) = self.high_watermark.filter(|committed| to < *committed) {
             self.halt(Fault::TruncationBelowHighWatermark { to, high_watermark });
+        }
+        self.halted
+    }
+
+    fn truncate(&mut self, from: Destination, to: Offset) {
+        if self.halts_at(to) {
             return;
         }
         if to >= self.log.end() {
@@ -144,11 +167,7 @@ impl Raft {
 
     pub(super) fn on_truncated(&mut self, end: Offset) {
         // A log is cut between batches, and the leader may have named an offset inside one.
-        if let Some(high_watermark) = self.high_watermark.filter(|committed| end < *committed) {
-            self.halt(Fault::TruncationBelowHighWatermark {
-                to: end,
-                high_watermark,
-            });
+        if self.halts_at(end) {
             return;
         }
         self.log.truncated(end);
@@ -178,9 +197,7 @@ impl Raft {
         };
         let reached = follower.leader_high_watermark.min(self.log.end());
         if reached > self.high_watermark.unwrap_or(Offset(0)) {
-            self.high_watermark = Some(reached);
-            self.voters.committed(reached);
-            self.output(Output::HighWatermark(reached));
+            self.raise_high_watermark(reached);
         }
     }
 
@@ -261,6 +278,9 @@ impl Raft {
         snapshot: SnapshotId,
         voters: Option<Vec<ReplicaKey>>,
     ) {
+        if self.halts_at(snapshot.end_offset) {
+            return;
+        }
         self.log.restarted_at(snapshot);
         match voters {
             Some(voters) => self.voters = VoterHistory::new(voters),
@@ -271,8 +291,7 @@ impl Raft {
             .high_watermark
             .is_none_or(|known| known < snapshot.end_offset)
         {
-            self.high_watermark = Some(snapshot.end_offset);
-            self.output(Output::HighWatermark(snapshot.end_offset));
+            self.raise_high_watermark(snapshot.end_offset);
         }
         if let Role::Follower(follower) = &mut self.role
             && follower.work == Work::Installing(snapshot)

@@ -6,7 +6,6 @@ use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
 
 use super::Raft;
 use crate::{
-    io::Output,
     log::{EpochEnd, Position, SnapshotId},
     message::{FetchRequest, FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, Response},
     replica::ReplicaKey,
@@ -258,9 +257,7 @@ impl Raft {
         };
         if majority > leader.epoch_start && self.high_watermark.is_none_or(|known| majority > known)
         {
-            self.high_watermark = Some(majority);
-            self.voters.committed(majority);
-            self.output(Output::HighWatermark(majority));
+            self.raise_high_watermark(majority);
             self.wake_fetches();
             self.leave_when_removed(majority);
         }

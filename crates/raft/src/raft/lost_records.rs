@@ -50,6 +50,9 @@ impl Raft {
 
     /// Continues with a log that the caller has rebuilt, which must be synced. A leader resigns. `voters` and
     /// `voter_changes` are as in [`RaftStart`](super::RaftStart).
+    ///
+    /// # Panics
+    /// As [`Self::new`] does.
     pub fn replace_log(
         &mut self,
         log: LogState,
@@ -74,7 +77,7 @@ impl Raft {
             Role::Prospective(_) | Role::Candidate(_) => self.wait_for_election(),
             Role::Unattached(_) | Role::Resigned(_) => {}
         }
-        self.log = LogView::new(log);
+        self.log = LogView::checked(log);
         self.high_watermark = self.log.latest_snapshot().map(|it| it.end_offset);
         self.voters = VoterHistory::new(voters);
         for (offset, set) in voter_changes {

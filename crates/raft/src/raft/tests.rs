@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::*;
 use crate::{
     io::{Destination, RequestId},
-    log::{EpochEnd, EpochStart, SnapshotId},
+    log::{EpochEnd, EpochStart, LogState, SnapshotId},
     message::{
         BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchResponse,
         FetchSnapshotResponse, VoteRequest,
@@ -19,6 +19,7 @@ mod detection;
 mod following;
 mod leading;
 mod losses;
+mod start;
 mod voting;
 
 /// Node 1 with a disk that is always quick: persists and syncs at once, and keeps the other orders.

@@ -14,12 +14,7 @@ use crate::{
 impl Raft {
     pub(super) fn set_election(&mut self, election: ElectionState) {
         if election != self.election {
-            assert!(
-                election.epoch >= self.election.epoch,
-                "the election epoch falls from {} to {}",
-                self.election.epoch,
-                election.epoch
-            );
+            self.assert_next_election(&election);
             self.election = election;
             self.output(Output::PersistElection(election));
         }
@@ -139,6 +134,7 @@ impl Raft {
     }
 
     pub(super) fn become_leader(&mut self, granting_voters: Vec<BrokerId>) {
+        self.assert_elected(&granting_voters);
         let epoch = self.election.epoch;
         self.set_election(ElectionState {
             leader: Some(self.local.id),

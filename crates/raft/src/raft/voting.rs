@@ -17,6 +17,9 @@ impl Raft {
             Err(error) => (error, false),
         };
         if granted && !request.pre_vote && self.election.voted != Some(request.replica) {
+            if self.election.voted.is_none() {
+                self.assert_up_to_date(request);
+            }
             self.vote_for(request.replica);
         }
         let outcome = self.outcome(error);

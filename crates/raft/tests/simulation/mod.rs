@@ -1,19 +1,23 @@
-//! A cluster of machines in virtual time: lossy network, disks that lose what was not synced.
+//! A cluster of machines in virtual time. The network loses, delays and repeats messages, also across restarts, and the
+//! disks lose what was not synced.
 //!
 //! Checks after every order that a machine gives:
 //! one leader per epoch, one vote per node and epoch, committed records never lost or changed, every
 //! new leader has all of them, and nothing counts as committed that a majority has not synced.
 
+mod disk;
+
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
+use disk::Disk;
 use ottla_raft::{
-    Destination, Detection, ElectionState, EpochStart, FetchResponse, Input, LogState, Output,
-    Raft, RaftStart, ReplicaKey, Request, RequestId, Response, SnapshotId, Timing,
+    Destination, Detection, Input, Output, Raft, RaftStart, ReplicaKey, Request, RequestId,
+    Response, SnapshotId, Timing,
 };
-use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken, SplitMix64};
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Offset, RequestToken, SplitMix64};
 
 /// A record: the epoch it was written in and what distinguishes it.
 type Record = (i32, u64);
@@ -25,18 +29,50 @@ pub(crate) struct Trouble {
     pub(crate) loss: u64,
     /// Longest delay of a message.
     pub(crate) delay_ms: u64,
-    /// Whether nodes crash and are cut off.
+    /// Whether nodes crash and are cut off, and messages are repeated much later.
     pub(crate) crashes: bool,
 }
 
+/// Something that happens to a node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Mischief {
+    Crash,
+    /// Cuts its outgoing links, its incoming ones, or both.
+    Cut {
+        outgoing: bool,
+        incoming: bool,
+    },
+    /// Restores the links of all nodes.
+    Reconnect,
+    Resign,
+    Snapshot,
+}
+
+impl Mischief {
+    pub(crate) const fn numbered(number: u64) -> Self {
+        let way = number / 6 % 3;
+        match number % 6 {
+            0 => Self::Crash,
+            1 => Self::Cut {
+                outgoing: way != 0,
+                incoming: way != 1,
+            },
+            2 => Self::Reconnect,
+            3 => Self::Resign,
+            _ => Self::Snapshot,
+        }
+    }
+}
+
 pub(crate) struct World {
-    random: Random,
+    random: SplitMix64,
     now: Mono,
     trouble: Trouble,
     voters: Vec<ReplicaKey>,
-    nodes: BTreeMap<i32, Node>,
-    events: BTreeMap<(Mono, u64), Event>,
-    sequence: u64,
+    /// By id, from 1.
+    nodes: Vec<Node>,
+    /// The next event is last.
+    events: Vec<(Mono, Box<Event>)>,
     /// Links that carry nothing, each in one direction.
     cut: BTreeSet<(i32, i32)>,
     next_value: u64,
@@ -55,37 +91,30 @@ struct Node {
     life: u64,
     disk: Disk,
     /// Requests it is to answer: who asked, and under which id.
-    asked: BTreeMap<RequestToken, (i32, u64, RequestId)>,
-    /// The records that came with each answer.
-    received: BTreeMap<RequestId, Vec<Record>>,
+    asked: Vec<(RequestToken, i32, RequestId)>,
+    /// The records that came with the answer that it is processing.
+    received: Vec<Record>,
+    /// The answers of all its lives that made it give up records. One is repeated if a request has its id again.
+    harmful_answers: Vec<(RequestId, Response)>,
+    /// When its machine wants a tick.
+    deadline: Option<Mono>,
+    /// How many of its records were compared with the committed ones.
+    compared: usize,
     bootstrap: usize,
 }
 
 #[derive(Clone)]
-struct Disk {
-    election: ElectionState,
-    persisting: Option<ElectionState>,
-    log: Vec<Record>,
-    start: usize,
-    synced: usize,
-    snapshot: Option<SnapshotId>,
-    download: Vec<Record>,
-}
-
 enum Event {
-    Tick(i32),
     Persisted(i32, u64),
     Synced(i32, u64, usize),
     Ask {
         to: i32,
         from: i32,
-        life: u64,
         id: RequestId,
         request: Request,
     },
     Answer {
         to: i32,
-        life: u64,
         id: RequestId,
         response: Response,
         records: Vec<Record>,
@@ -95,21 +124,26 @@ enum Event {
 }
 
 impl World {
+    /// A quorum with a client, in which mischief happens at random.
     pub(crate) fn new(seed: u64, voters: i32, observers: i32, trouble: Trouble) -> Self {
+        let mut world = Self::idle(seed, voters, observers, trouble);
+        world.after(50, Event::Produce);
+        world.after(300, Event::Mischief);
+        world
+    }
+
+    /// A quorum whose writes and mischief come from the caller.
+    pub(crate) fn idle(seed: u64, voters: i32, observers: i32, trouble: Trouble) -> Self {
         let keys: Vec<_> = (1..=voters)
             .map(|id| ReplicaKey::without_directory(BrokerId(id)))
             .collect();
         let mut world = Self {
-            random: Random {
-                chosen: VecDeque::new(),
-                then: SplitMix64::new(seed),
-            },
+            random: SplitMix64::new(seed),
             now: Mono::from_ms(1),
             trouble,
             voters: keys,
-            nodes: BTreeMap::new(),
-            events: BTreeMap::new(),
-            sequence: 0,
+            nodes: (1..=voters + observers).map(Node::new).collect(),
+            events: Vec::new(),
             cut: BTreeSet::new(),
             next_value: 0,
             next_token: 0,
@@ -118,18 +152,8 @@ impl World {
             leaders: BTreeMap::new(),
             votes: BTreeMap::new(),
         };
-        for id in 1..=voters + observers {
-            world.nodes.insert(id, Node::new(id));
-            world.start(id);
-        }
-        world.after(50, Event::Produce);
-        world.after(300, Event::Mischief);
+        world.ids().for_each(|id| world.start(id));
         world
-    }
-
-    /// Takes random choices from these bytes, until they run out.
-    pub(crate) fn choose(&mut self, choices: &[u8]) {
-        self.random.chosen = choices.iter().copied().collect();
     }
 
     /// Trouble for a while, then peace: nothing committed was lost, and the quorum goes on.
@@ -144,15 +168,40 @@ impl World {
         assert!(self.lowest_high_watermark() > before, "a node stays behind");
     }
 
+    /// Ends the trouble, and runs just until all nodes have committed one more record.
+    pub(crate) fn recover(mut self) {
+        self.heal();
+        let (before, limit) = (self.committed(), self.now + Duration::from_secs(30));
+        while self.agreed_leader().is_none() || self.lowest_high_watermark() <= before {
+            assert!(self.now < limit, "the quorum does not recover");
+            if self.committed() == before {
+                self.produce();
+            }
+            self.run_for(Duration::from_millis(400));
+        }
+    }
+
     pub(crate) fn run_for(&mut self, duration: Duration) {
         let end = self.now + duration;
-        while let Some(entry) = self.events.first_entry() {
-            if entry.key().0 > end {
+        loop {
+            let (mut due, mut ticking) =
+                (self.events.last().map_or(Mono(u64::MAX), |it| it.0), None);
+            for node in &self.nodes {
+                if let Some(deadline) = node.deadline.filter(|it| *it < due) {
+                    (due, ticking) = (deadline, Some(node.key.id.0));
+                }
+            }
+            if due > end {
                 break;
             }
-            let ((at, _), event) = entry.remove_entry();
-            self.now = at;
-            self.on_event(event);
+            self.now = self.now.max(due);
+            match ticking {
+                Some(id) => self.give(id, Input::Tick),
+                None => {
+                    let (_, event) = self.events.pop().expect("it is due");
+                    self.on_event(*event);
+                }
+            }
         }
         self.now = end;
     }
@@ -165,9 +214,8 @@ impl World {
             delay_ms: 5,
             crashes: false,
         };
-        let down: Vec<_> = self.nodes.keys().copied().collect();
-        for id in down {
-            if self.nodes[&id].raft.is_none() {
+        for id in self.ids() {
+            if self.view(id).raft.is_none() {
                 self.start(id);
             }
         }
@@ -186,7 +234,7 @@ impl World {
     pub(crate) fn agreed_leader(&self) -> Option<BrokerId> {
         let mut leaders = self
             .nodes
-            .values()
+            .iter()
             .map(|node| node.raft.as_ref().and_then(Raft::leader));
         let first = leaders.next()??;
         leaders.all(|leader| leader == Some(first)).then_some(first)
@@ -194,22 +242,25 @@ impl World {
 
     /// The lowest high watermark of all nodes.
     pub(crate) fn lowest_high_watermark(&self) -> usize {
-        let marks = self.nodes.values().map(|node| {
+        let marks = self.nodes.iter().map(|node| {
             let mark = node.raft.as_ref().and_then(Raft::high_watermark);
             mark.map_or(0, index)
         });
         marks.min().unwrap_or(0)
     }
 
-    fn after(&mut self, ms: u64, event: Event) {
-        self.sequence += 1;
-        let at = self.now + Duration::from_millis(ms);
-        self.events.insert((at, self.sequence), event);
+    pub(crate) fn ids(&self) -> std::ops::RangeInclusive<i32> {
+        1..=i32::try_from(self.nodes.len()).expect("a small number")
     }
 
-    fn at(&mut self, at: Mono, event: Event) {
-        self.sequence += 1;
-        self.events.insert((at.max(self.now), self.sequence), event);
+    fn after(&mut self, ms: u64, event: Event) {
+        let at = self.now + Duration::from_millis(ms);
+        let place = self.events.partition_point(|it| it.0 > at);
+        self.events.insert(place, (at, Box::new(event)));
+    }
+
+    fn chance(&mut self, percent: u64) -> bool {
+        self.random.below(100) < percent
     }
 
     fn start(&mut self, id: i32) {
@@ -217,7 +268,8 @@ impl World {
         let (now, voters) = (self.now, self.voters.clone());
         let node = self.node(id);
         node.life += 1;
-        let mut raft = Raft::new(RaftStart {
+        node.compared = 0;
+        let start = RaftStart {
             now,
             local: node.key,
             voters,
@@ -226,7 +278,8 @@ impl World {
             log: node.disk.log_state(),
             timing: Timing::default(),
             seed,
-        });
+        };
+        let mut raft = Raft::try_new(start).expect("a possible state");
         if seed % 2 == 1 {
             raft.set_detection(Detection::Quick);
         }
@@ -237,11 +290,11 @@ impl World {
     /// Loses what was not synced, or some of it.
     fn crash(&mut self, id: i32) {
         let keep = self.random.next();
-        let persisted = self.random.chance(50);
+        let persisted = self.chance(50);
         let node = self.node(id);
         node.raft = None;
         node.asked.clear();
-        node.received.clear();
+        node.deadline = None;
         let disk = &mut node.disk;
         let unsynced = disk.log.len() - disk.synced;
         let kept = usize::try_from(keep % (unsynced as u64 + 1)).expect("a small number");
@@ -253,11 +306,15 @@ impl World {
     }
 
     fn node(&mut self, id: i32) -> &mut Node {
-        self.nodes.get_mut(&id).expect("a node of this world")
+        &mut self.nodes[id.unsigned_abs() as usize - 1]
+    }
+
+    fn view(&self, id: i32) -> &Node {
+        &self.nodes[id.unsigned_abs() as usize - 1]
     }
 
     fn is_alive(&self, id: i32, life: u64) -> bool {
-        let node = &self.nodes[&id];
+        let node = self.view(id);
         node.raft.is_some() && node.life == life
     }
 
@@ -265,23 +322,12 @@ impl World {
         let now = self.now;
         if let Some(raft) = &mut self.node(id).raft {
             raft.handle(now, input);
-            raft.check_invariants();
             self.drain(id);
         }
     }
 
     fn on_event(&mut self, event: Event) {
         match event {
-            Event::Tick(id) => {
-                let now = self.now;
-                let raft = self.nodes[&id].raft.as_ref();
-                if raft
-                    .and_then(Raft::next_deadline)
-                    .is_some_and(|due| due <= now)
-                {
-                    self.give(id, Input::Tick);
-                }
-            }
             Event::Persisted(id, life) if self.is_alive(id, life) => {
                 let disk = &mut self.node(id).disk;
                 disk.election = disk.persisting.take().expect("a state on its way");
@@ -298,48 +344,44 @@ impl World {
             Event::Ask {
                 to,
                 from,
-                life,
                 id,
                 request,
             } => {
                 let token = RequestToken(self.next_token);
                 self.next_token += 1;
-                if self.nodes[&to].raft.is_some() {
-                    self.node(to).asked.insert(token, (from, life, id));
+                if self.view(to).raft.is_some() {
+                    self.node(to).asked.push((token, from, id));
                     self.give(to, Input::Request { token, request });
-                } else if self.is_alive(from, life) {
+                } else {
                     self.give(from, Input::RequestFailed { id });
                 }
             }
             Event::Answer {
                 to,
-                life,
                 id,
                 response,
                 records,
             } => {
-                if self.is_alive(to, life) {
-                    self.node(to).received.insert(id, records);
-                    self.give(to, Input::Response { id, response });
-                    self.node(to).received.remove(&id);
-                }
+                self.node(to).received = records;
+                self.give(to, Input::Response { id, response });
             }
-            Event::Produce => self.produce(),
+            Event::Produce => {
+                self.produce();
+                let pause = 20 + self.random.below(80);
+                self.after(pause, Event::Produce);
+            }
             Event::Mischief => self.do_mischief(),
         }
     }
 
     /// A client writes through every node that believes it leads.
-    fn produce(&mut self) {
-        let ids: Vec<_> = self.nodes.keys().copied().collect();
-        for id in ids {
-            let epoch = self.nodes[&id].raft.as_ref().and_then(Raft::append_epoch);
+    pub(crate) fn produce(&mut self) {
+        for id in self.ids() {
+            let epoch = self.view(id).raft.as_ref().and_then(Raft::append_epoch);
             if let Some(epoch) = epoch {
                 self.append(id, epoch);
             }
         }
-        let pause = 20 + self.random.below(80);
-        self.after(pause, Event::Produce);
     }
 
     fn append(&mut self, id: i32, epoch: LeaderEpoch) {
@@ -354,36 +396,33 @@ impl World {
     fn do_mischief(&mut self) {
         let count = self.nodes.len() as u64;
         let id = 1 + i32::try_from(self.random.below(count)).expect("a small number");
-        if self.nodes[&id].raft.is_none() {
-            self.start(id);
-        } else if self.trouble.crashes {
-            match self.random.below(6) {
-                0 => self.crash(id),
-                1 => self.cut_links(id),
-                2 => self.cut.clear(),
-                3 => self.give(id, Input::Resign),
-                _ => self.take_snapshot(id),
-            }
+        if self.trouble.crashes {
+            let mischief = Mischief::numbered(self.random.next());
+            self.disturb(id, mischief);
         }
         let pause = 100 + self.random.below(900);
         self.after(pause, Event::Mischief);
     }
 
-    /// Cuts a node off, wholly or in one direction.
-    fn cut_links(&mut self, id: i32) {
-        let way = self.random.below(3);
-        for other in self.nodes.keys().copied() {
-            if way != 0 {
-                self.cut.insert((id, other));
+    /// Applies the mischief to a node. A node that is down is started instead.
+    pub(crate) fn disturb(&mut self, id: i32, mischief: Mischief) {
+        match mischief {
+            _ if self.view(id).raft.is_none() => self.start(id),
+            Mischief::Crash => self.crash(id),
+            Mischief::Cut { outgoing, incoming } => {
+                for other in self.ids() {
+                    self.cut.extend(outgoing.then_some((id, other)));
+                    self.cut.extend(incoming.then_some((other, id)));
+                }
             }
-            if way != 1 {
-                self.cut.insert((other, id));
-            }
+            Mischief::Reconnect => self.cut.clear(),
+            Mischief::Resign => self.give(id, Input::Resign),
+            Mischief::Snapshot => self.take_snapshot(id),
         }
     }
 
     fn take_snapshot(&mut self, id: i32) {
-        let Some(raft) = &self.nodes[&id].raft else {
+        let Some(raft) = &self.view(id).raft else {
             return;
         };
         let end = raft.high_watermark().map_or(0, index);
@@ -411,20 +450,18 @@ impl World {
         while let Some(output) = self.node(id).raft.as_mut().and_then(Raft::poll_output) {
             self.carry_out(id, output);
         }
-        if let Some(due) = self.nodes[&id].raft.as_ref().and_then(Raft::next_deadline) {
-            self.at(due, Event::Tick(id));
-        }
+        let node = self.node(id);
+        node.deadline = node.raft.as_ref().and_then(Raft::next_deadline);
     }
 
     fn tell(&mut self, id: i32, input: Input) {
         let now = self.now;
         let raft = self.node(id).raft.as_mut().expect("it gave an order");
         raft.handle(now, input);
-        raft.check_invariants();
     }
 
     fn carry_out(&mut self, id: i32, output: Output) {
-        let life = self.nodes[&id].life;
+        let life = self.view(id).life;
         match output {
             Output::PersistElection(state) => {
                 let delay = self.disk_delay();
@@ -433,7 +470,7 @@ impl World {
             }
             Output::SyncLog => {
                 let delay = self.disk_delay();
-                let end = self.nodes[&id].disk.log.len();
+                let end = self.view(id).disk.log.len();
                 self.after(delay, Event::Synced(id, life, end));
             }
             Output::BecameLeader { epoch, .. } => self.check_leader(id, epoch),
@@ -457,12 +494,10 @@ impl World {
                 self.tell(id, Input::Truncated { end: to });
             }
             Output::StoreSnapshotPart {
-                id: fetch,
-                snapshot,
-                position,
+                snapshot, position, ..
             } => {
                 let node = self.node(id);
-                let part = node.received.remove(&fetch).expect("bytes of the answer");
+                let part = std::mem::take(&mut node.received);
                 node.disk
                     .download
                     .truncate(usize::try_from(position).expect("a small number"));
@@ -471,6 +506,7 @@ impl World {
                 self.tell(id, Input::SnapshotPartStored { snapshot, position });
             }
             Output::InstallSnapshot { snapshot } => {
+                self.node(id).compared = 0;
                 let disk = &mut self.node(id).disk;
                 disk.log = std::mem::take(&mut disk.download);
                 disk.start = disk.log.len();
@@ -500,7 +536,7 @@ impl World {
     }
 
     fn append_fetched(&mut self, id: i32, fetch: RequestId, at: Offset, max_epoch: LeaderEpoch) {
-        let records = self.node(id).received.remove(&fetch).unwrap_or_default();
+        let records = std::mem::take(&mut self.node(id).received);
         let log = &mut self.node(id).disk.log;
         assert_eq!(offset(log.len()), at);
         let mut appended = Vec::new();
@@ -521,17 +557,24 @@ impl World {
 
     /// Mostly quick, in troubled times now and then longer than any timeout.
     fn disk_delay(&mut self) -> u64 {
-        if self.trouble.crashes && self.random.chance(1) {
+        if self.trouble.crashes && self.chance(1) {
             3000
         } else {
             self.random.below(20)
         }
     }
 
-    fn is_lost(&mut self, from: i32, to: i32) -> bool {
-        let cut = self.cut.contains(&(from, to));
-        let loss = self.trouble.loss;
-        cut || self.random.chance(loss)
+    /// Delivers a message once, twice or never. The second copy may outlive several lives of both nodes.
+    fn transmit(&mut self, from: i32, to: i32, message: Event) {
+        if self.cut.contains(&(from, to)) || self.chance(self.trouble.loss) {
+            return;
+        }
+        if self.trouble.crashes && self.chance(5) {
+            let delay = self.random.below(10_000);
+            self.after(delay, message.clone());
+        }
+        let delay = self.random.below(self.trouble.delay_ms);
+        self.after(delay, message);
     }
 
     fn send(&mut self, from: i32, to: Destination, id: RequestId, request: Request) {
@@ -544,43 +587,56 @@ impl World {
                 self.voters[next].id.0
             }
         };
-        let life = self.nodes[&from].life;
-        if self.is_lost(from, to) {
-            return;
+        let answers = &self.view(from).harmful_answers;
+        if let Some(&(_, response)) = answers.iter().find(|it| it.0 == id) {
+            let (to, records) = (from, Vec::new());
+            self.after(
+                0,
+                Event::Answer {
+                    to,
+                    id,
+                    response,
+                    records,
+                },
+            );
         }
-        let delay = self.random.below(self.trouble.delay_ms);
-        let ask = Event::Ask {
-            to,
+        self.transmit(
             from,
-            life,
-            id,
-            request,
-        };
-        self.after(delay, ask);
+            to,
+            Event::Ask {
+                to,
+                from,
+                id,
+                request,
+            },
+        );
     }
 
     fn respond(&mut self, from: i32, token: RequestToken, response: Response) {
         let node = self.node(from);
-        let Some((to, life, id)) = node.asked.remove(&token) else {
+        let Some(place) = node.asked.iter().position(|it| it.0 == token) else {
             panic!("node {from} answered twice, or a request of an earlier life");
         };
+        let (_, to, id) = node.asked.swap_remove(place);
         let (response, records) = node.disk.fill(response);
-        if self.is_lost(from, to) {
-            return;
+        if matches!(response, Response::Fetch(it) if it.diverging.is_some() || it.snapshot.is_some())
+        {
+            self.node(to).harmful_answers.push((id, response));
         }
-        let delay = self.random.below(self.trouble.delay_ms);
-        let answer = Event::Answer {
+        self.transmit(
+            from,
             to,
-            life,
-            id,
-            response,
-            records,
-        };
-        self.after(delay, answer);
+            Event::Answer {
+                to,
+                id,
+                response,
+                records,
+            },
+        );
     }
 
     fn check_vote(&mut self, id: i32) {
-        let state = self.nodes[&id].disk.election;
+        let state = self.view(id).disk.election;
         if let Some(voted) = state.voted {
             let first = *self.votes.entry((id, state.epoch.0)).or_insert(voted);
             assert_eq!(first, voted, "node {id} voted twice in {}", state.epoch);
@@ -590,7 +646,7 @@ impl World {
     fn check_leader(&mut self, id: i32, epoch: LeaderEpoch) {
         let first = *self.leaders.entry(epoch.0).or_insert(id);
         assert_eq!(first, id, "two leaders of epoch {epoch}");
-        let disk = &self.nodes[&id].disk;
+        let disk = &self.view(id).disk;
         assert_eq!(
             disk.election.leader,
             Some(BrokerId(id)),
@@ -606,18 +662,17 @@ impl World {
     }
 
     fn check_committed(&mut self, id: i32, mark: Offset) {
-        let log = &self.nodes[&id].disk.log;
-        let reached = log
-            .get(..index(mark))
-            .expect("a watermark within the log")
-            .to_vec();
-        let known = self.committed.len().min(reached.len());
-        assert_eq!(reached[..known], self.committed[..known], "node {id}");
-        if reached.len() > self.committed.len() {
+        let (end, known) = (index(mark), self.committed.len());
+        let from = std::mem::replace(&mut self.node(id).compared, end);
+        let log = &self.view(id).disk.log;
+        assert!(end <= log.len(), "node {id}: {mark} is beyond the log");
+        let common = from.min(end)..known.min(end);
+        assert_eq!(log[common.clone()], self.committed[common], "node {id}");
+        if end > known {
+            let added = log[known..end].to_vec();
             let holders = self.voters.iter().filter(|voter| {
-                let disk = &self.nodes[&voter.id.0].disk;
-                let durable = &disk.log[..disk.synced];
-                durable.starts_with(&reached)
+                let disk = &self.view(voter.id.0).disk;
+                disk.synced >= end && disk.log[known..end] == added
             });
             let holders = holders.count();
             assert!(
@@ -625,9 +680,9 @@ impl World {
                 "node {id}: {mark} is committed on {holders} voters"
             );
             // Only a record of the leader's own epoch moves the high watermark.
-            let epoch = reached.last().map_or(0, |record| record.0);
-            self.committed_by.insert(epoch, reached.len());
-            self.committed = reached;
+            let epoch = log[end - 1].0;
+            self.committed_by.insert(epoch, end);
+            self.committed.extend(added);
         }
     }
 }
@@ -638,68 +693,13 @@ impl Node {
             key: ReplicaKey::without_directory(BrokerId(id)),
             raft: None,
             life: 0,
-            disk: Disk {
-                election: ElectionState::default(),
-                persisting: None,
-                log: Vec::new(),
-                start: 0,
-                synced: 0,
-                snapshot: None,
-                download: Vec::new(),
-            },
-            asked: BTreeMap::new(),
-            received: BTreeMap::new(),
+            disk: Disk::default(),
+            asked: Vec::new(),
+            received: Vec::new(),
+            harmful_answers: Vec::new(),
+            deadline: None,
+            compared: 0,
             bootstrap: 0,
-        }
-    }
-}
-
-impl Disk {
-    fn log_state(&self) -> LogState {
-        let mut epochs: Vec<EpochStart> = Vec::new();
-        for (at, (epoch, _)) in self.log.iter().enumerate().skip(self.start) {
-            if epochs.last().is_none_or(|last| last.epoch.0 < *epoch) {
-                epochs.push(EpochStart {
-                    epoch: LeaderEpoch(*epoch),
-                    start: offset(at),
-                });
-            }
-        }
-        LogState {
-            start: offset(self.start),
-            end: offset(self.log.len()),
-            epochs,
-            oldest_snapshot: self.snapshot,
-            latest_snapshot: self.snapshot,
-        }
-    }
-
-    /// Adds the records or bytes that an answer announces.
-    fn fill(&self, response: Response) -> (Response, Vec<Record>) {
-        match response {
-            Response::Fetch(FetchResponse {
-                records_from: Some(from),
-                ..
-            }) => {
-                let from = index(from);
-                assert!(from >= self.start, "reads what a snapshot replaced");
-                let to = self.log.len().min(from + MAX_RECORDS);
-                (response, self.log[from..to].to_vec())
-            }
-            Response::FetchSnapshot(mut part) if part.outcome.error.is_none() => {
-                let held = self.snapshot.filter(|snapshot| *snapshot == part.snapshot);
-                let Some(snapshot) = held else {
-                    part.outcome.error = ErrorCode::SNAPSHOT_NOT_FOUND;
-                    return (Response::FetchSnapshot(part), Vec::new());
-                };
-                let size = index(snapshot.end_offset);
-                let from = usize::try_from(part.position).expect("a small number");
-                let to = size.min(from + MAX_RECORDS);
-                part.size = size as u64;
-                part.length = (to - from) as u64;
-                (Response::FetchSnapshot(part), self.log[from..to].to_vec())
-            }
-            other => (other, Vec::new()),
         }
     }
 }
@@ -710,32 +710,4 @@ fn offset(index: usize) -> Offset {
 
 fn index(offset: Offset) -> usize {
     usize::try_from(offset.0).expect("no negative offset")
-}
-
-const MAX_RECORDS: usize = 5;
-
-struct Random {
-    chosen: VecDeque<u8>,
-    then: SplitMix64,
-}
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        match self.chosen.pop_front() {
-            Some(high) => u64::from(high) << 8 | u64::from(self.chosen.pop_front().unwrap_or(0)),
-            None => self.then.next(),
-        }
-    }
-
-    fn below(&mut self, end: u64) -> u64 {
-        if !self.chosen.is_empty() {
-            self.next() % end
-        } else {
-            self.then.below(end)
-        }
-    }
-
-    fn chance(&mut self, percent: u64) -> bool {
-        self.below(100) < percent
-    }
 }

@@ -139,3 +139,31 @@ fn a_leader_that_removed_itself_leaves_once_that_is_committed() {
     assert!(!node.raft.is_leader());
     assert_eq!(node.raft.high_watermark(), Some(Offset(12)));
 }
+
+#[test]
+fn a_queued_response_offers_no_records_that_a_snapshot_has_replaced() {
+    let mut node = Node::leader();
+    node.ask_fetch(2, 11, 6);
+    let request = Request::Fetch(FetchRequest {
+        replica: key(3),
+        epoch: node.raft.epoch(),
+        offset: Offset(5),
+        last_epoch: LeaderEpoch(3),
+        high_watermark: None,
+        max_wait: Duration::ZERO,
+    });
+    let token = RequestToken(99);
+    node.raft
+        .handle(node.now, Input::Request { token, request });
+    let snapshot = Some(SnapshotId {
+        end_offset: Offset(11),
+        epoch: LeaderEpoch(6),
+    });
+    node.give(Input::SnapshotsChanged {
+        log_start: Offset(11),
+        oldest: snapshot,
+        latest: snapshot,
+    });
+    let answer = node.answer_to(token);
+    assert!(matches!(answer, Some(Response::Fetch(it)) if it.records_from.is_none()));
+}

@@ -1,0 +1,125 @@
+//! A node of a durable, replicated counter, over UDP. This file is a whole program.
+//!
+//! Its arguments are a directory, its id from 0, and the addresses of all nodes. A client sends
+//! `{"Increment":{"client":"alice","sequence":1}}` to all nodes, until the leader answers.
+#![allow(clippy::print_stderr, reason = "an example")]
+#![allow(clippy::disallowed_methods, reason = "a program reads the clock")]
+
+use std::{
+    collections::BTreeMap,
+    error::Error,
+    io::ErrorKind,
+    net::{SocketAddr, UdpSocket},
+    time::{Duration, Instant},
+};
+
+use ottla_raft::{BrokerId, DurableNode, Event, Mono, NodeError, Packet, Timing};
+use serde::{Deserialize, Serialize};
+
+pub(crate) type Result<T> = std::result::Result<T, Box<dyn Error>>;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Message {
+    Raft(Box<Packet>),
+    Increment(Increment),
+    /// The answer to an increment, once it is committed.
+    Counted {
+        sequence: u64,
+        total: u64,
+    },
+}
+
+/// A client numbers its increments from 1, so that a repeated one counts only once.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Increment {
+    pub(crate) client: String,
+    pub(crate) sequence: u64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Counter {
+    total: u64,
+    last_sequences: BTreeMap<String, u64>,
+}
+
+pub(crate) fn main() -> Result<()> {
+    run(&std::env::args().skip(1).collect::<Vec<_>>())
+}
+
+pub(crate) fn run(arguments: &[String]) -> Result<()> {
+    let [dir, id, addresses @ ..] = arguments else {
+        return Err("usage: counter DIRECTORY ID HOST:PORT...".into());
+    };
+    let mut peers = BTreeMap::<_, SocketAddr>::new();
+    for (id, address) in (0..).zip(addresses) {
+        peers.insert(BrokerId(id), address.parse()?);
+    }
+    let (id, voters) = (BrokerId(id.parse()?), Vec::from_iter(peers.keys().copied()));
+    let started = Instant::now();
+    let now = || Mono(0) + started.elapsed();
+    let timing = Timing {
+        election_timeout: Duration::from_millis(500),
+        fetch_timeout: Duration::from_millis(800),
+        request_timeout: Duration::from_millis(300),
+        fetch_max_wait: Duration::from_millis(100),
+        ..Timing::default()
+    };
+    let mut node = DurableNode::open(dir, id, &voters, timing, now())?;
+    let socket = UdpSocket::bind(peers[&id])?;
+    let (mut counter, mut waiting) = (Counter::default(), BTreeMap::new());
+    let mut buffer = vec![0; 1 << 16];
+    loop {
+        while let Some(event) = node.poll(now())? {
+            match event {
+                Event::Send(it) => send(&socket, peers[&it.to()], &Message::Raft(it.into()))?,
+                Event::Restore(state) => counter = serde_json::from_slice(&state)?,
+                Event::Committed(record, value) => {
+                    let Increment { client, sequence } = serde_json::from_slice(&value)?;
+                    let last = counter.last_sequences.entry(client).or_default();
+                    let is_new = sequence > *last;
+                    *last = sequence.max(*last);
+                    counter.total += u64::from(is_new);
+                    let total = counter.total;
+                    if let Some(client) = waiting.remove(&record) {
+                        send(&socket, client, &Message::Counted { sequence, total })?;
+                    }
+                    // Earlier proposals were replaced by another leader. Their clients try again.
+                    waiting = waiting.split_off(&record);
+                    if is_new && total.is_multiple_of(10) {
+                        node.snapshot(now(), &serde_json::to_vec(&counter)?)?;
+                    }
+                }
+                other => return Err(format!("unknown event: {other:?}").into()),
+            }
+        }
+        let timeout = node.next_deadline().map(|due| due.since(now()));
+        socket.set_read_timeout(timeout.map(|it| it.max(Duration::from_millis(1))))?;
+        let (length, sender) = match socket.recv_from(&mut buffer) {
+            Err(it) if matches!(it.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {
+                continue;
+            }
+            received => received?,
+        };
+        let result = match serde_json::from_slice(&buffer[..length]) {
+            Ok(Message::Raft(packet)) => node.receive(now(), *packet),
+            // A larger value would not fit a datagram to the followers.
+            Ok(Message::Increment(increment)) if length <= 1000 => node
+                .propose(now(), &serde_json::to_vec(&increment)?)
+                .map(|record| _ = waiting.insert(record, sender)),
+            _ => Err(NodeError::InvalidPacket("it is no message for a node")),
+        };
+        match result {
+            Ok(()) | Err(NodeError::NotLeader(_)) => {}
+            Err(error @ NodeError::InvalidPacket(_)) => eprintln!("{sender}: {error}"),
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+/// A message that cannot be sent is lost like any other, and its request is repeated.
+pub(crate) fn send(socket: &UdpSocket, to: SocketAddr, message: &Message) -> Result<()> {
+    if let Err(error) = socket.send_to(&serde_json::to_vec(message)?, to) {
+        eprintln!("cannot send to {to}: {error}");
+    }
+    Ok(())
+}
