@@ -1,4 +1,4 @@
-//! Two replicas of a partition: an `acks=all` write, the loss of the leader, and its return as a follower.
+//! Two replicas of a partition: an `acks=all` write, the loss of the leader, and an in-sync set that shrinks and grows.
 //!
 //! [`Leader`] and [`Follower`] see only offsets and epochs. This program plays the disks, the network and the
 //! controller. It shows that an acknowledged record survives, and that the former leader drops a record that only it has.
@@ -8,11 +8,11 @@
 //! ```
 #![allow(clippy::print_stdout, reason = "an example")]
 
-use std::error::Error;
+use std::{error::Error, time::Duration};
 
 use ottla_replication::{
     BrokerEpoch, BrokerId, EpochEnd, ErrorCode, Follower, FollowerFetch, FollowerStart, Leader,
-    LeaderEpoch, LeaderStart, Mono, Offset, RequestToken,
+    LeaderEpoch, LeaderStart, LeaderUpdate, Mono, Offset, RequestToken,
 };
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -20,27 +20,26 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 const REPLICAS: [BrokerId; 2] = [BrokerId(1), BrokerId(2)];
 /// The epoch of both brokers' registrations at the controller.
 const BROKER_EPOCH: BrokerEpoch = BrokerEpoch(1);
-/// The clock stands still, so no follower leaves the in-sync set for lagging.
-const NOW: Mono = Mono(0);
 
 fn main() -> Result<()> {
     let [mut one, mut two] = REPLICAS.map(Replica::new);
-    let mut leader = one.lead(LeaderEpoch(0), &REPLICAS, Offset(0))?;
+    let mut now = Mono(0);
+    let mut leader = one.lead(now, LeaderEpoch(0), &REPLICAS, Offset(0))?;
     let mut follower = two.follow(&leader, Offset(0))?;
 
     println!(
         "Broker 1 leads. It acknowledges a write once the next fetch shows that broker 2 has it."
     );
     one.produce(&mut leader, RequestToken(1), "tea")?;
-    two.fetch(&mut follower, &one, &mut leader)?;
+    two.fetch(now, &mut follower, &one, &mut leader)?;
     assert!(leader.completed().is_empty());
-    two.fetch(&mut follower, &one, &mut leader)?;
+    two.fetch(now, &mut follower, &one, &mut leader)?;
     assert_eq!(leader.completed(), [(RequestToken(1), Ok(()))]);
 
     println!("Broker 1 is cut off during a write. The controller elects broker 2.");
     one.produce(&mut leader, RequestToken(2), "lost")?;
     let mut former = leader;
-    let mut leader = two.lead(LeaderEpoch(1), &[two.id], follower.high_watermark())?;
+    let mut leader = two.lead(now, LeaderEpoch(1), &[two.id], follower.high_watermark())?;
     two.produce(&mut leader, RequestToken(3), "coffee")?;
     // `min.insync.replicas` is 1, so the leader alone is enough.
     assert_eq!(leader.completed(), [(RequestToken(3), Ok(()))]);
@@ -52,7 +51,7 @@ fn main() -> Result<()> {
     let mut follower = one.follow(&leader, former.high_watermark())?;
     // One fetch finds the divergence, one copies the record, and one reports the new log end.
     for _ in 0..3 {
-        one.fetch(&mut follower, &two, &mut leader)?;
+        one.fetch(now, &mut follower, &two, &mut leader)?;
     }
     assert_eq!(
         one.log,
@@ -60,11 +59,46 @@ fn main() -> Result<()> {
     );
 
     println!("Broker 2 proposes that broker 1 is in sync again, and the controller accepts.");
-    let proposal = leader.propose_isr(NOW).ok_or("no proposal")?;
-    let isr: Vec<_> = proposal.isr.iter().map(|(id, _)| *id).collect();
-    leader.isr_accepted(&isr, proposal.partition_epoch + 1);
+    maintain_isr(now, &mut leader);
     assert!(leader.isr().eq(REPLICAS));
+
+    println!(
+        "Broker 1 stops fetching. A write waits until it has left the in-sync set, after 30 s."
+    );
+    two.produce(&mut leader, RequestToken(4), "cocoa")?;
+    while leader.isr().count() == 2 {
+        assert!(leader.completed().is_empty());
+        now = now + Duration::from_secs(15);
+        maintain_isr(now, &mut leader);
+    }
+    assert_eq!(leader.completed(), [(RequestToken(4), Ok(()))]);
+
+    println!("Broker 1 catches up, and joins again.");
+    for _ in 0..2 {
+        one.fetch(now, &mut follower, &two, &mut leader)?;
+        maintain_isr(now, &mut leader);
+    }
+    assert!(leader.isr().eq(REPLICAS));
+    assert_eq!(one.log, two.log);
     Ok(())
+}
+
+/// Plays a controller that accepts the leader's proposal, if there is one. A real leader asks for a proposal after each fetch,
+/// and every half of `lag_time_max`.
+fn maintain_isr(now: Mono, leader: &mut Leader) {
+    leader.time_passed(now);
+    let Some(proposal) = leader.propose_isr(now) else {
+        return;
+    };
+    // The controller commits a new partition record. A member leaves the set only when the leader gets that record.
+    let record = LeaderUpdate {
+        leader_epoch: proposal.leader_epoch,
+        partition_epoch: proposal.partition_epoch + 1,
+        replicas: REPLICAS.to_vec(),
+        isr: proposal.isr.iter().map(|(id, _)| *id).collect(),
+    };
+    println!("  the in-sync set becomes {:?}", record.isr);
+    leader.update(now, &record);
 }
 
 /// A broker's copy of the partition. Its log is in memory, so each append counts as synced at once.
@@ -81,9 +115,15 @@ impl Replica {
         }
     }
 
-    fn lead(&self, epoch: LeaderEpoch, isr: &[BrokerId], high_watermark: Offset) -> Result<Leader> {
-        let mut leader = Leader::new(LeaderStart {
-            now: NOW,
+    fn lead(
+        &self,
+        now: Mono,
+        epoch: LeaderEpoch,
+        isr: &[BrokerId],
+        high_watermark: Offset,
+    ) -> Result<Leader> {
+        Ok(Leader::try_new(LeaderStart {
+            now,
             local: self.id,
             leader_epoch: epoch,
             // A controller raises it with each change of the partition. Up to here, those are only elections.
@@ -94,16 +134,11 @@ impl Replica {
             synced_end: self.end()?,
             high_watermark,
             ..LeaderStart::default()
-        });
-        // Only a registered, unfenced broker may join the in-sync set.
-        for id in REPLICAS {
-            leader.eligibility_changed(id, Some(BROKER_EPOCH));
-        }
-        Ok(leader)
+        })?)
     }
 
     fn follow(&self, leader: &Leader, high_watermark: Offset) -> Result<Follower> {
-        Ok(Follower::new(FollowerStart {
+        Ok(Follower::try_new(FollowerStart {
             leader: leader.local(),
             leader_epoch: leader.leader_epoch(),
             log_start: Offset(0),
@@ -112,7 +147,7 @@ impl Replica {
             last_epoch: self.last_epoch(),
             high_watermark,
             sync_before_fetch: true,
-        }))
+        })?)
     }
 
     /// Appends a record with `acks=all`. The answer comes from [`Leader::completed`].
@@ -133,7 +168,13 @@ impl Replica {
     }
 
     /// One Fetch request to `source`, and its response. A real leader first refuses a request of another leader epoch.
-    fn fetch(&mut self, follower: &mut Follower, source: &Self, leader: &mut Leader) -> Result<()> {
+    fn fetch(
+        &mut self,
+        now: Mono,
+        follower: &mut Follower,
+        source: &Self,
+        leader: &mut Leader,
+    ) -> Result<()> {
         let position = follower.next_fetch().ok_or("not ready to fetch")?;
         let known = source.epoch_end(position.last_fetched_epoch)?;
         if known.epoch < position.last_fetched_epoch || known.end < position.offset {
@@ -146,7 +187,7 @@ impl Replica {
             log_start: position.log_start,
         };
         leader
-            .follower_fetched(NOW, fetch)
+            .follower_fetched(now, fetch)
             .map_err(ErrorCode::name)?;
         for &(epoch, value) in source.log.iter().skip(position.offset.0.try_into()?) {
             self.log.push((epoch, value));

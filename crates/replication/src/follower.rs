@@ -12,6 +12,8 @@
 
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 
+use crate::start::StartError;
+
 /// Where an epoch ends in a log: the epoch and the offset after its last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EpochEnd {
@@ -97,6 +99,15 @@ enum State {
 
 impl Follower {
     /// A new follower.
+    ///
+    /// # Errors
+    /// [`StartError`] if an offset is outside the log, or the log has records but no `last_epoch`.
+    pub fn try_new(start: FollowerStart) -> Result<Self, StartError> {
+        start.check().map(|()| Self::new(start))
+    }
+
+    /// Like [`Self::try_new`], but accepts any state. Offsets are limited to the log. Without `last_epoch`, the leader cannot
+    /// find a divergence, so use that only for records from before Kafka 0.11.
     #[must_use]
     pub fn new(start: FollowerStart) -> Self {
         Self {
@@ -185,6 +196,7 @@ impl Follower {
     /// The local log is durable up to `end`.
     pub fn synced(&mut self, end: Offset) {
         self.synced_end = self.synced_end.max(end.min(self.log_end));
+        self.assert_within_log();
     }
 
     /// A fetch response has the leader's high watermark and log start. To be called after its records were
@@ -197,6 +209,7 @@ impl Follower {
             return None;
         }
         self.high_watermark = reached;
+        self.assert_within_log();
         Some(reached)
     }
 
@@ -232,6 +245,7 @@ impl Follower {
         self.synced_end = self.synced_end.min(end);
         self.high_watermark = self.high_watermark.min(end);
         self.state = State::Fetching;
+        self.assert_within_log();
     }
 
     /// The truncation has failed, or the leader has not said where its log starts and ends.
@@ -299,6 +313,11 @@ impl Follower {
     /// The setting [`FollowerStart::sync_before_fetch`] has changed.
     pub fn sync_before_fetch_changed(&mut self, sync_before_fetch: bool) {
         self.sync_before_fetch = sync_before_fetch;
+    }
+
+    fn assert_within_log(&self) {
+        assert!(self.synced_end <= self.log_end, "F1");
+        assert!(self.high_watermark <= self.log_end, "F2");
     }
 }
 

@@ -12,6 +12,8 @@
 //! I7  a member leaves the in-sync set through the metadata log, not through the answer to a proposal
 //! I8  a member that has left must fetch again before it may join, or the high watermark waits for it
 //!
+//! Every build asserts I1 to I5.
+//!
 //! ```text
 //!            caught up to the high watermark      behind for replica.lag.time.max
 //!   outside -------------------------> in sync -------------------------> leaving
@@ -21,15 +23,19 @@
 //!
 //! Spec: KIP-497 (AlterPartition), KIP-841 (fenced replicas), KIP-903, KIP-966.
 
+mod eligibility;
+mod invariants;
 mod stalls;
 
 use std::{collections::BTreeMap, time::Duration};
 
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Mono, Offset, RequestToken};
 
+use self::eligibility::Eligibility;
 use crate::{
     in_sync::{InSync, IsrProposal, IsrRefusal, sorted},
     progress::{FollowerFetch, FollowerProgress},
+    start::StartError,
     unsynced_appends::UnsyncedAppends,
     waits::Waits,
 };
@@ -60,7 +66,8 @@ impl Default for Settings {
 /// The initial state of a [`Leader`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderStart {
-    /// The time at which this broker became the leader.
+    /// The time at which this broker became the leader. With the default, a first `now` beyond the lag time counts as
+    /// that time, so that it removes no follower.
     pub now: Mono,
     /// This broker.
     pub local: BrokerId,
@@ -125,8 +132,9 @@ pub struct Leader {
     partition_epoch: i32,
     epoch_start: Offset,
     followers: BTreeMap<BrokerId, FollowerProgress>,
-    /// Brokers that may be in sync (unfenced, not shutting down) with their registration.
-    eligible: BTreeMap<BrokerId, BrokerEpoch>,
+    /// Whether the caller has named the replicas. Their number limits `min.insync.replicas`.
+    knows_replicas: bool,
+    eligibility: Eligibility,
     in_sync: InSync,
     log_end: Offset,
     synced_end: Offset,
@@ -135,6 +143,8 @@ pub struct Leader {
     waits: Waits,
     settings: Settings,
     now: Mono,
+    /// Whether the caller has passed a time, apart from the default one of [`LeaderStart`].
+    has_time: bool,
     resigned: bool,
 }
 
@@ -144,6 +154,15 @@ impl Leader {
     ///
     /// The high watermark may be higher than `high_watermark` of `start` at once, for example if there is one
     /// replica only.
+    ///
+    /// # Errors
+    /// [`StartError`] if the parts of `start` contradict each other, as they do if `local`, `replicas` or `isr` is left out.
+    pub fn try_new(start: LeaderStart) -> Result<Self, StartError> {
+        start.check().map(|()| Self::new(start))
+    }
+
+    /// Like [`Self::try_new`], but accepts any state. Offsets are limited to the log end, and each member of the in-sync set
+    /// counts as a replica.
     #[must_use]
     pub fn new(start: LeaderStart) -> Self {
         let mut leader = Self {
@@ -152,7 +171,8 @@ impl Leader {
             partition_epoch: start.partition_epoch,
             epoch_start: start.log_end,
             followers: BTreeMap::new(),
-            eligible: BTreeMap::new(),
+            knows_replicas: false,
+            eligibility: Eligibility::default(),
             in_sync: InSync::new(start.isr),
             log_end: start.log_end,
             synced_end: start.synced_end.min(start.log_end),
@@ -161,6 +181,7 @@ impl Leader {
             waits: Waits::default(),
             settings: start.settings,
             now: start.now,
+            has_time: start.now != Mono(0),
             resigned: false,
         };
         leader.reset_followers(&start.replicas);
@@ -241,7 +262,7 @@ impl Leader {
     #[must_use]
     pub fn low_watermark(&self, local_start: Offset) -> Offset {
         let live = self.followers.iter();
-        let live = live.filter(|(broker, _)| self.eligible.contains_key(broker));
+        let live = live.filter(|(broker, _)| self.eligibility.includes(**broker));
         let starts = live.map(|(_, progress)| progress.log_start);
         starts.chain([local_start]).min().unwrap_or(local_start)
     }
@@ -328,7 +349,7 @@ impl Leader {
         now: Mono,
         fetch: FollowerFetch,
     ) -> Result<Option<Offset>, ErrorCode> {
-        self.now = self.now.max(now);
+        self.set_time(now);
         if self.resigned {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
@@ -346,23 +367,25 @@ impl Leader {
     }
 
     /// Whether a broker may be in the in-sync set has changed: `Some`, with the epoch of its registration, if
-    /// it may; `None` if it is fenced, shutting down or not registered.
+    /// it may; `None` if it is fenced, shutting down or not registered. A broker is eligible until this says otherwise.
     pub fn eligibility_changed(
         &mut self,
         broker: BrokerId,
         registration: Option<BrokerEpoch>,
     ) -> Option<Offset> {
-        match registration {
-            Some(epoch) => self.eligible.insert(broker, epoch),
-            None => self.eligible.remove(&broker),
-        };
+        self.eligibility.set(broker, registration);
         self.advance()
+    }
+
+    /// From now on, a broker is eligible only after [`Leader::eligibility_changed`] has named its registration.
+    pub fn require_registrations(&mut self) {
+        self.eligibility.require_registrations();
     }
 
     /// Time has passed: the high watermark no longer waits for a follower outside the in-sync set that has
     /// fallen behind. To be called every half of `replica.lag.time.max.ms`.
     pub fn time_passed(&mut self, now: Mono) -> Option<Offset> {
-        self.now = self.now.max(now);
+        self.set_time(now);
         self.advance()
     }
 
@@ -405,6 +428,7 @@ impl Leader {
             }
         }
         self.in_sync = InSync::new(isr.iter().copied());
+        self.add_followers(isr);
         self.advance()
     }
 
@@ -412,7 +436,7 @@ impl Leader {
     /// the progress of the followers is forgotten, and all waiting requests fail with
     /// `NOT_LEADER_OR_FOLLOWER`: between the two epochs another leader may have replaced their records.
     pub fn update(&mut self, now: Mono, update: &LeaderUpdate) -> Option<Offset> {
-        self.now = self.now.max(now);
+        self.set_time(now);
         if update.partition_epoch < self.partition_epoch || update.leader_epoch < self.leader_epoch
         {
             return None;
@@ -426,7 +450,7 @@ impl Leader {
             self.reset_followers(&update.replicas);
             return self.advance();
         }
-        self.update_followers(&update.replicas);
+        self.update_followers(&update.replicas, &update.isr);
         let moved = self.isr_changed(&update.isr, update.partition_epoch);
         moved.or_else(|| self.advance())
     }
@@ -468,7 +492,7 @@ impl Leader {
     /// not at the log end and was not caught up for `replica.lag.time.max.ms`. To be called after fetches,
     /// and every half of that time.
     pub fn propose_isr(&mut self, now: Mono) -> Option<IsrProposal> {
-        self.now = self.now.max(now);
+        self.set_time(now);
         if self.resigned || self.in_sync.is_pending() {
             return None;
         }
@@ -491,7 +515,7 @@ impl Leader {
         // The broker epoch of the fetches: the follower may have registered again since, with a shorter log.
         let with_epoch = |id: &BrokerId| Some((*id, self.followers.get(id)?.broker_epoch));
         let mut isr: Vec<_> = members.iter().filter_map(with_epoch).collect();
-        isr.push((self.local, self.registration(self.local)));
+        isr.push((self.local, self.eligibility.registration(self.local)));
         isr.sort_unstable();
         let proposal = IsrProposal {
             isr,
@@ -511,26 +535,21 @@ impl Leader {
         refusal
     }
 
-    /// Checks I1.
-    ///
-    /// # Panics
-    /// When it does not hold: a bug of this crate.
-    pub fn check_invariants(&self) {
-        assert!(self.high_watermark <= self.log_end, "I1");
-        assert!(self.synced_end <= self.log_end, "I1");
+    fn set_time(&mut self, now: Mono) {
+        // A first time beyond the lag time is from a clock that did not begin at the start of this leader.
+        if !self.has_time && now.since(self.now) > self.settings.lag_time_max {
+            self.excuse_followers(now);
+        }
+        self.has_time = true;
+        self.now = self.now.max(now);
     }
 
     fn min_isr(&self) -> usize {
-        self.settings
-            .min_insync_replicas
-            .min(self.followers.len() + 1)
-    }
-
-    fn registration(&self, broker: BrokerId) -> BrokerEpoch {
-        self.eligible
-            .get(&broker)
-            .copied()
-            .unwrap_or(BrokerEpoch::NONE)
+        let wanted = self.settings.min_insync_replicas;
+        match self.knows_replicas {
+            true => wanted.min(self.followers.len() + 1),
+            false => wanted,
+        }
     }
 
     /// Whether a follower should be in the in-sync set.
@@ -543,12 +562,7 @@ impl Leader {
     }
 
     fn may_join(&self, broker: BrokerId, progress: &FollowerProgress) -> bool {
-        let Some(registration) = self.eligible.get(&broker) else {
-            return false;
-        };
-        let same_registration =
-            progress.broker_epoch == BrokerEpoch::NONE || progress.broker_epoch == *registration;
-        same_registration
+        self.eligibility.admits(broker, progress.broker_epoch)
             && !self.is_kept_out(progress)
             && progress
                 .log_end
@@ -557,13 +571,21 @@ impl Leader {
 
     fn reset_followers(&mut self, replicas: &[BrokerId]) {
         self.followers.clear();
-        self.update_followers(replicas);
+        let isr = self.in_sync.committed().to_vec();
+        self.update_followers(replicas, &isr);
     }
 
-    /// Removes followers that are no longer replicas, and adds new ones.
-    fn update_followers(&mut self, replicas: &[BrokerId]) {
-        self.followers.retain(|broker, _| replicas.contains(broker));
-        for broker in replicas {
+    /// Removes followers that are no longer replicas, and adds new ones. A member of `isr` is always a replica (I3).
+    fn update_followers(&mut self, replicas: &[BrokerId], isr: &[BrokerId]) {
+        self.knows_replicas = !replicas.is_empty();
+        self.followers
+            .retain(|broker, _| replicas.contains(broker) || isr.contains(broker));
+        self.add_followers(replicas);
+        self.add_followers(isr);
+    }
+
+    fn add_followers(&mut self, brokers: &[BrokerId]) {
+        for broker in brokers {
             if *broker != self.local {
                 let in_sync_since = self
                     .in_sync
@@ -595,7 +617,7 @@ impl Leader {
     }
 
     fn set_high_watermark(&mut self, offset: Offset) {
-        assert!(offset >= self.high_watermark, "I2");
+        self.assert_committed(offset);
         self.high_watermark = offset;
         self.check_invariants();
     }
@@ -618,7 +640,7 @@ impl Leader {
     /// Whether a follower outside the in-sync set is caught up, and so is about to join it. The high
     /// watermark waits for it, since it could not join if it were behind the high watermark.
     fn is_joining(&self, broker: BrokerId, progress: &FollowerProgress) -> bool {
-        self.eligible.contains_key(&broker)
+        self.eligibility.includes(broker)
             && !self.is_kept_out(progress)
             && progress.is_caught_up(self.now, self.log_end, self.settings.lag_time_max)
     }

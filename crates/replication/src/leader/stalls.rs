@@ -50,6 +50,7 @@ impl Leader {
     /// Counts the members of the in-sync set as caught up at `now`, since it is this leader that keeps them from
     /// fetching.
     pub fn excuse_followers(&mut self, now: Mono) {
+        self.has_time = true;
         for (broker, progress) in &mut self.followers {
             if self.in_sync.committed().contains(broker) {
                 progress.last_caught_up = progress.last_caught_up.max(Some(now));

@@ -1,3 +1,5 @@
+mod start;
+
 use super::*;
 
 const A: BrokerId = BrokerId(1);

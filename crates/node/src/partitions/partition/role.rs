@@ -45,7 +45,7 @@ impl Role {
         let LeaderAndIsr { leader, update } = leader_and_isr;
         let (log_end, synced_end) = (log.log_end_offset(), log.durable_end_offset());
         if *leader == local {
-            return Self::Leader(Leader::new(LeaderStart {
+            let mut leader = Leader::new(LeaderStart {
                 now: now.mono,
                 local,
                 leader_epoch: update.leader_epoch,
@@ -56,7 +56,11 @@ impl Role {
                 synced_end,
                 high_watermark,
                 settings,
-            }));
+            });
+            leader.require_registrations();
+            // The time may be zero, which a `LeaderStart` cannot tell from its default.
+            leader.time_passed(now.mono);
+            return Self::Leader(leader);
         }
         Self::Follower(Follower::new(FollowerStart {
             leader: *leader,
