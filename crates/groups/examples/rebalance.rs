@@ -73,7 +73,7 @@ struct Broker {
 impl Broker {
     fn start(now: Now, log: Vec<KeyValue>) -> Result<Self> {
         // A real broker passes a random seed, since member ids are derived from it.
-        let mut coordinator = Coordinator::new(GroupConfig::default(), 42);
+        let mut coordinator = Coordinator::try_new(GroupConfig::default(), 42)?;
         for ((key, value), offset) in log.iter().zip(0..) {
             coordinator.load(key, value.as_deref(), Offset(offset))?;
         }

@@ -21,6 +21,7 @@ use crate::{
     record::{KeyValue, OffsetKeyRef, group_tombstone, offset_record, offset_tombstone},
     refusals::{commit_refused, txn_commit_refused},
     request::GroupReply,
+    topic_ids::unknown_topic,
 };
 
 /// First version of TxnOffsetCommit that has the errors of groups with member epochs.
@@ -217,6 +218,9 @@ impl Coordinator {
         now: WallMs,
         expire_timestamp: Option<i64>,
     ) -> Result<CommittedOffset, ErrorCode> {
+        if requested.topic.is_empty() {
+            return Err(unknown_topic(requested.topic_id));
+        }
         let metadata = requested.metadata.unwrap_or("");
         if metadata.encode_utf16().count() > self.config.offset_metadata_max_size {
             return Err(ErrorCode::OFFSET_METADATA_TOO_LARGE);

@@ -4,6 +4,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use crate::assignor::Assignor;
 
+mod check;
+
+pub use check::ConfigError;
+
 /// The settings of a coordinator. The default is Apache Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {

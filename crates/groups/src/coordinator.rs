@@ -17,7 +17,7 @@ use ottla_types::{
 
 use crate::{
     classic::group::Group,
-    config::{GroupConfig, OwnSettings},
+    config::{ConfigError, GroupConfig, OwnSettings},
     consumer::{self, ConsumerGroups, TopicFilter},
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
@@ -67,7 +67,7 @@ pub(crate) struct IncomingCall<'a> {
 /// stops leading the partition, it calls [`unload`](Self::unload); a later leadership needs a new
 /// coordinator.
 ///
-/// All but classic groups depend on the topics of the cluster. The caller passes them to
+/// All but classic groups, and all requests with topic ids, depend on the topics of the cluster. The caller passes them to
 /// [`topics_changed`](Self::topics_changed) before it calls [`loaded`](Self::loaded), and after each change.
 ///
 /// Spec: KIP-62, KIP-134, KIP-211, KIP-345, KIP-394, KIP-447, KIP-800, KIP-814, KIP-848, KIP-932,
@@ -111,6 +111,14 @@ pub(crate) struct AllGroups<'a> {
 impl Coordinator {
     /// A coordinator that has not loaded anything. `seed` must be random, since member ids are
     /// derived from it.
+    ///
+    /// # Errors
+    /// [`ConfigError`] if a setting cannot work.
+    pub fn try_new(config: GroupConfig, seed: u64) -> Result<Self, ConfigError> {
+        config.check().map(|()| Self::new(config, seed))
+    }
+
+    /// Like [`Self::try_new`], but accepts any settings.
     #[must_use]
     pub fn new(config: GroupConfig, seed: u64) -> Self {
         Self {
@@ -209,6 +217,7 @@ impl Coordinator {
             return self.journal.reply(call.token, reply);
         }
         let incoming = IncomingCall { now, call };
+        let request = &*self.topics.with_names(request, details.topic_ids);
         self.note_first_member(now.mono, request);
         match request {
             GroupRequest::JoinGroup(request) => self.join(incoming, request),

@@ -15,6 +15,7 @@ use crate::{
     epochs::MemberEpoch,
     offsets::{CommittedOffset, Entry, GroupOffsets},
     request::GroupReply,
+    topic_ids::FIRST_WITH_TOPIC_IDS,
 };
 
 impl Coordinator {
@@ -67,6 +68,9 @@ impl Coordinator {
                 .collect(),
             None => view.of_all(offsets),
         };
+        if request.topics.is_none() && incoming.call.api_version >= FIRST_WITH_TOPIC_IDS {
+            self.topics.add_ids(&mut topics);
+        }
         let mut response = OffsetFetchResponseGroup {
             group_id: request.group_id.clone(),
             ..OffsetFetchResponseGroup::default()
@@ -133,10 +137,16 @@ impl View {
         topic: &OffsetFetchRequestTopics<'static>,
         offsets: Option<&GroupOffsets>,
     ) -> OffsetFetchResponseTopics<'static> {
+        let is_unknown = topic.name.is_empty() && !topic.topic_id.is_zero();
+        let offsets = offsets.filter(|_| !is_unknown);
         let entries = offsets.and_then(|offsets| offsets.get(&*topic.name));
         let partitions = topic.partition_indexes.iter().map(|&partition| {
             let entry = entries.and_then(|entries| entries.get(&partition));
-            self.of_partition(partition, entry, topic.topic_id)
+            let mut answer = self.of_partition(partition, entry, topic.topic_id);
+            if is_unknown {
+                answer.error_code = ErrorCode::UNKNOWN_TOPIC_ID;
+            }
+            answer
         });
         OffsetFetchResponseTopics {
             name: topic.name.clone(),

@@ -4,7 +4,8 @@
 //! 2. Pass each [`GroupRequest`] to [`Coordinator::handle`], and call [`Coordinator::tick`] at [`Coordinator::next_deadline`].
 //! 3. Carry out each [`Output`] of [`Coordinator::poll_output`], and confirm appends with [`Coordinator::committed`].
 //!
-//! The example `rebalance` runs this loop for a group.
+//! The example `rebalance` runs this loop for a group. To serve real clients, convert their requests with [`Exchange`], as the
+//! example `group_proxy` does.
 //!
 //! Responsible for the classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup), for the consumer
 //! protocol (ConsumerGroupHeartbeat) with its assignors, for share groups (ShareGroupHeartbeat) and
@@ -19,7 +20,7 @@
 //!     OffsetCommitRequest, offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
 //! };
 //!
-//! let mut coordinator = Coordinator::new(GroupConfig::default(), 42);
+//! let mut coordinator = Coordinator::try_new(GroupConfig::default(), 42)?;
 //! coordinator.loaded(Now::default());
 //!
 //! // A client that is not a member of a group commits an offset.
@@ -45,6 +46,7 @@
 //! coordinator.committed(Now::default(), write);
 //! let Some(Output::Reply { reply: GroupReply::OffsetCommit(reply), .. }) = coordinator.poll_output() else { panic!() };
 //! assert_eq!(reply.topics[0].partitions[0].error_code, ErrorCode::NONE);
+//! # Ok::<(), ottla_groups::ConfigError>(())
 //! ```
 
 #![warn(clippy::wildcard_enum_match_arm)]
@@ -61,6 +63,7 @@ mod config;
 mod consumer;
 mod coordinator;
 mod epochs;
+mod exchange;
 mod fetch;
 mod journal;
 mod load;
@@ -78,19 +81,21 @@ mod share;
 mod streams;
 mod timeline;
 mod timers;
+mod topic_ids;
 mod topics;
 
 pub use assignor::Assignor;
 pub use census::GroupCounts;
 pub use config::{
-    ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy, OwnSettings,
-    ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
+    ConfigError, ConsumerGroupConfig, ConsumerGroupSettings, GroupConfig, MigrationPolicy,
+    OwnSettings, ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
 };
 // For `consumer-groups --validate-regex`, and not part of the public API.
 #[doc(hidden)]
 pub use consumer::re2::compile as compile_re2;
 pub use consumer::{RegexJob, RegexMatches, TopicFilter};
 pub use coordinator::Coordinator;
+pub use exchange::{Exchange, ExchangeError};
 pub use journal::{Output, Transaction, WriteId};
 pub use record::{KeyValue, OFFSETS_TOPIC, RecordFault};
 pub use request::{Call, CallDetails, GroupReply, GroupRequest};
@@ -105,7 +110,7 @@ pub use topics::{Topic, Topics};
 
 // Re-exports, so that programs need only this crate.
 #[doc(no_inline)]
-pub use ottla_protocol::messages;
+pub use ottla_protocol::{AnyRequest, AnyResponse, messages};
 #[doc(inline)]
 pub use ottla_types::{
     ErrorCode, Mono, Now, Offset, ProducerEpoch, ProducerId, RequestToken, TopicId, TopicPartition,

@@ -32,7 +32,9 @@ pub struct Call<'a> {
 }
 
 /// A request to one coordinator. The caller has checked authorisation and that topics exist, and
-/// has split requests over several groups by coordinator.
+/// has split requests over several groups by coordinator. [`Exchange`](crate::Exchange) converts a decoded request.
+///
+/// The coordinator looks up a topic that has only an id in its [`Topics`](crate::Topics), and refuses it if it is not there.
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupRequest {
     /// JoinGroup.
@@ -43,11 +45,11 @@ pub enum GroupRequest {
     Heartbeat(HeartbeatRequest<'static>),
     /// LeaveGroup; both the single member of versions 0 to 2 and the list are understood.
     LeaveGroup(LeaveGroupRequest<'static>),
-    /// OffsetCommit. Names are filled in where the request has topic ids.
+    /// OffsetCommit.
     OffsetCommit(OffsetCommitRequest<'static>),
     /// TxnOffsetCommit; the caller has verified that the transaction holds the partition.
     TxnOffsetCommit(TxnOffsetCommitRequest<'static>),
-    /// One group of an OffsetFetch; null topics mean all. Names are filled in.
+    /// One group of an OffsetFetch; null topics mean all.
     OffsetFetch {
         /// The group and its topics.
         group: OffsetFetchRequestGroup<'static>,
@@ -132,7 +134,8 @@ pub enum GroupReply {
 }
 
 impl GroupRequest {
-    /// Whether [`topics_changed`](crate::Coordinator::topics_changed) must have been called before.
+    /// Whether [`topics_changed`](crate::Coordinator::topics_changed) must have been called before. It is also
+    /// needed for a request that has topic ids instead of names.
     #[must_use]
     pub const fn needs_topics(&self) -> bool {
         matches!(

@@ -105,6 +105,12 @@ impl Coordinator {
         request: &OffsetCommitRequest<'static>,
         tag: &[u8],
     ) {
+        if let Some(topic) = request.topics.iter().find(|it| it.name.is_empty()) {
+            let reply = commit_refused(request, crate::topic_ids::unknown_topic(topic.topic_id));
+            return self
+                .journal
+                .reply(incoming.call.token, GroupReply::OffsetCommit(reply));
+        }
         let report = match self.find_or_start_reset(incoming.now, request, tag) {
             Ok(reset) => message::report(reset),
             Err(failure) => message::failure(failure),

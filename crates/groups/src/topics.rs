@@ -66,8 +66,9 @@ impl Topic {
 /// let mut topics = Topics::default();
 /// topics.insert(Offset(12), orders);
 ///
-/// let mut coordinator = Coordinator::new(GroupConfig::default(), 42);
+/// let mut coordinator = Coordinator::try_new(GroupConfig::default(), 42)?;
 /// coordinator.topics_changed(Arc::new(topics));
+/// # Ok::<(), ottla_groups::ConfigError>(())
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topics {

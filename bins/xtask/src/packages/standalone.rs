@@ -10,7 +10,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{PROXY, copy, manifest, toml_path};
+use super::{copy, manifest, toml_path};
 use crate::steps::{self, StepError, io_error};
 
 /// The core crates, by their directories.
@@ -31,16 +31,21 @@ impl Projects<'_> {
     pub(super) fn check(&self, directory_of: impl Fn(&str) -> PathBuf) -> Result<(), StepError> {
         CRATES
             .iter()
-            .try_for_each(|name| self.check_crate(name, &directory_of(name)))
+            .try_for_each(|name| self.check_crate(name, &directory_of))
     }
 
-    fn check_crate(&self, name: &str, directory: &Path) -> Result<(), StepError> {
+    fn check_crate(
+        &self,
+        name: &str,
+        directory_of: impl Fn(&str) -> PathBuf,
+    ) -> Result<(), StepError> {
+        let directory = directory_of(name);
         let path = directory.join("README.md");
-        let readme = fs::read_to_string(&path).map_err(io_error(&path))?;
-        let readme = readme.replace(
-            &format!("\"../ottla/crates/{name}\""),
-            &toml_path(directory),
-        );
+        let mut readme = fs::read_to_string(&path).map_err(io_error(&path))?;
+        for name in CRATES {
+            let quoted = format!("\"../ottla/crates/{name}\"");
+            readme = readme.replace(&quoted, &toml_path(&directory_of(name)));
+        }
         let lacks = |what| StepError::Check(format!("ottla-{name} lacks {what}"));
         let program = blocks(&readme, "rust").next();
         let program = program.ok_or_else(|| lacks("a `rust` block in its README"))?;
@@ -79,7 +84,9 @@ impl Projects<'_> {
         for path in entries(&project.join("src/bin"))? {
             let program = path.file_stem().unwrap_or_default();
             eprintln!("running {} of ottla-{name}", program.display());
-            let action = if program == PROXY { "test" } else { "run" };
+            // A proxy needs a broker, so its test checks it.
+            let is_proxy = program.to_string_lossy().ends_with("_proxy");
+            let action = if is_proxy { "test" } else { "run" };
             let mut cargo = steps::cargo(project);
             cargo.env("CARGO_TARGET_DIR", self.target);
             steps::run(cargo.args([action, "--quiet", "--bin"]).arg(program))?;

@@ -7,6 +7,7 @@ mod cluster;
 mod consumer_properties;
 mod consumers;
 mod corpus;
+mod exchanges;
 mod forced_reset;
 mod forced_reset_model;
 mod properties;

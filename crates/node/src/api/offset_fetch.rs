@@ -38,6 +38,8 @@ const GROUP_ERROR: i16 = 2;
 struct ResponseShape {
     /// For each group, the topics that were refused before the coordinator was called.
     refused: Vec<Vec<OffsetFetchResponseTopics<'static>>>,
+    /// For each group, whether all of its offsets are asked for.
+    wholes: Vec<bool>,
     /// The requested partitions by topic, only for versions without an error code for the group: they need
     /// the error at each partition.
     asked: Vec<(String, Vec<i32>)>,
@@ -49,6 +51,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
     let image = call.node.image();
     let mut shape = ResponseShape {
         refused: Vec::new(),
+        wholes: Vec::new(),
         asked: Vec::new(),
         wants_status: request
             .groups
@@ -78,6 +81,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
         }
         take_forbidden(call, &mut group, &mut refused);
         shape.refused.push(refused);
+        shape.wholes.push(group.topics.is_none());
         requests.push((
             call.access().group(group.group_id.to_string()),
             GroupRequest::OffsetFetch {
@@ -200,7 +204,8 @@ fn respond(call: &Call<'_>, replies: Vec<GroupReply>, shape: ResponseShape) -> R
         GroupReply::OffsetFetch(group) => Some(group),
         _ => None,
     });
-    let mut groups = groups.zip(shape.refused).map(|(mut group, refused)| {
+    let groups = groups.zip(shape.refused).zip(shape.wholes);
+    let mut groups = groups.map(|((mut group, refused), is_whole)| {
         let access = call.access().probing();
         // The reply to a request for all topics may have some that the client may not describe.
         let is_visible = |name: &str| access.topic(TopicKey::Name(name)).is_ok();
@@ -215,7 +220,7 @@ fn respond(call: &Call<'_>, replies: Vec<GroupReply>, shape: ResponseShape) -> R
             status.extend(of_coordinator.get(tags::GROUP_STATUS).unwrap_or_default());
             group.unknown_tags.push(tags::GROUP_STATUS, &status);
         }
-        if call.version() >= BY_ID {
+        if call.version() >= BY_ID && is_whole {
             identify_topics(&image, &mut group);
         }
         if group.error_code.is_none() {
@@ -255,14 +260,10 @@ fn is_batch_job(image: &Image, group: &str) -> bool {
     value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
 }
 
-/// Sets the topic ids. Topics that were deleted meanwhile are left out.
+/// Sets the topic ids, since the coordinator may know older topics. Topics that were deleted meanwhile are left out.
 fn identify_topics(image: &Image, group: &mut OffsetFetchResponseGroup<'static>) {
     group.topics.retain_mut(|topic| {
-        if topic.topic_id.is_zero()
-            && let Some(id) = image.topics().id_of(&topic.name)
-        {
-            topic.topic_id = id;
-        }
+        topic.topic_id = image.topics().id_of(&topic.name).unwrap_or_default();
         !topic.topic_id.is_zero()
     });
 }
