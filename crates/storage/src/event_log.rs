@@ -5,11 +5,14 @@
 //!
 //! V1  a record is deleted only by [`Keep`], by [`EventLog::delete_before`] or by a repair
 //! V2  a read fails at a damaged or missing record, and never skips it
+//! V3  an offset that a reader is told to store is never used for another record
 
 mod error;
 mod events;
+mod interrupt;
 mod options;
 mod record;
+mod reserve;
 #[cfg(test)]
 mod tests;
 mod upkeep;
@@ -17,17 +20,20 @@ mod upkeep;
 use std::{
     ops::{ControlFlow, Range},
     path::Path,
+    sync::Arc,
     time::SystemTime,
 };
 
 pub use error::EventLogError;
 pub use events::Events;
+pub use interrupt::Interrupt;
 pub use options::{EventLogOptions, Keep};
 use ottla_records::BatchBuilder;
 use ottla_types::{LeaderEpoch, Now, Offset, Saturate};
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Mutex, RwLock};
 pub use record::{Event, Record};
 
+use self::{interrupt::Signal, reserve::Reserve};
 use crate::log::{Log, ReadError};
 
 /// The most bytes of one append. A reader holds a whole batch in memory.
@@ -44,6 +50,7 @@ const RESERVED_BYTES_MAX: usize = 1 << 20;
 ///
 /// An appended record is visible to readers at once, and survives a crash of the process. After [`sync`](Self::sync) it survives a
 /// power cut too. A power cut may take the last unsynced records, and new ones then get their offsets. Dropping the log syncs it.
+/// [`Events::wait`] and [`Events::next_offset`] sync first, so a reader that stores its position skips nothing.
 ///
 /// # Errors
 ///
@@ -55,9 +62,9 @@ pub struct EventLog {
     epoch: LeaderEpoch,
     /// Held during upkeep, since compactions must not overlap.
     upkeep: Mutex<()>,
-    /// Held by a reader between its look at the log end and its wait for `appended`.
-    waiting: Mutex<()>,
-    appended: Condvar,
+    /// Appends to a compacted log hold it for reading. It is locked after `upkeep`.
+    reserve: RwLock<Reserve>,
+    appended: Arc<Signal>,
     is_closed: bool,
 }
 
@@ -102,8 +109,9 @@ impl EventLog {
         };
         let expected_bytes = first_bytes.saturating_mul(records.size_hint().0);
         let mut builder = BatchBuilder::with_capacity(expected_bytes.min(RESERVED_BYTES_MAX));
-        let now = self.options.now();
+        let (now, mut only_deletes) = (self.options.now(), true);
         for record in records {
+            only_deletes &= record.value.is_none();
             if record.key.is_none() && self.options.keep == Keep::LatestPerKey {
                 return Err(EventLogError::MissingKey);
             }
@@ -114,12 +122,15 @@ impl EventLog {
         }
         // Only its size can make an uncompressed batch invalid.
         let mut batch = builder.build().map_err(|_| EventLogError::TooLarge)?;
-        let appended = self
-            .log
-            .append_plain(now, &mut batch, self.epoch)
-            .map_err(|it| self.error(it))?;
-        drop(self.waiting.lock());
-        self.appended.notify_all();
+        let mut append = || {
+            let appended = self.log.append_plain(now, &mut batch, self.epoch);
+            appended.map_err(|it| self.error(it))
+        };
+        let appended = match self.options.keep {
+            Keep::LatestPerKey => self.append_compacting(only_deletes, append)?,
+            _ => append()?,
+        };
+        self.appended.notify();
         Ok(unsigned(appended.first_offset)..unsigned(appended.last_offset.next()))
     }
 
@@ -132,6 +143,8 @@ impl EventLog {
     }
 
     /// The record at `offset`; `None` if it was deleted or compacted away, or is not written yet.
+    ///
+    /// It reads and checks the whole append that has the record, so large appends make it slow.
     pub fn get(&self, offset: u64) -> Result<Option<Event>, EventLogError> {
         let (mut offsets, mut found) = (signed(offset)..signed(offset.saturating_add(1)), None);
         let read = self.log.read_records(&mut offsets, &mut 0, &mut |record| {
@@ -156,7 +169,7 @@ impl EventLog {
     }
 
     /// Calls `each` for the records of [`iter_from`](Self::iter_from), and returns the offset after them. It is faster than the
-    /// iterator, because it reuses one `Event`.
+    /// iterator, because it reuses one `Event`. Call [`sync`](Self::sync) before you store the returned offset.
     pub fn replay(&self, offset: u64, mut each: impl FnMut(&Event)) -> Result<u64, EventLogError> {
         let mut event = Event::EMPTY;
         let end = self.log.replay(signed(offset), |record| {
@@ -187,6 +200,12 @@ impl EventLog {
         unsigned(self.log.log_end_offset())
     }
 
+    /// The offset before which all records survive a power cut.
+    #[must_use]
+    pub fn synced_offset(&self) -> u64 {
+        unsigned(self.log.synced_end_offset())
+    }
+
     /// The size of all segments, without their indexes.
     #[must_use]
     pub fn size_in_bytes(&self) -> u64 {
@@ -200,6 +219,13 @@ impl EventLog {
             .close_clean()
             .map(drop)
             .map_err(|it| self.error(it))
+    }
+
+    fn sync_before(&self, offset: u64) -> Result<(), EventLogError> {
+        match offset.min(self.end_offset()) > self.synced_offset() {
+            true => self.sync(),
+            false => Ok(()),
+        }
     }
 
     fn error(&self, cause: impl error::Cause) -> EventLogError {

@@ -42,7 +42,9 @@ mod log;
 pub mod partition;
 pub mod snapshot;
 
-pub use event_log::{Event, EventLog, EventLogError, EventLogOptions, Events, Keep, Record};
+pub use event_log::{
+    Event, EventLog, EventLogError, EventLogOptions, Events, Interrupt, Keep, Record,
+};
 pub use fault::Fault;
 #[doc(hidden)]
 pub use log::{

@@ -59,6 +59,10 @@ pub enum EventLogError {
 }
 
 impl EventLogError {
+    pub(super) fn is_no_space(&self) -> bool {
+        matches!(self, Self::Io(fault) if fault.is_no_space())
+    }
+
     pub(super) fn hole(dir: &Path, offsets: &Range<Offset>) -> Self {
         Self::damaged(
             dir,

@@ -9,7 +9,7 @@ use std::{
 };
 
 use ottla_types::{LeaderEpoch, Now, Saturate};
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Mutex, RwLock};
 
 use super::{EventLog, EventLogError, error::Cause, unsigned};
 use crate::{
@@ -17,6 +17,10 @@ use crate::{
     fs::{FileSystem, OsFileSystem},
     log::{Log, LogConfig},
 };
+
+/// The range of the default size of a segment.
+const MIN_SEGMENT_BYTES: u64 = 64 << 10;
+const MAX_SEGMENT_BYTES: u64 = 64 << 20;
 
 /// The records that [`EventLog::maintain`] keeps. The choice is not stored: pass it each time that you open the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,11 +32,16 @@ pub enum Keep {
     /// The latest record of each key, however old it is. New records need a key; earlier ones without a key stay.
     ///
     /// A [tombstone](super::Record::tombstone) stays for at least a day, so that slow readers see it.
+    ///
+    /// Between an append and the next compaction, an open log reserves the disk space to rewrite its largest segment, up to a
+    /// third of its size. `df` shows that space, but `du` does not. An append that finds the disk full compacts the log in it.
+    /// File systems without `fallocate` reserve nothing, so call [`EventLog::maintain`] before those are full.
     LatestPerKey,
     /// At least the records of this last period. Older ones are deleted in whole segments, each of which spans at most a quarter
     /// of the period, or a second.
     For(Duration),
-    /// At least this many bytes of the newest records. Older ones are deleted in whole [segments](EventLogOptions::segment_bytes).
+    /// At least this many bytes of the newest records. Older ones are deleted in whole [segments](EventLogOptions::segment_bytes),
+    /// each of which by default has at most a quarter of these bytes, or 64 KiB.
     Bytes(u64),
 }
 
@@ -49,8 +58,9 @@ pub enum Keep {
 #[must_use]
 pub struct EventLogOptions {
     pub(super) keep: Keep,
-    segment_bytes: u64,
-    fs: Arc<dyn FileSystem>,
+    /// `None` lets the size follow from `keep`.
+    segment_bytes: Option<u64>,
+    pub(super) fs: Arc<dyn FileSystem>,
     /// Makes a path of `fs` independent of the working directory, which the program may change.
     resolve: fn(&Path) -> io::Result<PathBuf>,
     pub(super) clock: fn() -> SystemTime,
@@ -66,7 +76,7 @@ impl Default for EventLogOptions {
     fn default() -> Self {
         Self {
             keep: Keep::Everything,
-            segment_bytes: 64 << 20,
+            segment_bytes: None,
             fs: Arc::new(OsFileSystem),
             resolve: |it| path::absolute(it),
             clock: SystemTime::now,
@@ -82,9 +92,12 @@ impl EventLogOptions {
         self
     }
 
-    /// Sets the size at which a new segment file begins: from 1 KiB to 1 GiB, by default 64 MiB. A larger append gets its own file.
+    /// Sets the size at which a new segment file begins: from 1 KiB to 1 GiB. A larger append gets its own file.
+    ///
+    /// The default is 64 MiB. Small logs get smaller segments, down to 64 KiB: a quarter of the limit of [`Keep::Bytes`], or an
+    /// eighth of the current size with [`Keep::LatestPerKey`].
     pub fn segment_bytes(mut self, bytes: u64) -> Self {
-        self.segment_bytes = bytes;
+        self.segment_bytes = Some(bytes);
         self
     }
 
@@ -132,8 +145,8 @@ impl EventLogOptions {
             log,
             options: self.clone(),
             upkeep: Mutex::new(()),
-            waiting: Mutex::new(()),
-            appended: Condvar::new(),
+            reserve: RwLock::default(),
+            appended: Arc::default(),
             is_closed: false,
         })
     }
@@ -179,16 +192,26 @@ impl EventLogOptions {
         (self.clock)().into()
     }
 
+    /// The size at which a log of `log_bytes` begins a new segment.
+    pub(super) fn segment_bytes_at(&self, log_bytes: u64) -> u64 {
+        let default = match self.keep {
+            Keep::Everything | Keep::For(_) => MAX_SEGMENT_BYTES,
+            Keep::LatestPerKey => log_bytes / 8,
+            Keep::Bytes(bytes) => bytes / 4,
+        };
+        let default = default.clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES);
+        self.segment_bytes.unwrap_or(default)
+    }
+
     fn config(&self) -> Result<Arc<LogConfig>, EventLogError> {
-        if !(1 << 10..=1 << 30).contains(&self.segment_bytes) {
-            let message = format!(
-                "segment_bytes is {}, but must be from 1 KiB to 1 GiB",
-                self.segment_bytes
-            );
+        let segment_bytes = self.segment_bytes_at(0);
+        if !(1 << 10..=1 << 30).contains(&segment_bytes) {
+            let message =
+                format!("segment_bytes is {segment_bytes}, but must be from 1 KiB to 1 GiB");
             return Err(EventLogError::InvalidOption(message));
         }
         let mut config = LogConfig {
-            segment_bytes: self.segment_bytes,
+            segment_bytes,
             segment_ms: i64::MAX,
             retention_ms: -1,
             // A read that loses its segment begins again, and no reader keeps a range of a file.

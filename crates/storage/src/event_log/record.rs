@@ -23,7 +23,7 @@ const FRAMING_BYTES: usize = 32;
 #[must_use]
 pub struct Record<'a> {
     pub(super) key: Option<&'a [u8]>,
-    value: Option<&'a [u8]>,
+    pub(super) value: Option<&'a [u8]>,
     headers: Vec<Header<'a>>,
 }
 

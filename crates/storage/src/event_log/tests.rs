@@ -3,6 +3,8 @@
 mod crash;
 mod damage;
 mod model;
+mod space;
+mod waits;
 
 use std::{
     cell::Cell,

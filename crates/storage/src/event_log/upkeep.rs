@@ -4,23 +4,30 @@ use std::hash::{BuildHasher, RandomState};
 
 use ottla_records::OutputLimit;
 use ottla_types::{Now, Offset};
+use parking_lot::RwLockWriteGuard;
 
 use super::{EventLog, EventLogError, Keep, signed};
-use crate::log::{CleanError, CleanTools, OffsetMap, StorageError};
+use crate::log::{Appended, CleanError, CleanTools, OffsetMap, StorageError};
+
+/// Whether a log with these clean and dirty bytes is to be compacted.
+type IsDue<'a> = dyn Fn(u64, u64) -> bool + 'a;
 
 impl EventLog {
     /// Does all upkeep: syncs, deletes what [`Keep`] allows, frees its space, and shortens the recovery after a crash.
     ///
     /// Call it from any thread, for example once a minute. Appends and reads continue meanwhile. With [`Keep::LatestPerKey`], it
-    /// compacts once the log has doubled since the last compaction, which takes up to 64 MiB of memory for the keys. Records that
-    /// were appended after the end of an unfinished [iterator](super::Events) or replay are left for a later call.
+    /// compacts once the log has doubled since the last compaction, or has grown by more than the disk has left. That takes up to
+    /// 64 MiB of memory for the keys, and on a full disk appends wait for it. Records that were appended after the end of an
+    /// unfinished [iterator](super::Events) or replay are left for a later call.
     pub fn maintain(&self) -> Result<(), EventLogError> {
-        self.run_upkeep(|clean_bytes, dirty_bytes| dirty_bytes >= clean_bytes)
+        self.run_upkeep(&|clean_bytes, dirty_bytes| {
+            dirty_bytes >= clean_bytes || self.free_bytes().is_some_and(|it| dirty_bytes >= it)
+        })
     }
 
     /// Like [`maintain`](Self::maintain), but compacts a log with [`Keep::LatestPerKey`] however little it has grown.
     pub fn compact(&self) -> Result<(), EventLogError> {
-        self.run_upkeep(|_, _| true)
+        self.run_upkeep(&|_, _| true)
     }
 
     /// Durably deletes the records before `offset`. [`maintain`](Self::maintain) frees their space, in whole segments.
@@ -47,8 +54,73 @@ impl EventLog {
         deleted.map_err(|it| self.error(it))
     }
 
-    fn run_upkeep(&self, is_due: fn(u64, u64) -> bool) -> Result<(), EventLogError> {
+    /// Appends to a compacted log. If the disk is full, compacts the log in its reserve, and tries again.
+    pub(super) fn append_compacting(
+        &self,
+        only_deletes: bool,
+        mut append: impl FnMut() -> Result<Appended, EventLogError>,
+    ) -> Result<Appended, EventLogError> {
+        let mut reserve = self.reserve.read();
+        if !reserve.covers(self.log.size()) {
+            drop(reserve);
+            let mut exclusive = self.reserve.write();
+            self.fit_reserve(&mut exclusive);
+            reserve = RwLockWriteGuard::downgrade(exclusive);
+        }
+        match append() {
+            Err(error) if error.is_no_space() => drop(reserve),
+            appended => return appended,
+        }
         let _upkeep = self.upkeep.lock();
+        let mut reserve = self.reserve.write();
+        // Another thread may have made room meanwhile.
+        match append() {
+            Err(error) if error.is_no_space() => reserve.release(),
+            appended => return appended,
+        }
+        let compacted = match self.upkeep_steps(&|_, _| true) {
+            // A part of the log may be compacted. If that is not enough, the append reports the full disk.
+            Err(error) if error.is_no_space() => Ok(()),
+            compacted => compacted,
+        };
+        // Tombstones may use the reserve, since nothing else can shrink a log whose records are all live.
+        let deleted = (only_deletes && compacted.is_ok()).then(&mut append);
+        self.fit_reserve(&mut reserve);
+        deleted.unwrap_or_else(|| compacted.and_then(|()| append()))
+    }
+
+    fn run_upkeep(&self, is_due: &IsDue<'_>) -> Result<(), EventLogError> {
+        let _upkeep = self.upkeep.lock();
+        if self.options.keep != Keep::LatestPerKey {
+            return self.upkeep_steps(is_due);
+        }
+        self.fit_reserve(&mut self.reserve.write());
+        let mut result = self.upkeep_steps(is_due);
+        let mut reserve = self.reserve.write();
+        if result.as_ref().is_err_and(EventLogError::is_no_space) {
+            reserve.release();
+            result = self.upkeep_steps(&|_, _| true);
+        }
+        // A clean log has nothing to compact, and the next append reserves before it writes.
+        match self.log.own_cleaner_checkpoint() >= Some(self.log.log_end_offset()) {
+            true => reserve.release(),
+            false => self.fit_reserve(&mut reserve),
+        }
+        result
+    }
+
+    /// The free space of the volume, if it is known.
+    fn free_bytes(&self) -> Option<u64> {
+        let dir = self.log.dir();
+        let volume = self.options.fs.volume(dir).unwrap_or_else(|error| {
+            tracing::warn!("Cannot read the free space of {}: {error}", dir.display());
+            None
+        });
+        volume.map(|it| it.free.bytes)
+    }
+
+    /// The caller holds the lock `upkeep`.
+    fn upkeep_steps(&self, is_due: &IsDue<'_>) -> Result<(), EventLogError> {
         let now = self.options.now();
         self.sync()?;
         // Retention comes first, since the other steps need space.
@@ -84,7 +156,7 @@ impl EventLog {
     }
 
     /// Compacts all records that the log has now, if `is_due` for its clean and dirty bytes.
-    fn compact_if(&self, now: Now, is_due: fn(u64, u64) -> bool) -> Result<(), CleanError> {
+    fn compact_if(&self, now: Now, is_due: &IsDue<'_>) -> Result<(), CleanError> {
         let log = &self.log;
         let dirtiness = |end: Offset| log.dirtiness(now.wall, end, log.own_cleaner_checkpoint());
         let clean_bytes = dirtiness(log.log_end_offset())?.clean_bytes;
@@ -104,9 +176,7 @@ impl EventLog {
             limit: OutputLimit::default(),
             throttle: &mut |_| true,
         };
-        while log.clean(now, &dirtiness(end)?, &mut tools)?.map_full {
-            log.delete_pending(now)?;
-        }
+        while log.clean(now, &dirtiness(end)?, &mut tools)?.map_full {}
         Ok(())
     }
 }

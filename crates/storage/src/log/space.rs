@@ -15,6 +15,11 @@ const PREALLOCATED_SECONDS: i64 = 600;
 const MAX_SEGMENTS: usize = 64;
 
 impl Log {
+    pub(crate) fn largest_segment_bytes(&self) -> u64 {
+        let sizes = self.view().segments.iter().map(|it| it.size()).max();
+        sizes.unwrap_or(0)
+    }
+
     /// The bytes that XFS has allocated beyond the ends of the newest segments, which can be as many as the segments have.
     /// It counts them as used, and takes them back before it refuses a write. Only for a log on the machine's file system.
     #[doc(hidden)]

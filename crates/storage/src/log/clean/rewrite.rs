@@ -126,9 +126,13 @@ impl<'a> Rewrite<'a> {
             segment_bytes: self.config.segment_bytes,
             index_bytes: self.config.segment_index_bytes,
         };
+        // A replaced segment takes space until its last reference is gone, so none is kept beyond its group.
+        let mut segments = std::mem::take(&mut self.segments).into_iter();
         for group in groups(&sizes, limits) {
-            let sources = self.segments.get(group).unwrap_or_default().to_vec();
-            self.group(&sources)?;
+            self.group(&Vec::from_iter(segments.by_ref().take(group.len())))?;
+            if self.log.is_standalone() {
+                self.log.delete_pending(self.now)?;
+            }
         }
         Ok(())
     }

@@ -1,0 +1,89 @@
+//! The disk space that a compacted log keeps for its next compaction.
+//!
+//! A compaction writes one new segment before it frees the old one, so it cannot begin on a full disk. The free space that a
+//! volume reports is no help: quotas and other programs can take it.
+//!
+//! R1  the reserve is released only while appends wait, so that they cannot take its space
+//! R2  its file has no name, so it ends with the log or its process
+
+use std::{io, sync::Arc};
+
+use ottla_types::extensions::files;
+
+use super::EventLog;
+use crate::{
+    fault::Fault,
+    fs::{Access, File},
+    log::LogConfig,
+};
+
+/// The most space for the checkpoints and the last blocks of the files that a compaction writes.
+const MAX_SLACK_BYTES: u64 = 64 << 10;
+/// The least growth of a log after which its reserve is adjusted.
+const MIN_GROWTH_BYTES: u64 = 4 << 10;
+/// The number of parts in which space is allocated, so that a nearly full disk gives what it has.
+const PARTS: u64 = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Reserve {
+    file: Option<Arc<dyn File>>,
+    bytes: u64,
+    /// The reserve is enough while the log is smaller than this.
+    log_bytes_limit: u64,
+}
+
+impl Reserve {
+    pub(super) const fn covers(&self, log_bytes: u64) -> bool {
+        log_bytes < self.log_bytes_limit
+    }
+
+    pub(super) fn release(&mut self) {
+        *self = Self::default();
+    }
+
+    fn grow(&mut self, log: &EventLog, bytes: u64) -> io::Result<()> {
+        let file = match &mut self.file {
+            Some(file) => file,
+            empty => {
+                let (fs, path) = (&log.options.fs, log.log.dir().join(files::RESERVE));
+                let file = fs.open(&path, Access::Create)?;
+                fs.remove_file(&path)?;
+                empty.insert(file)
+            }
+        };
+        while self.bytes < bytes {
+            let part = bytes.div_ceil(PARTS).min(bytes - self.bytes);
+            file.allocate(self.bytes, part)?;
+            self.bytes += part;
+        }
+        Ok(())
+    }
+}
+
+impl EventLog {
+    /// Adjusts the size of new segments and the reserve to the size of the log.
+    pub(super) fn fit_reserve(&self, reserve: &mut Reserve) {
+        let size = self.log.size();
+        let segment_bytes = self.options.segment_bytes_at(size);
+        self.log.update_config(LogConfig {
+            segment_bytes,
+            ..LogConfig::clone(&self.log.config())
+        });
+        let limit = size + (size / 8).max(MIN_GROWTH_BYTES);
+        let largest = segment_bytes.max(self.log.largest_segment_bytes());
+        // Indexes add less than 1%.
+        let wanted = (largest + largest / 64).min(limit / 3) + (limit / 8).min(MAX_SLACK_BYTES);
+        if reserve.bytes > 2 * wanted {
+            reserve.release();
+        }
+        reserve.log_bytes_limit = limit;
+        if let Err(error) = reserve.grow(self, wanted) {
+            let fault = Fault::new("reserve space in", self.log.dir(), error);
+            // On a full disk, one of the next appends compacts the log and tries again.
+            match fault.is_no_space() {
+                true => tracing::debug!("{fault}"),
+                false => tracing::warn!("{fault}. A full disk may stop the compaction of this log"),
+            }
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Logs on small disks.
+
+use ottla_types::SplitMix64;
+
+use super::*;
+
+const VOLUME_BYTES: u64 = 1 << 20;
+/// With its key and its batch, a value takes 4,000 bytes.
+const VALUE_BYTES: usize = 3922;
+/// The keys whose latest records take 60% of the volume.
+const KEYS: u64 = VOLUME_BYTES * 6 / 10 / 4000;
+
+fn small_disk() -> MemoryFileSystem {
+    let fs = MemoryFileSystem::new();
+    fs.limit_space(Some(VOLUME_BYTES));
+    fs
+}
+
+fn compacted(fs: &MemoryFileSystem) -> EventLogOptions {
+    EventLog::options()
+        .keep(Keep::LatestPerKey)
+        .file_system(fs.clone())
+}
+
+fn put(log: &EventLog, key: u64) -> Result<u64, EventLogError> {
+    log.append(Record::new(&[1; VALUE_BYTES]).key(&key.to_be_bytes()))
+}
+
+#[test]
+fn a_log_with_60_percent_of_its_volume_live_takes_updates_for_ten_volumes() {
+    for (segment_bytes, maintain_every) in [(None, u64::MAX), (Some(20 << 10), 40)] {
+        let defaults = compacted(&small_disk());
+        let options = segment_bytes.map_or(defaults.clone(), |it| defaults.segment_bytes(it));
+        let (mut log, mut random) = (options.open(DIR).unwrap(), SplitMix64::new(1));
+        let mut latest: Vec<_> = (0..KEYS).map(|key| put(&log, key).unwrap()).collect();
+        for count in 1..=10 * VOLUME_BYTES / 4000 {
+            let key = random.below(KEYS);
+            latest[usize::try_from(key).unwrap()] = put(&log, key).unwrap();
+            if count % maintain_every == 0 {
+                log.maintain().unwrap();
+            }
+            if count % 1000 == 0 {
+                drop(log);
+                log = options.open(DIR).unwrap();
+            }
+        }
+        log.compact().unwrap();
+        latest.sort_unstable();
+        assert_eq!(offsets(&log), latest);
+    }
+}
+
+#[test]
+fn appends_of_other_threads_do_not_take_the_space_of_a_compaction() {
+    let log = &compacted(&small_disk()).open(DIR).unwrap();
+    thread::scope(|scope| {
+        for first in 0..3 {
+            scope.spawn(move || {
+                for count in 0..250 {
+                    put(log, (first * 50 + count * 7) % KEYS).unwrap();
+                }
+            });
+        }
+    });
+    assert_eq!(log.end_offset(), 750);
+}
+
+#[test]
+fn a_log_is_compacted_after_another_program_has_filled_the_disk() {
+    let fs = small_disk();
+    let log = compacted(&fs).open(DIR).unwrap();
+    for count in 0..150 {
+        put(&log, count * count % 101).unwrap();
+    }
+    fs.limit_space(Some(fs.space_used()));
+    log.maintain().unwrap();
+    assert_eq!(offsets(&log).len(), 51);
+}
+
+#[test]
+fn maintain_compacts_before_a_volume_of_known_size_is_full() {
+    let fs = MemoryFileSystem::new();
+    fs.report_size(crate::fs::Footprint::new(VOLUME_BYTES, 1000));
+    let log = compacted(&fs).open(DIR).unwrap();
+    for count in 0..3 * KEYS {
+        put(&log, count % KEYS).unwrap();
+        if count % 10 == 0 {
+            log.maintain().unwrap();
+        }
+        assert!(fs.space_used() < VOLUME_BYTES);
+    }
+}
+
+#[test]
+fn a_disk_that_is_full_of_live_records_takes_tombstones() {
+    let log = compacted(&small_disk()).open(DIR).unwrap();
+    let count = (0..).find(|key| put(&log, *key).is_err()).unwrap();
+    assert!(count * 4000 > VOLUME_BYTES * 3 / 4);
+    let keys: Vec<_> = (0..count).map(u64::to_be_bytes).collect();
+    log.append_all(keys.iter().map(Record::tombstone)).unwrap();
+    for key in count..count + 100 {
+        put(&log, key).unwrap();
+    }
+}
+
+#[test]
+fn a_size_limit_works_with_the_default_segments() {
+    let keep = Keep::Bytes(VOLUME_BYTES / 2);
+    let log = compacted(&small_disk()).keep(keep).open(DIR).unwrap();
+    for count in 0..1000 {
+        put(&log, count).unwrap();
+        if count % 20 == 0 {
+            log.maintain().unwrap();
+        }
+    }
+    assert!(log.size_in_bytes() >= VOLUME_BYTES / 2);
+}
