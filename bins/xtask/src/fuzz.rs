@@ -1,6 +1,12 @@
 //! `cargo xtask fuzz`: checks, builds and runs the fuzz targets with the stable toolchain, and so without AddressSanitizer.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    io::{self, BufRead as _, BufReader},
+    path::Path,
+    process::{Command, ExitStatus, Stdio},
+    time::{Duration, Instant},
+};
 
 use crate::steps::{self, StepError, io_error};
 
@@ -12,6 +18,9 @@ const MANIFEST: &str = "--manifest-path=fuzz/Cargo.toml";
 const RUSTFLAGS: &str = "--cfg=fuzzing -Cdebug-assertions -Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
                          -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
                          -Cllvm-args=-sanitizer-coverage-trace-compares";
+
+/// The least time between two of libFuzzer's lines about new inputs.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Runs the command with the given arguments.
 ///
@@ -74,13 +83,14 @@ fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> 
     for directory in [root.join(&found), root.join(&artifacts)] {
         fs::create_dir_all(&directory).map_err(io_error(&directory))?;
     }
+    steps::run(instrumented(root, "build")?.args(["--bin", target]))?;
     let mut cargo = instrumented(root, "run")?;
     cargo.args([
+        "--quiet",
         "--bin",
         target,
         "--",
         "-timeout=60",
-        "-verbosity=0",
         "-print_funcs=0",
         "-print_final_stats=1",
     ]);
@@ -93,7 +103,60 @@ fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> 
             .arg(found)
             .args(root.join(&corpus).is_dir().then_some(corpus));
     }
-    steps::run(&mut cargo)
+    let status = run_with_progress(&mut cargo).map_err(io_error(Path::new("cargo")))?;
+    match status.success() {
+        true => Ok(()),
+        false => Err(StepError::Check(format!(
+            "the fuzz target {target} has ended with {status}"
+        ))),
+    }
+}
+
+/// Runs a fuzzer, and passes on the lines that [`Progress`] selects.
+#[expect(clippy::disallowed_methods, reason = "progress is shown by the clock")]
+fn run_with_progress(fuzzer: &mut Command) -> io::Result<ExitStatus> {
+    let mut child = fuzzer.stderr(Stdio::piped()).spawn()?;
+    let (started, mut progress) = (Instant::now(), Progress::default());
+    for line in child
+        .stderr
+        .take()
+        .into_iter()
+        .flat_map(|it| BufReader::new(it).split(b'\n'))
+    {
+        let line = line?;
+        if let Some(shown) = progress.select(started.elapsed(), &String::from_utf8_lossy(&line)) {
+            eprintln!("{shown}");
+        }
+    }
+    child.wait()
+}
+
+/// Thins out the output of libFuzzer, which has a line for each new input.
+#[derive(Default)]
+struct Progress {
+    shown_at: Duration,
+}
+
+impl Progress {
+    /// The part of a line to show, if any.
+    fn select<'a>(&mut self, elapsed: Duration, line: &'a str) -> Option<&'a str> {
+        // The stable toolchain has no sanitizer, whose functions libFuzzer looks for.
+        if line.starts_with("WARNING: Failed to find function \"__sanitizer_") {
+            return None;
+        }
+        let event = line
+            .strip_prefix('#')
+            .and_then(|it| it.split_whitespace().nth(1));
+        if !matches!(event, Some("NEW" | "REDUCE" | "pulse")) {
+            return Some(line);
+        }
+        if elapsed < self.shown_at + PROGRESS_INTERVAL {
+            return None;
+        }
+        self.shown_at = elapsed;
+        // The rest describes the mutation.
+        line.split(" L: ").next()
+    }
 }
 
 fn instrumented(root: &Path, subcommand: &str) -> Result<Command, StepError> {
@@ -112,4 +175,29 @@ fn instrumented(root: &Path, subcommand: &str) -> Result<Command, StepError> {
         .arg(steps::target_dir(root).join("fuzz"));
     cargo.env("RUSTFLAGS", RUSTFLAGS);
     Ok(cargo)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_is_thinned_out_and_failures_are_kept() {
+        let mut progress = Progress::default();
+        let mut select = |seconds, line| progress.select(Duration::from_secs(seconds), line);
+        let new = "#90\tNEW    cov: 7 exec/s: 45 L: 4/9 MS: 1 ChangeBit-";
+        assert_eq!(select(1, new), None);
+        assert_eq!(select(5, new), Some("#90\tNEW    cov: 7 exec/s: 45"));
+        assert_eq!(select(6, new), None);
+        assert_eq!(
+            select(
+                6,
+                "WARNING: Failed to find function \"__sanitizer_print_stack_trace\"."
+            ),
+            None
+        );
+        for line in ["#99\tDONE   cov: 7", "thread 'main' panicked"] {
+            assert_eq!(select(6, line), Some(line));
+        }
+    }
 }
