@@ -19,6 +19,9 @@ const RUSTFLAGS: &str = "--cfg=fuzzing -Cdebug-assertions -Cpasses=sancov-module
                          -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
                          -Cllvm-args=-sanitizer-coverage-trace-compares";
 
+/// The targets with so many coverage features that libFuzzer's entropic schedule costs more than it finds.
+const WITHOUT_ENTROPIC: [&str; 3] = ["any_message", "groups", "request"];
+
 /// The least time between two of libFuzzer's lines about new inputs.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -96,6 +99,7 @@ fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> 
     ]);
     cargo
         .arg(format!("-artifact_prefix={artifacts}"))
+        .args(WITHOUT_ENTROPIC.contains(&target).then_some("-entropic=0"))
         .args(options);
     // Files among the options are inputs to replay.
     if options.iter().all(|it| it.starts_with('-')) {

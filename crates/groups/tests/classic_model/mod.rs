@@ -447,18 +447,15 @@ fn is_group_tombstone((key, value): &KeyValue) -> bool {
     value.is_none() && Reader::new(key).i16().unwrap() == GroupMetadataKey::TYPE
 }
 
+/// The offset of the last commit; -1 if there is none, or it is deleted.
 fn offset_in(log: &[KeyValue]) -> i64 {
-    let mut offset = -1;
-    for (key, value) in log {
-        if Reader::new(key).i16().unwrap() == OffsetCommitKey::TYPE {
-            offset = value.as_ref().map_or(-1, |value| {
-                let mut value = Reader::new(value);
-                let version = value.i16().unwrap();
-                OffsetCommitValue::decode(&mut value, version)
-                    .unwrap()
-                    .offset
-            });
-        }
-    }
-    offset
+    let is_commit = |(key, _): &&KeyValue| Reader::new(key).i16().unwrap() == OffsetCommitKey::TYPE;
+    let Some((_, Some(value))) = log.iter().rfind(is_commit) else {
+        return -1;
+    };
+    let mut value = Reader::new(value);
+    let version = value.i16().unwrap();
+    OffsetCommitValue::decode(&mut value, version)
+        .unwrap()
+        .offset
 }

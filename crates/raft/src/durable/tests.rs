@@ -61,10 +61,16 @@ fn any_changed_or_missing_byte_is_refused_and_the_file_is_kept() {
         for damaged in [&changed, &bytes[..position]] {
             fs::write(&path, damaged).unwrap();
             let error = open_alone(&dir).unwrap_err();
-            match error {
-                NodeError::UnknownVersion { .. } => assert!((8..12).contains(&position)),
-                error => assert!(matches!(error, NodeError::Damaged { .. }), "{error}"),
-            }
+            let is_version = (8..12).contains(&position) && damaged.len() == bytes.len();
+            assert_eq!(
+                matches!(error, NodeError::UnknownVersion { .. }),
+                is_version
+            );
+            assert_eq!(
+                matches!(error, NodeError::Damaged { .. }),
+                !is_version,
+                "{error}"
+            );
             assert_eq!(fs::read(&path).unwrap(), damaged);
         }
     }

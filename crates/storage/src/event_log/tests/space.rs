@@ -30,7 +30,9 @@ fn put(log: &EventLog, key: u64) -> Result<u64, EventLogError> {
 fn a_log_with_60_percent_of_its_volume_live_takes_updates_for_ten_volumes() {
     for (segment_bytes, maintain_every) in [(None, u64::MAX), (Some(20 << 10), 40)] {
         let defaults = compacted(&small_disk());
-        let options = segment_bytes.map_or(defaults.clone(), |it| defaults.segment_bytes(it));
+        let options = segment_bytes
+            .into_iter()
+            .fold(defaults, EventLogOptions::segment_bytes);
         let (mut log, mut random) = (options.open(DIR).unwrap(), SplitMix64::new(1));
         let mut latest: Vec<_> = (0..KEYS).map(|key| put(&log, key).unwrap()).collect();
         for count in 1..=10 * VOLUME_BYTES / 4000 {
