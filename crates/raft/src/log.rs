@@ -121,14 +121,11 @@ impl LogView {
         self.latest_snapshot
     }
 
-    /// Epoch of the last record, of the snapshot when there is none, 0 when there is neither.
+    /// Epoch of the last record or of the snapshot, whichever is later; 0 when there is neither.
     pub(crate) fn last_epoch(&self) -> LeaderEpoch {
-        match self.epochs.last() {
-            Some(last) => last.epoch,
-            None => self
-                .latest_snapshot
-                .map_or(LeaderEpoch(0), |snapshot| snapshot.epoch),
-        }
+        let of_records = self.epochs.last().map(|it| it.epoch);
+        let of_snapshot = self.latest_snapshot.map(|it| it.epoch);
+        of_records.max(of_snapshot).unwrap_or(LeaderEpoch(0))
     }
 
     /// Whether a log that ends at `end` with a record of `last_epoch` is at least as up to date as this one

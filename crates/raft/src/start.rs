@@ -211,7 +211,7 @@ impl LogState {
         if first.start > start.max(covered) {
             return Err(StartError::MissingEpoch(start.max(covered)));
         }
-        if last.start > end || snapshot.is_some_and(|it| last.epoch < it.epoch) {
+        if last.start > end || end > covered && snapshot.is_some_and(|it| last.epoch < it.epoch) {
             return Err(StartError::MisplacedEpoch(*last));
         }
         Ok(())
@@ -250,6 +250,8 @@ impl LogState {
 
     pub(crate) fn last_epoch(&self) -> LeaderEpoch {
         let of_snapshot = self.snapshot().map_or(LeaderEpoch(0), |it| it.epoch);
-        self.epochs.last().map_or(of_snapshot, |it| it.epoch)
+        self.epochs
+            .last()
+            .map_or(of_snapshot, |it| it.epoch.max(of_snapshot))
     }
 }

@@ -188,3 +188,10 @@ fn a_peer_that_names_the_highest_epoch_fails_no_assertion() {
     node.answer_votes(3);
     assert_eq!(node.raft.voted_for(), Some(BrokerId(1)));
 }
+
+#[test]
+fn epochs_that_are_left_over_from_before_the_snapshot_do_not_lower_the_vote() {
+    let stale = log(5..5, &[[1, 5]], Some(snapshot(5, 3)));
+    let mut node = Node::new(&[1, 2, 3], ElectionState::new(LeaderEpoch(EPOCH)), stale);
+    assert_eq!(node.ask_vote(vote(EPOCH, 2, 2, 9)), DENIED);
+}
