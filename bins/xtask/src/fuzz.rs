@@ -118,6 +118,7 @@ fn fuzz(root: &Path, target: &str, options: &[String]) -> Result<(), StepError> 
 
 /// Runs a fuzzer, and passes on the lines that [`Progress`] selects.
 #[expect(clippy::disallowed_methods, reason = "progress is shown by the clock")]
+#[expect(clippy::print_stderr, reason = "it relays the fuzzer's output")]
 fn run_with_progress(fuzzer: &mut Command) -> io::Result<ExitStatus> {
     let mut child = fuzzer.stderr(Stdio::piped()).spawn()?;
     let (started, mut progress) = (Instant::now(), Progress::default());
