@@ -1,5 +1,6 @@
 // The behaviour that all pages share. Pages work without it.
 import "./chart.js";
+import "./fit.js";
 import "./keys.js";
 import "./live.js";
 

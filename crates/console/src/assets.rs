@@ -23,6 +23,7 @@ const ASSETS: &[(&str, &str)] = assets![
     "components.css",
     "console.js",
     "icon.svg",
+    "fit.js",
     "keys.js",
     "live.js",
     "operations.css",

@@ -4,6 +4,7 @@ mod dead_letters;
 mod delete;
 mod detail;
 mod list;
+mod queue;
 mod reset;
 mod reset_plan;
 

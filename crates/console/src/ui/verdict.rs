@@ -2,12 +2,16 @@
 
 use askama::Template;
 use ottla_client::admin::health::{BrokerState, Check, CheckResult, Health, Status};
+use ottla_types::text::Quoted;
 
 use super::Explanation;
-use crate::{verdicts::lacks_controller, visit::Visit};
+use crate::{urls, verdicts::lacks_controller, visit::Visit};
 
 /// The most brokers that a banner links to.
 const LINKED_BROKERS: usize = 5;
+const LINKED_GROUPS: usize = 10;
+/// The advice in the note on groups. The banner links to the groups instead.
+const ADVICE_ON_GROUPS: &str = " Run `ottla why lag GROUP`.";
 
 /// The verdict with links to the pages concerned: `{{ verdict }}`.
 #[derive(Template)]
@@ -34,7 +38,15 @@ impl askama::filters::HtmlSafe for Verdict {}
 impl Verdict {
     /// The banner with the first cause. The other findings and the checks are folded.
     pub(crate) fn full(visit: &Visit, health: &Health) -> Self {
-        let outline = health.outline();
+        let mut outline = health.outline();
+        for note in outline
+            .shown
+            .notes
+            .iter_mut()
+            .filter(|it| it.ends_with(ADVICE_ON_GROUPS))
+        {
+            note.truncate(note.len() - ADVICE_ON_GROUPS.len());
+        }
         let details = Details {
             shown: Explanation::new(visit, outline.shown)
                 .without_summary()
@@ -97,6 +109,13 @@ fn links(health: &Health) -> Vec<(String, String)> {
         };
         links.push((label.to_owned(), path.to_owned()));
     }
+    let link = |id: &str| {
+        (
+            format!("Group {}", Quoted(id.chars().take(60).collect::<String>())),
+            urls::group(id),
+        )
+    };
+    links.extend(health.troubled_groups().take(LINKED_GROUPS).map(link));
     links
 }
 

@@ -18,6 +18,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use ottla_types::{ErrorCode, text::Escaped};
 use tokio::time::Instant;
 
+pub(super) use self::partitions::effects;
 use super::{
     BrokerState, Check, CheckResult, Health, Status,
     observations::{Observations, QuorumView},

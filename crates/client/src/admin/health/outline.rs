@@ -1,13 +1,13 @@
 //! The short form of a verdict, which `ottla health` and the console show first.
 //!
-//! It has the cause that the headline names, with one step. Other problems get a clause each. Losses and the checks that could
-//! not be made are never left out.
+//! It has the cause that the headline names, with one step. An outage is summed up by its effects, and other problems get a
+//! clause each. Losses and the checks that could not be made are never left out.
 
 use std::fmt;
 
 use ottla_types::rollback::Rollback;
 
-use super::{Health, Status, observations::Broker};
+use super::{Health, Status, judge::effects, observations::Broker};
 use crate::admin::why::{Cause, Diagnosis, text::named};
 
 /// The clauses of the brokers' notices that need little or no room. Any other notice is shown whole, since it may report a loss.
@@ -35,9 +35,9 @@ pub(super) struct Gist {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Outline {
-    /// The headline, its cause with one step, the losses, the notices that need action, and all notes.
+    /// The headline, its cause with one step, the losses, the notices that need action, and the notes.
     pub shown: Diagnosis,
-    /// A sentence that names the other problems.
+    /// Sentences that name the effects of an outage, and the other problems.
     pub others: Option<String>,
     /// The findings that `shown` lacks, or has without some of their steps.
     pub folded: Diagnosis,
@@ -48,6 +48,8 @@ enum Extent<'a> {
     Whole,
     OneStep,
     Clause(&'a str),
+    /// It is one cause of offline partitions or of failing writes.
+    Effect,
     Nothing,
 }
 
@@ -62,7 +64,7 @@ impl Health {
         };
         let least = self.status.clamp(Status::Unknown, Status::Degraded);
         let lead = self.gists.iter().position(|it| it.status >= least);
-        let mut clauses = Vec::new();
+        let (mut clauses, mut has_effects) = (Vec::new(), false);
         for (index, mut finding) in std::mem::take(&mut shown.findings).into_iter().enumerate() {
             let is_lead = lead == Some(index);
             let place = if is_lead { 0 } else { shown.findings.len() };
@@ -80,15 +82,55 @@ impl Health {
                     clauses.push(it);
                     folded.findings.push(finding);
                 }
+                Extent::Effect => {
+                    has_effects = true;
+                    folded.findings.push(finding);
+                }
                 Extent::Clause(_) | Extent::Nothing => folded.findings.push(finding),
             }
         }
         shown.notes.extend(self.blind_spots());
+        self.fold_omissions(&mut shown.notes, &mut folded.notes);
+        let mut others = if has_effects {
+            effects(&self.observations)
+        } else {
+            Vec::new()
+        };
+        others.extend((!clauses.is_empty()).then(|| format!("Also: {}.", clauses.join("; "))));
         Outline {
             shown,
-            others: (!clauses.is_empty()).then(|| format!("Also: {}.", clauses.join("; "))),
+            others: (!others.is_empty()).then(|| others.join("\n")),
             folded,
         }
+    }
+
+    /// A fault keeps several checks from being made. Their notes would bury it, so one note names the checks.
+    fn fold_omissions(&self, shown: &mut Vec<String>, folded: &mut Vec<String>) {
+        let (skipped, blind) = (
+            self.checks.iter().filter(|it| it.skipped.is_some()),
+            self.blind_spots(),
+        );
+        let is_skip = |note: &String| skipped.clone().any(|it| it.skipped.as_ref() == Some(note));
+        let is_omission = |note: &String| is_skip(note) || blind.contains(note);
+        if self.status < Status::Degraded || shown.iter().filter(|it| is_omission(it)).count() < 2 {
+            return;
+        }
+        folded.extend(shown.extract_if(.., |it| is_omission(it)));
+        let mut names = Vec::from_iter(skipped.map(|it| it.check.name()));
+        for name in ["records", "services", "groups"] {
+            if blind.iter().any(|it| it.to_lowercase().contains(name)) && !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        let stale = if self.is_stale {
+            " Leaders and ISRs may be out of date."
+        } else {
+            ""
+        };
+        shown.insert(
+            0,
+            format!("These checks are incomplete: {}.{stale}", names.join(", ")),
+        );
     }
 
     fn extent(&self, cause: Cause, index: usize, is_lead: bool) -> Extent<'_> {
@@ -102,6 +144,9 @@ impl Health {
         match (cause, status) {
             (Cause::RecordsLost | Cause::ReplicasLost | Cause::RecordsSetAside, _) => Extent::Whole,
             _ if is_lead => Extent::OneStep,
+            (Cause::NoLeader | Cause::DeadLeader | Cause::UnderMinIsr | Cause::WritesFail, _) => {
+                Extent::Effect
+            }
             // Each broker names the topics at risk among its own replicas.
             (Cause::ServiceFault, _) if brief == Rollback::BRIEF => Extent::Whole,
             (Cause::ServiceFault, Status::Healthy) => match brief.as_str() {

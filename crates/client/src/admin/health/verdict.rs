@@ -235,6 +235,13 @@ impl Health {
         self.observations.scrub(broker)
     }
 
+    /// The ids of the groups that need attention.
+    #[doc(hidden)]
+    pub fn troubled_groups(&self) -> impl Iterator<Item = &str> {
+        let troubled = self.observations.groups.troubled.iter();
+        troubled.map(|(id, _)| id.as_str())
+    }
+
     pub(crate) fn is_quorum_lost(&self) -> bool {
         self.observations.quorum.is_lost()
     }

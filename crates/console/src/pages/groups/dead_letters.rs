@@ -25,12 +25,12 @@ pub(super) struct DeadLetters {
     pub(super) unchecked: Vec<String>,
 }
 
-/// The values of two settings of a resource.
-async fn values(
+/// The values of some settings of a resource.
+pub(super) async fn values<const N: usize>(
     admin: &Admin,
     resource: ConfigResource,
-    keys: [&str; 2],
-) -> Result<[Option<String>; 2]> {
+    keys: [&str; N],
+) -> Result<[Option<String>; N]> {
     let described = admin.describe_configs(&[resource]).await?;
     let entries: Vec<_> = described
         .into_iter()

@@ -15,7 +15,7 @@ use ottla_client::{
     },
 };
 
-use super::{by_topic, dead_letters::DeadLetters, find, tone};
+use super::{by_topic, dead_letters::DeadLetters, find, queue::Queue, tone};
 use crate::{
     command::CommandLine,
     error::{Error, Result},
@@ -48,6 +48,7 @@ struct Page<'a> {
     chart: Chart,
     explanation: Result<Explanation>,
     dead_letters: Option<Result<DeadLetters>>,
+    queue: Option<Result<Queue>>,
     list: Listing,
     shows_members: bool,
     partitions: Vec<(PartitionRow<'a>, TimeLag)>,
@@ -229,6 +230,7 @@ pub(super) async fn show(visit: Visit, Name(id): Name) -> Result<Response> {
             .map(|it| Explanation::new(&visit, it))
             .map_err(Error::from),
         dead_letters: DeadLetters::load(admin, &found.group).await,
+        queue: Queue::load(admin, &found.group).await,
         list,
         shows_members,
         partitions: partitions.into_iter().zip(times).collect(),

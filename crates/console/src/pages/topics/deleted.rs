@@ -54,6 +54,12 @@ pub(super) async fn page(visit: Visit) -> Result<Response> {
     let (listing, policy) = tokio::join!(deleted::Listing::load(admin), Policy::load(admin, &[]));
     let listing = match listing {
         Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => None,
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+            let text = "The list of deleted topics needs Describe on the cluster.";
+            return Err(
+                ClientError::api_with(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, Some(text)).into(),
+            );
+        }
         listing => Some(listing?),
     };
     let is_supported = listing.is_some();

@@ -12,7 +12,7 @@ use crate::admin::{
     },
     why::{
         Cause, Finding,
-        text::{counted, listed, named},
+        text::{counted, enumerated, listed, named},
     },
 };
 
@@ -238,15 +238,72 @@ fn no_leader(seen: &Observations, offline: &[&Partition]) -> Finding {
     }
 }
 
+/// Only the controller can remove a dead follower from an ISR.
+fn is_stuck(seen: &Observations, partition: &Partition) -> bool {
+    seen.quorum.is_lost() && !partition.metadata.isr.iter().all(|id| seen.is_running(*id))
+}
+
+/// The coordinators may use the reserve of a volume.
+fn lacks_space(seen: &Observations, partition: &Partition) -> bool {
+    let leader = partition.metadata.leader;
+    !is_kafka_internal(&partition.id.topic) && seen.is_running(leader) && is_full(seen, leader)
+}
+
+/// A sentence on the offline partitions and one on those that refuse writes, whatever their causes. Each names its topics.
+pub(in crate::admin::health) fn effects(seen: &Observations) -> Vec<String> {
+    let all = seen.partitions().iter();
+    let (offline, led): (Vec<_>, Vec<_>) =
+        all.partition(|it| seen.state_of(it) == PartitionState::Offline);
+    let lacks_replicas = |it: &Partition| {
+        seen.state_of(it) == PartitionState::UnderReplicated
+            && (is_under_min_isr(seen, it) || is_stuck(seen, it))
+    };
+    let refusing = Vec::from_iter(
+        led.into_iter()
+            .filter(|it| lacks_replicas(it) || lacks_space(seen, it)),
+    );
+    let mut sentences = Vec::new();
+    if !offline.is_empty() {
+        sentences.push(format!(
+            "{} offline, in {}.",
+            they_are(&offline),
+            topics(&offline)
+        ));
+    }
+    if !refusing.is_empty() {
+        let (writes, lack) = match refusing.iter().all(|it| lacks_space(seen, it)) {
+            true => ("Writes", " for lack of space"),
+            false => ("Writes with acks=all", ""),
+        };
+        let count = counted(
+            refusing.len(),
+            if offline.is_empty() {
+                "partition"
+            } else {
+                "more partition"
+            },
+        );
+        sentences.push(format!(
+            "{writes} fail in {count}{lack}, in {}.",
+            topics(&refusing)
+        ));
+    }
+    sentences
+}
+
+/// The topics of `partitions`, those of users first.
+fn topics(partitions: &[&Partition]) -> String {
+    let names = partitions
+        .iter()
+        .map(|it| (it.id.topic.starts_with("__"), &*it.id.topic));
+    enumerated(BTreeSet::from_iter(names).into_iter().map(|it| it.1))
+}
+
 /// Reports the partitions that have a running leader, but take no writes.
 fn check_writes(report: &mut Report, seen: &Observations, lacking: &[&Partition]) {
     if let Some(error) = lacking.iter().find_map(|it| it.required_isr().err()) {
         report.skip("min.insync.replicas was not checked", error);
     }
-    // Only the controller can remove a dead follower from an ISR.
-    let is_stuck = |it: &Partition| {
-        seen.quorum.is_lost() && !it.metadata.isr.iter().all(|id| seen.is_running(*id))
-    };
     let mut add = |cause, refusing: Vec<&Partition>, why: &str, lack: &str| {
         if !refusing.is_empty() {
             let count = counted(refusing.len(), "partition");
@@ -262,13 +319,10 @@ fn check_writes(report: &mut Report, seen: &Observations, lacking: &[&Partition]
         lacking.iter().partition(|it| is_under_min_isr(seen, it));
     let why = "where fewer replicas than min.insync.replicas are in sync";
     add(Cause::UnderMinIsr, below, why, "");
-    let stuck = others.into_iter().filter(|it| is_stuck(it)).collect();
+    let stuck = others.into_iter().filter(|it| is_stuck(seen, it)).collect();
     let why = "whose ISR cannot shrink without the quorum";
     add(Cause::WritesFail, stuck, why, " for lack of a quorum");
-    // The coordinators may use the reserve of a volume.
-    let all = (seen.partitions().iter()).filter(|it| !is_kafka_internal(&it.id.topic));
-    let full =
-        all.filter(|it| seen.is_running(it.metadata.leader) && is_full(seen, it.metadata.leader));
+    let full = seen.partitions().iter().filter(|it| lacks_space(seen, it));
     add(
         Cause::WritesFail,
         full.collect(),

@@ -59,11 +59,32 @@ fn an_outage_folds_its_consequences_but_no_loss_or_omission() {
         Vec::from_iter(shown),
         [(Cause::BrokerDown, 1), (Cause::ServiceFault, 0)]
     );
+    let text = outline.to_string();
+    assert_contains(&text, "\nAlso: 2 of 3 voters answer; ");
+    assert_contains(&text, "\nNote: These checks are incomplete: disks, ");
+    assert_eq!(text.matches("Note: ").count(), 1, "{text}");
     for part in [
-        "\nAlso: 2 of 3 voters answer; ",
-        "\nNote: The disks of broker 2 were not checked.",
-        "\nNote: Services were not checked on broker 3.",
+        "The disks of broker 2 were not checked.",
+        "Services were not checked on broker 3.",
     ] {
-        assert_contains(&outline.to_string(), part);
+        assert_contains(&outline.folded.notes.concat(), part);
     }
+}
+
+#[test]
+fn an_outage_is_summed_up_by_its_effects() {
+    let mut seen = cluster();
+    seen.kill(2);
+    seen.kill(3);
+    let health = seen.health();
+    let (counts, others) = (
+        health.partitions.as_ref().unwrap(),
+        health.outline().others.unwrap(),
+    );
+    assert_eq!(
+        others.matches(" offline, in ").count(),
+        usize::from(counts.offline > 0),
+        "{others}"
+    );
+    assert_eq!(others.matches("fail in ").count(), 1, "{others}");
 }
