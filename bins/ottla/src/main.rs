@@ -33,6 +33,9 @@ const SCRIPT_PREFIXES: [&str; 3] = ["connect-", "kafka-", "zookeeper-"];
 
 fn main() -> ExitCode {
     ottla_metrics::build::set_commit(COMMIT);
+    if !platform::is_hang_up_ignored() {
+        ottla_cli::heed_hang_up();
+    }
     let mut arguments = std::env::args_os();
     let program = lossy(arguments.next());
     let called = file_name(&program);
@@ -122,7 +125,7 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>, io: Io) 
             return start(&name, arguments);
         }
         "" | "help" | "--help" | "-h" => {
-            io.out.text(catalog::help(io.interactive));
+            io.out.styled(catalog::help(io.interactive));
             Ok(())
         }
         "version" | "--version" | "-V" => {

@@ -2,9 +2,11 @@
 //! `--bootstrap-server`.
 
 pub(crate) mod bootstrap;
+mod help;
 mod obsolete;
 mod operands;
 pub(crate) mod profile;
+mod rights;
 pub(crate) mod verbs;
 
 use std::ffi::OsString;
@@ -64,6 +66,10 @@ impl Definition {
                 }
             }
         }
+        let tool = |arguments: Vec<OsString>, io| {
+            let words = lossy(arguments.clone());
+            rights::name_if_refused(self.name, &words, io, |io| tool(arguments, io))
+        };
         if is_own {
             return tool(arguments, io);
         }
@@ -199,6 +205,12 @@ impl Definition {
 
     /// Prints the help of the sub-command in `words`, or else of the tool. Without any words, it is an error message.
     fn print_help(&self, words: &[String], io: &Io) {
+        let stream = if words.is_empty() { &io.err } else { &io.out };
+        if let Syntax::Jopt(usage) = self.syntax
+            && let Some(page) = help::page(self.name, usage, words).filter(|_| io.err.is_ottla())
+        {
+            return stream.text(page);
+        }
         let mut command = match self.syntax {
             Syntax::Jopt(_) if io.err.is_ottla() => verbs::with_letters(self.command()),
             _ => self.syntax.command(self.name, self.about),
@@ -221,9 +233,8 @@ impl Definition {
                 .max_term_width(120);
         }
         let help = command.bin_name(name).render_help();
-        let stream = if words.is_empty() { &io.err } else { &io.out };
         if stream.is_terminal() {
-            stream.text(help.ansi());
+            stream.styled(help.ansi());
         } else {
             stream.text(help);
         }

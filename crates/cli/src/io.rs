@@ -1,24 +1,41 @@
 //! The streams of a tool.
 
 use std::{
-    fmt,
+    borrow::Cow,
+    fmt::{self, Write as _},
     io::{self, BufWriter, IsTerminal, Read, Write},
     sync::{
         Arc, Mutex, OnceLock, PoisonError,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
+
+use ottla_types::text::{Escaped, is_unprintable};
 
 /// An output stream. Clones write to the same stream.
 #[derive(Clone)]
 pub struct Sink {
     writer: Arc<Mutex<dyn Write + Send>>,
     is_terminal: bool,
+    /// Whether the stream ends on a terminal. Standard error may do so and still count as a pipe.
+    escapes: bool,
     is_ottla: bool,
-    has_lost_text: Arc<AtomicBool>,
+    state: Arc<State>,
+}
+
+/// The state that the clones of a [`Sink`] share.
+#[derive(Default)]
+struct State {
+    /// The number of flushed writes.
+    writes: AtomicU64,
+    has_lost_text: AtomicBool,
     /// The first error of a write, other than a closed pipe.
-    write_error: Arc<OnceLock<String>>,
-    has_failure: Arc<AtomicBool>,
+    write_error: OnceLock<String>,
+    has_failure: AtomicBool,
+    has_refusal: AtomicBool,
+    awaited: Mutex<Option<String>>,
+    /// The last thing that [`Sink::says_waiting`] has named.
+    named: Mutex<String>,
 }
 
 impl Sink {
@@ -27,17 +44,16 @@ impl Sink {
         Self {
             writer: Arc::new(Mutex::new(writer)),
             is_terminal: false,
+            escapes: false,
             is_ottla: false,
-            has_lost_text: Arc::default(),
-            write_error: Arc::default(),
-            has_failure: Arc::default(),
+            state: Arc::default(),
         }
     }
 
     /// Marks the stream as a terminal, or as none.
     #[must_use]
     pub(crate) const fn with_terminal(mut self, is_terminal: bool) -> Self {
-        self.is_terminal = is_terminal;
+        (self.is_terminal, self.escapes) = (is_terminal, is_terminal);
         self
     }
 
@@ -58,7 +74,36 @@ impl Sink {
 
     /// Records that a part of the command has failed. `ottla TOOL` then exits with 1, even if the tool returns 0.
     pub(crate) fn note_failure(&self) {
-        self.has_failure.store(true, Ordering::Relaxed);
+        self.state.has_failure.store(true, Ordering::Relaxed);
+    }
+
+    /// Records that a broker has refused a request for lack of a right.
+    pub(crate) fn note_refusal(&self) {
+        self.state.has_refusal.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn has_refusal(&self) -> bool {
+        self.state.has_refusal.load(Ordering::Relaxed)
+    }
+
+    /// Replaces the thing that the command waits for while it prints nothing, and returns the former one.
+    pub(crate) fn waits_for(&self, thing: Option<String>) -> Option<String> {
+        let awaited = self.state.awaited.lock();
+        std::mem::replace(&mut awaited.unwrap_or_else(PoisonError::into_inner), thing)
+    }
+
+    /// Says that the command waits for `thing`, unless that was the last one named.
+    pub(crate) fn says_waiting(&self, thing: String) {
+        let mut named = (self.state.named.lock()).unwrap_or_else(PoisonError::into_inner);
+        if *named != thing {
+            self.line(format_args!("Waiting for {thing}"));
+            *named = thing;
+        }
+    }
+
+    /// A number that grows whenever output is written.
+    pub(crate) fn writes(&self) -> u64 {
+        self.state.writes.load(Ordering::Relaxed)
     }
 
     /// Writes `text` and a line end. A failure to write does not end the process, since the reader of a pipe
@@ -67,28 +112,40 @@ impl Sink {
         self.text(format_args!("{text}\n"));
     }
 
-    /// Writes `text`, and ignores failures as [`line`](Self::line) does.
+    /// Writes `text`, and ignores failures as [`line`](Self::line) does. On a terminal, characters that are not printable are
+    /// escaped, apart from line ends and tabs.
     pub fn text(&self, text: impl fmt::Display) {
+        if self.escapes {
+            self.styled(printable(&text.to_string()));
+        } else {
+            self.styled(text);
+        }
+    }
+
+    /// Like [`text`](Self::text), but nothing is escaped. `text` must not contain a user's text.
+    #[doc(hidden)]
+    pub fn styled(&self, text: impl fmt::Display) {
+        self.state.writes.fetch_add(1, Ordering::Relaxed);
         let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         let written = writer.write_fmt(format_args!("{text}"));
         if let Err(error) = written.and_then(|()| writer.flush()) {
-            self.has_lost_text.store(true, Ordering::Relaxed);
+            self.state.has_lost_text.store(true, Ordering::Relaxed);
             self.note_write_error(&error);
         }
     }
 
     fn note_write_error(&self, error: &io::Error) {
         if error.kind() != io::ErrorKind::BrokenPipe {
-            self.write_error.get_or_init(|| error.to_string());
+            self.state.write_error.get_or_init(|| error.to_string());
         }
     }
 
     /// Whether a call of [`line`](Self::line) or [`text`](Self::text) has failed to write.
     pub(crate) fn has_lost_text(&self) -> bool {
-        self.has_lost_text.load(Ordering::Relaxed)
+        self.state.has_lost_text.load(Ordering::Relaxed)
     }
 
-    /// Writes bytes that may stay in a buffer until [`flush`](Self::flush).
+    /// Writes the bytes of records unchanged. They may stay in a buffer until [`flush`](Self::flush).
     pub(crate) fn bytes(&self, bytes: &[u8]) -> io::Result<()> {
         self.writer
             .lock()
@@ -98,12 +155,30 @@ impl Sink {
     }
 
     pub(crate) fn flush(&self) -> io::Result<()> {
+        self.state.writes.fetch_add(1, Ordering::Relaxed);
         self.writer
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .flush()
             .inspect_err(|error| self.note_write_error(error))
     }
+}
+
+/// `text` with its unprintable characters escaped as in JSON, apart from line ends and tabs.
+pub(crate) fn printable(text: &str) -> Cow<'_, str> {
+    let is_escaped = |it: char| is_unprintable(it) && !matches!(it, '\n' | '\t');
+    if !text.contains(is_escaped) {
+        return text.into();
+    }
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        if is_escaped(character) {
+            write!(shown, "{}", Escaped(character)).unwrap_or_default();
+        } else {
+            shown.push(character);
+        }
+    }
+    shown.into()
 }
 
 impl fmt::Debug for Sink {
@@ -133,8 +208,11 @@ impl Io {
             // A script that reads standard output must see Apache Kafka's errors, wherever they go.
             out: Sink::new(BufWriter::with_capacity(64 << 10, io::stdout()))
                 .with_terminal(io::stdout().is_terminal()),
-            err: Sink::new(io::stderr())
-                .with_terminal(io::stdout().is_terminal() && io::stderr().is_terminal()),
+            err: Sink {
+                is_terminal: io::stdout().is_terminal() && io::stderr().is_terminal(),
+                escapes: io::stderr().is_terminal(),
+                ..Sink::new(io::stderr())
+            },
             interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
         }
     }
@@ -150,14 +228,14 @@ impl Io {
         if code != 0 {
             return code;
         }
-        if let Some(error) = out.write_error.get() {
+        if let Some(error) = out.state.write_error.get() {
             err.line(format_args!("error: The output is incomplete: {error}"));
             return 1;
         }
         i32::from(
             [out, err]
                 .iter()
-                .any(|it| it.has_failure.load(Ordering::Relaxed)),
+                .any(|it| it.state.has_failure.load(Ordering::Relaxed)),
         )
     }
 

@@ -36,6 +36,8 @@ pub use java::KAFKA_VERSION;
 #[doc(hidden)]
 pub use local::LocalServer;
 #[doc(hidden)]
+pub use shared::runtime::heed_hang_up;
+#[doc(hidden)]
 pub use spelling::{complete_word, respell};
 pub use tools::{
     TOOLS, Tool, broker_api_versions, console_consumer, console_producer, dump_log, storage,

@@ -1,5 +1,6 @@
 //! The forms in which the tools print: JSON, tables, progress bars, log lines and errors.
 
+pub(crate) mod columns;
 pub(crate) mod log;
 pub(crate) mod output;
 pub(crate) mod pretty_table;

@@ -2,6 +2,7 @@
 
 pub(crate) mod consumer;
 mod creation;
+pub(crate) mod doubts;
 pub(crate) mod producer;
 pub(crate) mod share_consumer;
 pub(crate) mod support;

@@ -208,7 +208,34 @@ impl<'a> Line<'a> {
                 Quoted(word)
             ))
         };
-        match self.names() {
+        let is_name = |text: &str| {
+            text.bytes()
+                .all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+        };
+        let mut names = self.names();
+        let mut more = Vec::new();
+        match (self.tool, self.verb.map(|it| it.flag), names) {
+            ("topics", Some("set"), _) => {
+                let count = names
+                    .iter()
+                    .take_while(|it| !it.contains('='))
+                    .count()
+                    .min(1);
+                more.extend(names[count..].iter().map(|it| format!("--config={it}")));
+                names = &names[..count];
+            }
+            // A number is more likely meant as the count of partitions.
+            ("topics", Some("create"), [_, others @ ..])
+                if others
+                    .iter()
+                    .all(|it| is_name(it) && it.contains(char::is_alphabetic)) =>
+            {
+                more.extend(others.iter().map(|it| format!("--topic={it}")));
+                names = &names[..1];
+            }
+            _ => {}
+        }
+        match names {
             [] => {}
             // The tool prints its help, or refuses the unknown option, whose value may be among the names.
             _ if self.has_unknown || self.has("help") => {}
@@ -218,10 +245,7 @@ impl<'a> Line<'a> {
             [word] if word.is_empty() => return Err(format!("The {subject} name is empty")),
             [word] => words.push(format!("--{subject}={word}")),
         }
-        let is_name = |text: &str| {
-            text.bytes()
-                .all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
-        };
+        words.extend(more.into_iter().filter(|_| !self.has_unknown));
         let has_name =
             !self.names().is_empty() || lookup::value(&self.options, subject).is_some_and(is_name);
         if self.tool == "topics" && operand == Operand::Existing && has_name {

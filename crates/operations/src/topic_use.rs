@@ -223,7 +223,10 @@ fn is_of_streams(topic: &str, groups: &BTreeSet<&str>) -> bool {
 }
 
 /// The topics in which one of the `groups` has an assignment or an offset, and whether ACLs hide one of them.
-async fn topics_of_members(admin: &Admin, groups: &[GroupListing]) -> Result<(BTreeSet<String>, bool), ClientError> {
+async fn topics_of_members(
+    admin: &Admin,
+    groups: &[GroupListing],
+) -> Result<(BTreeSet<String>, bool), ClientError> {
     let (mut topics, mut has_hidden_group) = (BTreeSet::new(), false);
     for lag in admin.group_lags(groups).await.into_values() {
         match lag {
@@ -291,8 +294,15 @@ mod tests {
     #[test]
     fn the_changelog_of_a_running_application_is_in_use() {
         let groups = BTreeSet::from(["my-app"]);
-        let topics = ["my-app-counts-changelog", "my-app-counts", "my-apple-changelog"];
-        assert_eq!(topics.map(|it| is_of_streams(it, &groups)), [true, false, false]);
+        let topics = [
+            "my-app-counts-changelog",
+            "my-app-counts",
+            "my-apple-changelog",
+        ];
+        assert_eq!(
+            topics.map(|it| is_of_streams(it, &groups)),
+            [true, false, false]
+        );
     }
 
     #[test]

@@ -69,7 +69,28 @@ pub(crate) fn finish(command: &mut Command, input: &str) -> Ran {
     });
     Ran {
         code: output.status.code(),
-        out: String::from_utf8_lossy(&output.stdout).into_owned(),
-        err: String::from_utf8_lossy(&output.stderr).into_owned(),
+        // A terminal has both streams in one.
+        out: without_waits(&String::from_utf8_lossy(&output.stdout)),
+        err: without_waits(&String::from_utf8_lossy(&output.stderr)),
     }
+}
+
+/// `text` without the lines that a tool prints when it has waited for a few seconds. A busy machine causes them at random.
+pub(crate) fn without_waits(text: &str) -> String {
+    let things = [
+        "the cluster",
+        "the brokers to",
+        "the records",
+        "new records",
+        "a second sample",
+        "a leader of",
+    ];
+    let is_wait = |line: &str| {
+        things
+            .iter()
+            .any(|it| line.starts_with(&format!("Waiting for {it}")))
+    };
+    text.split_inclusive('\n')
+        .filter(|it| !is_wait(it))
+        .collect()
 }

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// `ottla LINE` in a pipe, and on a terminal if `script` of util-linux can provide one.
-fn in_both_places(line: &str) -> Vec<Command> {
+pub(crate) fn in_both_places(line: &str) -> Vec<Command> {
     let piped = command("", line);
     let binary = shell_word(env!("CARGO_BIN_EXE_ottla"));
     let mut terminal = Command::new("script");

@@ -130,6 +130,57 @@ pub(crate) const VERSION: Opt = flag("version", "Display Kafka version.");
 /// The option of every tool that lists or describes. [`Format::parse`](crate::print::output::Format::parse) reads its value.
 pub(crate) const OUTPUT: Opt = text("output", "format", crate::print::output::HELP).extension();
 
+/// The options that the commands for records share.
+pub(crate) mod shared {
+    use super::{Opt, text};
+
+    pub(crate) const PARTITIONS: Opt = text(
+        "partitions",
+        "list",
+        "Only these partitions, such as 0,4-7.",
+    )
+    .extension();
+    pub(crate) const KEY_FORMAT: Opt = text(
+        "key-format",
+        "format",
+        "The format of keys, such as schema, hex or long.",
+    )
+    .extension();
+    pub(crate) const VALUE_FORMAT: Opt = text(
+        "value-format",
+        "format",
+        "The format of values, like --key-format.",
+    )
+    .extension();
+    pub(crate) const SCHEMA_REGISTRY: Opt =
+        text("schema-registry", "url", "The URLs of the schema registry.").extension();
+    pub(crate) const RESET_SINCE: Opt = text(
+        "since",
+        "time",
+        "Reset offsets to a time, such as 2h or 2026-03-01T14:30Z.",
+    )
+    .extension();
+    pub(crate) const RESET_OFFSET: Opt = text(
+        "offset",
+        "offset",
+        "Reset offsets to a number, to earliest or to latest.",
+    )
+    .extension();
+    pub(crate) const FROM_GROUP: Opt = text(
+        "from-group",
+        "group",
+        "Reset offsets to those of a consumer group or a streams group.",
+    )
+    .extension();
+
+    /// The options above that set a property of a reader or a formatter, each with its key.
+    pub(crate) const DECODING: [(&str, &str); 3] = [
+        ("key-format", "key.format"),
+        ("value-format", "value.format"),
+        ("schema-registry", "schema.registry.url"),
+    ];
+}
+
 impl Usage {
     /// jopt-simple's message if required options are missing. `--help` needs none of them.
     pub(crate) fn missing(&self, parsed: &Parsed) -> Option<String> {

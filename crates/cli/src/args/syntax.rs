@@ -1,6 +1,6 @@
 //! The option definitions of a tool, from which help, shell completion and man pages are derived.
 
-use std::ffi::OsString;
+use std::{borrow::Cow, ffi::OsString};
 
 use clap::{Arg, ArgAction, Command, ValueHint};
 
@@ -9,7 +9,7 @@ use crate::{
         argparse::{Argument, Program, Stop},
         options::{Kind, Opt, Takes, Usage},
     },
-    io::Io,
+    io::{Io, printable},
 };
 
 /// The option definitions of a tool, for the parser that the tool uses.
@@ -24,7 +24,7 @@ pub(crate) enum Syntax {
 }
 
 /// The flags that select what a tool does. The help lists them first.
-pub(crate) const ACTIONS: [&str; 22] = [
+pub(crate) const ACTIONS: [&str; 24] = [
     "add",
     "alter",
     "cancel",
@@ -47,6 +47,8 @@ pub(crate) const ACTIONS: [&str; 22] = [
     "list-deleted",
     "undelete",
     "purge",
+    "set",
+    "trim",
 ];
 
 /// The name of the option that selects a profile, and of the variable with its default.
@@ -247,8 +249,10 @@ fn of_argparse(argument: &Argument) -> Arg {
 pub(crate) fn parse_clap<T: clap::Parser>(arguments: Vec<OsString>, io: &Io) -> Result<T, i32> {
     T::try_parse_from(std::iter::once(OsString::from("ottla")).chain(arguments)).map_err(|error| {
         let stream = if error.use_stderr() { &io.err } else { &io.out };
-        if stream.is_terminal() {
-            stream.text(error.render().ansi());
+        // A mistake repeats the user's words.
+        let is_harmless = matches!(printable(&error.to_string()), Cow::Borrowed(_));
+        if stream.is_terminal() && is_harmless {
+            stream.styled(error.render().ansi());
         } else {
             stream.text(error.render());
         }

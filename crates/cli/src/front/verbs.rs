@@ -6,11 +6,15 @@ use clap::Command;
 pub(crate) const GROUP_TOOLS: [&str; 3] = ["consumer-groups", "share-groups", "streams-groups"];
 
 /// One-letter options, as in kcat and rpk. A letter stands for the first of its options that a tool has.
-pub(crate) const LETTERS: [(char, &str); 8] = [
+pub(crate) const LETTERS: [(char, &str); 12] = [
     ('b', "bootstrap-server"),
+    ('f', "format"),
     ('g', "group"),
     ('h', "help"),
+    ('H', "header"),
+    ('k', "key"),
     ('n', "max-messages"),
+    ('o', "offset"),
     ('p', "partition"),
     ('p', "partitions"),
     ('r', "replication-factor"),
@@ -49,6 +53,8 @@ const OF_TOPICS: &[Verb] = &[
     verb("create", Operand::Absent, "Create a topic"),
     verb("describe", Operand::Existing, "Show a topic's partitions"),
     verb("alter", Operand::Existing, "Add partitions to a topic"),
+    verb("set", Operand::Existing, "Change a topic's settings"),
+    verb("trim", Operand::Existing, "Delete a topic's old records"),
     verb("delete", Operand::Existing, "Delete a topic"),
     verb("list-deleted", Operand::None, "List the deleted topics"),
     verb("undelete", Operand::Absent, "Bring back a deleted topic"),
@@ -108,8 +114,11 @@ pub(super) fn with_usage(command: Command) -> Command {
         };
         format!("  {:<22}{}", format!("{} {name}", verb.word), verb.about)
     }));
+    lines.push(format!(
+        "\n`ottla {tool} COMMAND --help` shows one command, with an example."
+    ));
     if tool == "groups" {
-        lines.push("\n`ottla groups COMMAND --help` lists the options for one group. `list` also takes those of `ottla consumer-groups --list`.\n`ottla groups list --status` shows which groups keep up.".to_owned());
+        lines.push("`list` also takes those of `ottla consumer-groups --list`.\n`ottla groups list --status` shows which groups keep up.".to_owned());
     }
     command.override_usage(lines.join("\n"))
 }

@@ -11,9 +11,9 @@ use ottla_client::{Notice, Notices};
 use ottla_types::{Saturate, text::date_time};
 
 use crate::{
-    io::Sink,
+    io::{Sink, printable},
     java::exception::Exception,
-    print::report::{self, printable},
+    print::report,
 };
 
 /// The level of a line.
@@ -39,8 +39,10 @@ pub(crate) fn log(err: &Sink, level: Level, text: impl fmt::Display, logger: &st
             Level::Warn => "warning",
             Level::Error => "error",
         };
-        let text = printable(&report::without_classes(text.to_string().trim_end()));
-        return err.line(format_args!("{level}: {text}"));
+        let text = text.to_string();
+        report::note_refusal(err, &text);
+        let text = report::without_classes(text.trim_end());
+        return err.line(format_args!("{level}: {}", printable(&text)));
     }
     err.line(format_args!(
         "[{}] {level} {text} ({logger})",

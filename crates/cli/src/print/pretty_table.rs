@@ -1,7 +1,6 @@
 //! The tables of `metadata-quorum` and `transactions`: each cell is padded, and followed by a tab.
 
-use std::borrow::Cow;
-
+use super::columns;
 use crate::io::Sink;
 
 /// Prints a table.
@@ -12,42 +11,22 @@ pub(crate) fn print<const N: usize>(
 ) {
     let rows: Vec<_> = std::iter::once(headers.map(str::to_owned))
         .chain(rows)
-        .map(|row| row.map(|cell| printable(out, &cell).into_owned()))
+        .map(|row| row.map(|cell| columns::cell(out, &cell).into_owned()))
         .collect();
     let length = |cell: &str| cell.encode_utf16().count();
-    let mut widths = [0; N];
-    for row in &rows {
-        for (width, cell) in widths.iter_mut().zip(row) {
-            *width = length(cell).max(*width);
-        }
-    }
+    let widths: [usize; N] = std::array::from_fn(|column| {
+        columns::kafka_width(out, rows.iter().map(|row| length(&row[column])))
+    });
     let mut table = String::new();
     for row in &rows {
         for (width, cell) in widths.iter().zip(row) {
             table.push_str(cell);
-            table.push_str(&" ".repeat(width - length(cell)));
+            table.push_str(&" ".repeat(width.saturating_sub(length(cell))));
             table.push('\t');
         }
         table.push('\n');
     }
     out.text(table);
-}
-
-/// `text` with its control characters escaped if `out` is a terminal. Line ends and tabs stay.
-pub(crate) fn printable<'a>(out: &Sink, text: &'a str) -> Cow<'a, str> {
-    let is_escaped = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
-    if !out.is_terminal() || !text.contains(is_escaped) {
-        return text.into();
-    }
-    let mut escaped = String::new();
-    for c in text.chars() {
-        if is_escaped(c) {
-            escaped.extend(c.escape_default());
-        } else {
-            escaped.push(c);
-        }
-    }
-    escaped.into()
 }
 
 #[cfg(test)]
@@ -63,7 +42,7 @@ mod tests {
         print(&io.out.with_terminal(true), ["Id", "Age"], rows());
         assert_eq!(
             captured.out(),
-            "Id\tAge\t\na\x1b\t1  \t\nId     \tAge\t\na\\u{1b}\t1  \t\n"
+            "Id\tAge\t\na\x1b\t1  \t\nId     \tAge\t\na\\u001B\t1  \t\n"
         );
     }
 }

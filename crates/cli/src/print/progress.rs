@@ -17,6 +17,8 @@ pub(crate) fn bytes(err: &Sink, total: u64) -> ProgressBar {
 }
 
 fn bar(err: &Sink, total: u64, template: &str) -> ProgressBar {
+    // Work that counts its progress is no wait.
+    err.waits_for(None);
     if !err.is_terminal() {
         return ProgressBar::hidden();
     }

@@ -5,9 +5,10 @@ use std::{borrow::Cow, sync::LazyLock};
 use regex::Regex;
 
 use ottla_client::ClientError;
+use ottla_types::text::Escaped;
 
 use crate::{
-    io::{Io, Sink},
+    io::{Io, Sink, printable},
     java::exception::Exception,
 };
 
@@ -27,10 +28,6 @@ const REMEDIES: &[(&str, &str)] = &[
     (
         "UnsupportedSaslMechanismException",
         "Set sasl.mechanism in the file of --command-config to an enabled mechanism.",
-    ),
-    (
-        "AuthorizationException",
-        "The broker logs the ACL that is missing. `ottla acls --list` shows the existing ones.",
     ),
     (
         "SecurityDisabledException",
@@ -84,12 +81,21 @@ pub(crate) fn failure(io: &Io, exception: &Exception, apache: impl FnOnce() -> i
 
 /// Prints an error and its remedy for a person.
 pub(crate) fn on_terminal(err: &Sink, message: &str, remedy: Option<&str>) {
+    note_refusal(err, message);
     err.line(format_args!(
         "error: {}",
         printable(&without_classes(message.trim_end()))
     ));
     if let Some(remedy) = remedy {
         err.line(remedy);
+    }
+}
+
+/// Records on `sink` if `message` reports a refusal by ACLs, so that the command's rights are named at its end.
+pub(crate) fn note_refusal(sink: &Sink, message: &str) {
+    let message = message.to_ascii_lowercase();
+    if message.contains("authorization failed") || message.contains("not authorized") {
+        sink.note_refusal();
     }
 }
 
@@ -119,19 +125,6 @@ fn class_in_words(class: &str) -> String {
         }
     }
     words
-}
-
-/// `text` with its control characters escaped, apart from line ends and tabs.
-pub(crate) fn printable(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
-        if character.is_control() && !matches!(character, '\n' | '\t') {
-            shown.extend(character.escape_default());
-        } else {
-            shown.push(character);
-        }
-    }
-    shown
 }
 
 /// The innermost cause in plain words, and a remedy for it.
@@ -192,8 +185,14 @@ fn explain(exception: &Exception) -> (String, Option<&'static str>) {
         return (class_in_words(message), None);
     }
     let known = REMEDIES.iter().find(|(end, _)| class.ends_with(end));
+    let text = message.trim_start_matches("ERROR: ");
+    // A broker's message may repeat a name with a line end.
+    let is_from_broker = class.starts_with("org.apache.kafka.common.errors.");
     (
-        message.trim_start_matches("ERROR: ").to_owned(),
+        match is_from_broker {
+            true => Escaped(text.trim_end()).to_string(),
+            false => text.to_owned(),
+        },
         known
             .map(|(_, remedy)| *remedy)
             .or_else(|| option_remedy(class, message)),
@@ -205,9 +204,7 @@ fn option_remedy(class: &str, message: &str) -> Option<&'static str> {
     if message.contains("bootstrap-server") && demands.iter().any(|it| message.contains(it)) {
         Some(NAME_BROKERS)
     } else if message.contains("cannot be parsed to a Duration") {
-        Some(
-            "Write the duration as in ISO 8601: PT30M for 30 minutes, PT1H for an hour, P7D for a week.",
-        )
+        Some("Write the duration as 30m, 1h or 7d, or as in ISO 8601: PT30M, PT1H or P7D.")
     } else if class == "java.text.ParseException" {
         Some(
             "Write the time of --to-datetime as 2026-01-31T12:00:00.000, with an optional zone such as +01:00.",
@@ -239,7 +236,9 @@ pub(crate) fn failed_part(sink: &Sink, exception: &Exception) -> String {
 /// An error after which the tool goes on: in plain words, or as Apache Kafka's tool prints it.
 pub(crate) fn cause(sink: &Sink, exception: &Exception) -> String {
     if sink.is_plain() {
-        printable(&without_classes(&explain(exception).0))
+        let text = explain(exception).0;
+        note_refusal(sink, &text);
+        printable(&without_classes(&text)).into_owned()
     } else {
         exception.to_string()
     }
@@ -318,7 +317,7 @@ mod tests {
         let exception = Exception::of_call(error);
         assert_eq!(
             reported(&exception, true),
-            "error: Group \\u{1b}[2J not found.\n`ottla groups list` shows the groups and their types.\n"
+            "error: Group \\u001B[2J not found.\n`ottla groups list` shows the groups and their types.\n"
         );
         assert!(reported(&exception, false).contains("java.util.concurrent.ExecutionException: "));
     }

@@ -4,6 +4,7 @@ use ottla_client::Admin;
 use ottla_config::Properties;
 use ottla_types::text::{Quoted, shell_word};
 
+use super::waiting;
 use crate::{
     args::{options::Parsed, syntax::profile_option},
     io::Sink,
@@ -97,6 +98,7 @@ pub(crate) fn admin(
             Err(Unusable::Addresses(_)) => return Err(failed()),
             connector => connector?,
         };
+    err.waits_for(Some(waiting::brokers(list)));
     Ok(if is_for_controllers {
         Admin::for_controllers(connector)
     } else {

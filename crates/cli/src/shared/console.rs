@@ -3,15 +3,16 @@
 pub(crate) mod printer;
 pub(crate) mod settings;
 
-use std::future::Future;
+use std::{convert::Infallible, future::Future};
 
-use tokio::signal::unix::{SignalKind, signal};
+use ottla_client::Admin;
 
 use crate::{
+    args::options::Parsed,
     io::Io,
     java::exception::Exception,
     print::{log::log_exception, report},
-    shared::runtime::{INTERRUPTED, TERMINATED},
+    shared::{runtime::Signals, waiting},
 };
 
 /// The message of a consumer that stops because it cannot write its output.
@@ -32,18 +33,34 @@ pub(crate) enum Ended {
     Failed(Exception),
 }
 
-/// Runs `work` until it ends, or until Ctrl-C or SIGTERM arrives.
+/// Runs `work` until it ends, or until one of the [`Signals`] arrives.
 pub(crate) async fn until_signal(work: impl Future<Output = Ended>) -> Ended {
-    let interrupt = signal(SignalKind::interrupt());
-    let terminate = signal(SignalKind::terminate());
-    let (Ok(mut interrupt), Ok(mut terminate)) = (interrupt, terminate) else {
+    let Ok(mut signals) = Signals::open() else {
         return work.await;
     };
     tokio::select! {
         ended = work => ended,
-        _ = interrupt.recv() => Ended::Signal(INTERRUPTED),
-        _ = terminate.recv() => Ended::Signal(TERMINATED),
+        code = signals.next() => Ended::Signal(code),
     }
+}
+
+/// Says why no records of `topic` arrive. If the topic works and none has been printed yet, the consumer waits for `idle`.
+pub(crate) async fn explain_waits(
+    io: &Io,
+    parsed: &Parsed,
+    admin: &Admin,
+    topic: Option<&str>,
+    idle: &str,
+) -> Infallible {
+    let (addresses, start) = (parsed.values("bootstrap-server").concat(), io.out.writes());
+    let cause = async || {
+        let found = match topic {
+            Some(topic) => waiting::obstacle(admin, &addresses, topic).await,
+            None => None,
+        };
+        found.or_else(|| (io.out.writes() == start).then(|| idle.to_owned()))
+    };
+    waiting::explain(&io.err, || io.out.writes(), cause).await
 }
 
 /// Reports an error that ends the tool, and returns the exit code.

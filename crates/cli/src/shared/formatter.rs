@@ -3,6 +3,8 @@
 mod coordinator;
 mod decoding;
 mod deserializer;
+mod known;
+mod template;
 
 use std::io::Write as _;
 
@@ -16,7 +18,7 @@ use ottla_records::TimestampType;
 use ottla_types::{TopicPartition, text::Escaped};
 
 use crate::{
-    args::options::Parsed,
+    args::options::{Parsed, shared::DECODING},
     io::{Io, Sink},
     java::exception::Exception,
     print::{
@@ -29,11 +31,13 @@ use coordinator::Family;
 pub(crate) use decoding::is_outage;
 use decoding::{Decoders, is_decoding_property, is_schema_deserializer, undecodable};
 use deserializer::Deserializer;
+use template::Template;
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
 
 /// The options that shape the text on standard output, and so exclude `--output json`.
-const TEXT_OPTIONS: [&str; 4] = [
+const TEXT_OPTIONS: [&str; 5] = [
+    "format",
     "formatter",
     "key-deserializer",
     "value-deserializer",
@@ -101,6 +105,8 @@ pub(crate) enum Formatter {
     },
     /// Each record as a line of JSON, as `ottla search` prints it.
     Json(Option<Decoders>),
+    /// The fields that `--format` names.
+    Template(Template),
     /// Nothing.
     NoOp,
 }
@@ -109,10 +115,16 @@ impl Formatter {
     /// `client` has the properties of the Kafka client, which may name a schema registry.
     pub(crate) fn of(parsed: &Parsed, client: &Properties, io: &Io) -> Result<Self, Exception> {
         if Format::parse(parsed.value("output")?)? == Format::Json {
-            return Self::json(parsed, client, io);
+            return Self::decoders(parsed, "--output json", &TEXT_OPTIONS, client, io)
+                .map(Self::Json);
+        }
+        if let Some(text) = parsed.value("format")? {
+            let decoders = Self::decoders(parsed, "--format", &TEXT_OPTIONS[1..], client, io)?;
+            return Template::parse(text, decoders).map(Self::Template);
         }
         let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
         let properties = Self::properties(parsed)?;
+        known::warn(parsed, &properties, kind, &io.err);
         Ok(match kind {
             Kind::Default | Kind::Schema => {
                 let is_schema = matches!(kind, Kind::Schema);
@@ -131,19 +143,26 @@ impl Formatter {
         })
     }
 
-    fn json(parsed: &Parsed, client: &Properties, io: &Io) -> Result<Self, Exception> {
+    /// The decoders for an `option` that sets the layout itself, and so excludes the `others`.
+    fn decoders(
+        parsed: &Parsed,
+        option: &str,
+        others: &[&str],
+        client: &Properties,
+        io: &Io,
+    ) -> Result<Option<Decoders>, Exception> {
         let refuse = |options: &[&str]| match options.iter().find(|it| parsed.has(it)) {
             Some(other) => Err(Exception::illegal_argument(format!(
-                "--output json cannot be used with --{other}"
+                "{option} cannot be used with --{other}"
             ))),
             None => Ok(()),
         };
-        refuse(&TEXT_OPTIONS)?;
+        refuse(others)?;
         let properties = Self::properties(parsed)?;
         if !properties.iter().all(|(key, _)| is_decoding_property(key)) {
             refuse(&PROPERTY_OPTIONS)?;
         }
-        Decoders::of(&properties, client, false, &io.err).map(Self::Json)
+        Decoders::of(&properties, client, false, &io.err)
     }
 
     fn properties(parsed: &Parsed) -> Result<Properties, Exception> {
@@ -161,6 +180,20 @@ impl Formatter {
         given.extend(parsed.values("formatter-property"));
         for (key, value) in pairs(&given)?.iter() {
             properties.set(key, value);
+        }
+        for (option, key) in DECODING {
+            if let Some(value) = parsed.value(option)? {
+                properties.set(key, value);
+            }
+        }
+        for part in ["key", "value"]
+            .into_iter()
+            .filter(|_| parsed.has("decode"))
+        {
+            let [format, class] = ["format", "deserializer"].map(|it| format!("{part}.{it}"));
+            if properties.get(&format).or(properties.get(&class)).is_none() {
+                properties.set(&format, "auto");
+            }
         }
         Ok(properties)
     }
@@ -194,6 +227,7 @@ impl Formatter {
                 out.extend(record.json_line(&partition.topic).bytes());
                 Ok(())
             }
+            Self::Template(template) => template.write(partition, consumed, out),
             Self::NoOp => Ok(()),
         }
     }

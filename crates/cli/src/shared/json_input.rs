@@ -1,6 +1,7 @@
 //! JSON files that users write. Each mistake has the message of Apache Kafka's tools, and as its cause the line
 //! of the file.
 
+mod extras;
 mod jackson;
 mod locate;
 
@@ -10,6 +11,7 @@ use ottla_types::TopicPartition;
 use serde_json::Value;
 
 use crate::{
+    io::Sink,
     java::{
         exception::Exception,
         hash_order::{JavaHash, duplicates},
@@ -17,6 +19,9 @@ use crate::{
     shared::{input, tool_error::ToolError},
 };
 use locate::Step;
+
+/// The size from which a file must begin like an object before it is parsed. Its tree would take over 20 times that size.
+const LARGE_BYTES: usize = 1 << 20;
 
 /// A JSON file.
 #[derive(Debug)]
@@ -59,6 +64,10 @@ impl Document {
     }
 
     pub(crate) fn parse(path: &str, text: String, style: OnInvalid) -> Result<Self, ToolError> {
+        if text.len() > LARGE_BYTES && !text.trim_start().starts_with('{') {
+            let cause = input::malformed(path, 1, "the file must be one JSON object");
+            return Err(mapping_error("Expected JSON object").caused_by(cause));
+        }
         let root = match serde_json::from_str(&text) {
             Ok(root) => Some(root),
             Err(_) if !text.is_empty() && text.trim().is_empty() => None,
@@ -66,6 +75,15 @@ impl Document {
         };
         let path = path.to_owned();
         Ok(Self { path, text, root })
+    }
+
+    /// Under the name `ottla`, warns of each field that an object repeats, or that is not `known`.
+    pub(crate) fn warn_of_extras(&self, known: &[&str], err: &Sink) {
+        if err.is_ottla() {
+            for doubt in extras::find(&self.text, known) {
+                err.line(format_args!("warning: {}: {doubt}", self.path));
+            }
+        }
     }
 
     /// The outermost value.

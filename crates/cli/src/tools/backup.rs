@@ -161,6 +161,7 @@ impl Options {
             command_config: self.command_config.clone(),
         };
         let mut connector = connection.admin(&io.err)?.cluster().connector().clone();
+        (io.err).waits_for(Some("the cluster and the bucket.".to_owned()));
         let config = &mut connector.config;
         config.api_timeout = config.api_timeout.min(PATIENCE);
         config.request_timeout = config.request_timeout.min(PATIENCE);

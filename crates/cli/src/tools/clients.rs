@@ -1,11 +1,14 @@
 //! `ottla clients`: the clients that are connected to the brokers.
 
+mod fit;
+
 use std::{cmp::Reverse, collections::BTreeMap, ffi::OsString, time::Duration};
 
 use clap::{CommandFactory as _, Parser, ValueEnum};
 use indicatif::{HumanBytes, HumanDuration};
 use ottla_operations::clients::{Client, Connection, Filter, Flow, Listing, Version};
 use ottla_types::text::{Escaped, abridged, joined};
+use ratatui::crossterm::terminal;
 use serde_json::{Value, json};
 
 use crate::{
@@ -13,6 +16,7 @@ use crate::{
     io::{Io, Sink},
     java::exception::Exception,
     print::{
+        columns,
         output::{self, Format},
         report,
     },
@@ -23,8 +27,6 @@ pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
 
 /// The exit code if a broker has not answered.
 const INCOMPLETE: i32 = 3;
-/// The most characters of a cell on a terminal.
-const MAX_CELL: usize = 36;
 
 /// List the clients that are connected to the brokers
 ///
@@ -224,16 +226,14 @@ fn print_list(out: &Sink, clients: &[Client]) {
         "REQ/S",
         "CONNS",
     ];
-    print_table(
-        out,
-        headers,
-        rows,
-        if out.is_terminal() {
-            MAX_CELL
-        } else {
-            usize::MAX
-        },
-    );
+    let rows = Vec::from_iter(rows.map(|row| row.map(or_dash)));
+    if !out.is_terminal() {
+        return out.text(columns::aligned(&headers, rows));
+    }
+    // A terminal without a size reports 0 columns.
+    let size = terminal::size().ok().filter(|it| it.0 > 0);
+    let space = size.map_or(usize::MAX, |it| it.0.into());
+    out.text(fit::table(&headers, &rows, space));
 }
 
 fn print_details(out: &Sink, client: &Client) {
@@ -260,7 +260,7 @@ fn print_details(out: &Sink, client: &Client) {
         flows.iter().map(row)
     }));
     if !topics.is_empty() {
-        print_table(out, ["TOPIC", "USE", "RATE", "IDLE"], topics, usize::MAX);
+        print_table(out, ["TOPIC", "USE", "RATE", "IDLE"], topics);
     }
     if client.has_more_topics {
         out.line("It uses further topics, which the brokers have had no room to record.");
@@ -280,43 +280,25 @@ fn print_details(out: &Sink, client: &Client) {
         out,
         ["BROKER", "PORT", "OPEN", "IDLE", "PRODUCE", "FETCH"],
         connections,
-        usize::MAX,
     );
     out.line("");
 }
 
-/// Prints aligned columns. Clients choose most of the text, so it is escaped, and cut after `limit` characters.
 fn print_table<const N: usize>(
     out: &Sink,
     headers: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,
-    limit: usize,
 ) {
-    let cell = |text: String| match Escaped(text).to_string() {
-        text if text.is_empty() => "-".to_owned(),
-        text if text.chars().count() > limit => text.chars().take(limit - 1).chain(['…']).collect(),
-        text => text,
-    };
-    let rows = std::iter::once(headers.map(str::to_owned)).chain(rows);
-    let rows = Vec::from_iter(rows.map(|row| row.map(cell)));
-    // One long cell does not widen its whole column.
-    let width = |column: usize| {
-        rows.iter()
-            .map(|it| it[column].chars().count().min(MAX_CELL))
-            .max()
-            .unwrap_or(0)
-    };
-    let widths: [usize; N] = std::array::from_fn(width);
-    let mut table = String::new();
-    for row in &rows {
-        let line = String::from_iter(
-            row.iter()
-                .zip(widths)
-                .map(|(cell, width)| format!("{cell:width$}  ")),
-        );
-        table.extend([line.trim_end(), "\n"]);
+    let rows = rows.into_iter().map(|row| row.map(or_dash));
+    out.text(columns::aligned(&headers, rows));
+}
+
+fn or_dash(text: String) -> String {
+    if text.is_empty() {
+        "-".to_owned()
+    } else {
+        text
     }
-    out.text(table);
 }
 
 fn document(client: &Client) -> Value {

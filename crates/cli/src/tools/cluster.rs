@@ -12,10 +12,7 @@ use crate::{
     },
     io::{Io, Sink, lossy},
     java::{exception::Exception, java_map::JavaMap},
-    print::{
-        output::{self, Format},
-        pretty_table::printable,
-    },
+    print::output::{self, Format},
     shared::{admin_tool, api_versions, connect, runtime, tool_error::ToolError},
 };
 
@@ -137,7 +134,7 @@ fn config_file<'a>(matches: &'a Matches, notices: &Sink) -> Result<Option<&'a st
 async fn cluster_id(admin: &Admin, format: Format, out: &Sink) -> Result<(), ToolError> {
     match (format, admin.describe_cluster(false).await?.id) {
         (Format::Json, id) => output::json(out, &json!({ "clusterId": id })),
-        (Format::Text, Some(id)) => out.line(format_args!("Cluster ID: {}", printable(out, &id))),
+        (Format::Text, Some(id)) => out.line(format_args!("Cluster ID: {id}")),
         (Format::Text, None) => {
             out.line("No cluster ID found. The Kafka version is probably too old.");
             out.note_failure();
@@ -193,7 +190,7 @@ async fn list_endpoints(
         "broker"
     };
     if format == Format::Text {
-        out.text(printable(out, &table(&nodes, kind, !are_controllers)));
+        out.text(table(&nodes, kind, !are_controllers));
         return Ok(());
     }
     let endpoints = nodes.iter().map(|node| {

@@ -2,16 +2,20 @@
 
 mod ends;
 mod options;
+mod selected;
 mod settings;
 
 use std::{ffi::OsString, ops::ControlFlow, time::Duration};
 
-use ottla_client::{Consumer, Decompressor, PartitionBatches, Subscription, TopicPartition};
+use ottla_client::{
+    Admin, AutoOffsetReset, Consumer, ConsumerConfig, Decompressor, ErrorCode, OffsetSpec,
+    PartitionBatches, Subscription, TopicPartition,
+};
 use tokio::time::{Instant, sleep};
 
 use crate::{
     args::{options::Parsed, syntax::Syntax},
-    io::{Io, lossy},
+    io::{Io, Sink, lossy},
     java::exception::Exception,
     print::log::{Level, log},
     shared::{
@@ -21,12 +25,15 @@ use crate::{
             unknown_error, until_signal,
         },
         formatter::{Formatter, is_outage},
-        runtime, subscription,
+        runtime,
+        selection::Offset,
+        subscription, waiting,
     },
 };
 use ends::Ends;
 use options::USAGE;
-use settings::{Settings, Start, Topics};
+use selected::Growth;
+use settings::{Settings, Topics};
 
 const LOGGER: &str = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 
@@ -34,6 +41,9 @@ const LOGGER: &str = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 const REVIEW_AFTER: Duration = Duration::from_secs(1);
 /// The pause after a fetch that had only records beyond the end. A group's member fetches them again and again.
 const REFETCH_PAUSE: Duration = Duration::from_millis(20);
+
+/// The interval at which a missing topic is looked for.
+const TOPIC_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -67,14 +77,14 @@ fn prepare(parsed: &Parsed, io: &Io) -> Result<(Settings, Formatter), i32> {
 
 async fn consume(
     parsed: &Parsed,
-    settings: Settings,
+    mut settings: Settings,
     formatter: Formatter,
     total: Total,
     io: &Io,
 ) -> Result<i32, Exception> {
-    let until_end = parsed.has("until-end");
+    let until_end = has_end(parsed);
     let mut client = settings.consumer(&io.err)?;
-    if until_end {
+    if until_end || matches!(settings.topics, Topics::Selected(_)) {
         client.config.allow_auto_create = false;
         // The partitions are known, so a random group would only delay the start.
         client.config.group_id.take_if(|_| !settings.has_group);
@@ -88,17 +98,37 @@ async fn consume(
     printer.warns_of_transactions = io.err.is_ottla()
         && parsed.values("output").contains(&"json")
         && settings.properties.get("isolation.level").is_none();
-    let mut ended = until_signal(async {
-        if let Err(exception) = printer.read_limit(parsed) {
-            return Ended::Failed(exception);
+    let admin = Admin::new(client.client.clone());
+    let topic = settings.topics.name().map(str::to_owned);
+    let idle = idle_text(parsed, &settings);
+    let reading = async {
+        printer.read_limit(parsed).map_err(Ended::Failed)?;
+        let awaits = io.err.is_ottla() && !until_end && !client.config.allow_auto_create;
+        if let Some(topic) = topic.as_deref().filter(|_| awaits) {
+            let waited = printer
+                .unless_idle(await_topic(&admin, topic, &io.err))
+                .await;
+            // All records of a topic that was missing are new.
+            if waited.ok_or(Ended::Idle)? && settings.starts_by_default {
+                client.config.auto_offset_reset = AutoOffsetReset::Earliest;
+                start_at_beginning(&mut settings.topics);
+                consumer = client.open().map_err(Ended::Stopped)?;
+                start(&mut consumer, &settings.topics).map_err(Ended::Stopped)?;
+            }
         }
-        let printed = if until_end {
-            let ends = Ends::look_up(&client, &settings.topics, &io.err);
-            print_until(ends, &mut consumer, &mut printer, parsed).await
-        } else {
-            print_all(&mut consumer, &mut printer, parsed).await
+        let source = Source {
+            admin: &admin,
+            config: &client.config,
+            topics: &settings.topics,
         };
-        printed.err().unwrap_or(Ended::Done)
+        read(&source, &mut consumer, &mut printer, parsed, io).await
+    };
+    let explaining = console::explain_waits(io, parsed, &admin, topic.as_deref(), idle);
+    let mut ended = until_signal(async {
+        tokio::select! {
+            result = Box::pin(reading) => result.err().unwrap_or(Ended::Done),
+            never = Box::pin(explaining) => match never {},
+        }
     })
     .await;
     if until_end && matches!(ended, Ended::Idle) {
@@ -122,16 +152,92 @@ async fn consume(
     Ok(printer.finish(&closed.await, parsed, total))
 }
 
+/// Whether the tool ends after the records that exist at its start.
+fn has_end(parsed: &Parsed) -> bool {
+    parsed.count(&["until-end", "until", "last"]) > 0 && !parsed.has("follow")
+}
+
+/// The thing that a consumer of a working topic waits for before its first record.
+fn idle_text(parsed: &Parsed, settings: &Settings) -> &'static str {
+    if has_end(parsed) {
+        "the records of the topic."
+    } else if settings.starts_by_default && !settings.has_group {
+        "new records. To print the existing ones, add --from-beginning or --last 10."
+    } else {
+        "new records."
+    }
+}
+
+/// Waits for as long as the brokers say that `topic` does not exist. Returns whether they did. The consumer reports other errors.
+async fn await_topic(admin: &Admin, topic: &str, err: &Sink) -> bool {
+    let (names, mut was_missing) = ([topic.to_owned()], false);
+    loop {
+        let found = admin.describe_topics(&names, waiting::PAGE).await;
+        let mut errors = found.iter().flatten().filter_map(|it| it.as_ref().err());
+        if !errors.any(|it| it.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)) {
+            return was_missing;
+        }
+        was_missing = true;
+        err.says_waiting(waiting::missing(topic));
+        sleep(TOPIC_INTERVAL).await;
+    }
+}
+
+fn start_at_beginning(topics: &mut Topics) {
+    match topics {
+        Topics::Partition(_, _, start) => *start = Offset::Spec(OffsetSpec::Earliest),
+        Topics::Selected(selection) => selection.start_at_beginning(),
+        Topics::Named(_) | Topics::Matching(_) => {}
+    }
+}
+
+/// The topics that are read, and the means to look up their offsets.
+struct Source<'a> {
+    admin: &'a Admin,
+    config: &'a ConsumerConfig,
+    topics: &'a Topics,
+}
+
+async fn read(
+    source: &Source<'_>,
+    consumer: &mut Consumer,
+    printer: &mut Printer<'_>,
+    parsed: &Parsed,
+    io: &Io,
+) -> Result<(), Ended> {
+    let Source {
+        admin,
+        config,
+        topics,
+    } = *source;
+    let (mut limits, mut growth) = (None, None);
+    if let Topics::Selected(selection) = topics {
+        let assigning = Box::pin(selection.assign(admin, config.isolation, consumer));
+        let ends = printer.unless_idle(assigning).await.ok_or(Ended::Idle)?;
+        limits = Some(ends.map_err(Ended::Stopped)?);
+        growth = Some(Growth::new(admin, selection));
+        printer.times.clone_from(&selection.times);
+    }
+    if has_end(parsed) {
+        let ends = Ends::look_up(admin.clone(), config, topics, limits, &io.err);
+        print_until(ends, consumer, printer, parsed).await
+    } else {
+        print_all(growth, consumer, printer, parsed).await
+    }
+}
+
 fn start(consumer: &mut Consumer, topics: &Topics) -> Result<(), Exception> {
     match topics {
         Topics::Partition(topic, partition, start) => {
             let partition = TopicPartition::new(topic.as_str(), *partition);
             consumer.assign([partition.clone()]);
             match start {
-                Start::At(offset) => consumer.seek(&partition, *offset),
-                Start::Spec(spec) => consumer.seek_to(&partition, *spec),
+                Offset::At(offset) => consumer.seek(&partition, *offset),
+                Offset::Spec(spec) => consumer.seek_to(&partition, *spec),
             }
         }
+        // Its offsets have to be looked up first.
+        Topics::Selected(_) => {}
         Topics::Named(topic) => {
             consumer.subscribe(Subscription::Topics(vec![topic.as_str().into()]));
         }
@@ -143,13 +249,17 @@ fn start(consumer: &mut Consumer, topics: &Topics) -> Result<(), Exception> {
 }
 
 async fn print_all(
+    mut growth: Option<Growth<'_>>,
     consumer: &mut Consumer,
     printer: &mut Printer<'_>,
     parsed: &Parsed,
 ) -> Result<(), Ended> {
     let mut decompressor = Decompressor::new();
     while !printer.is_done() {
-        let fetched = consumer.poll(printer.patience()).await;
+        if let Some(growth) = &mut growth {
+            growth.follow(consumer).await;
+        }
+        let fetched = consumer.poll(printer.patience().min(REVIEW_AFTER)).await;
         let fetched = fetched.map_err(|error| Ended::Stopped(error.into()))?;
         if fetched.is_empty() && printer.patience().is_zero() {
             return Err(Ended::Idle);

@@ -3,7 +3,9 @@
 mod encoding;
 mod failures;
 mod json;
+mod known;
 mod lines;
+mod load;
 mod options;
 mod reader;
 mod retention;
@@ -12,18 +14,17 @@ mod sending;
 mod settings;
 mod utf16;
 
-use std::{cell::Cell, ffi::OsString, sync::Arc};
+use std::{cell::Cell, convert::Infallible, ffi::OsString};
 
 use encoding::Encoding;
-use failures::Failures;
-use lines::Lines;
+use lines::{IsHopeless, Lines};
+use load::Load;
 use options::USAGE;
-use ottla_client::Producer;
+use ottla_client::{Admin, Producer};
 use reader::LineReader;
 use retention::Retention;
 use sending::Sending;
-use settings::Settings;
-use tokio::signal::unix::{SignalKind, signal};
+use settings::{Input, Settings};
 
 use crate::{
     args::{
@@ -33,7 +34,10 @@ use crate::{
     io::{Io, lossy},
     java::exception::Exception,
     print::report,
-    shared::runtime::{self, INTERRUPTED, TERMINATED},
+    shared::{
+        runtime::{self, Signals},
+        waiting,
+    },
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -81,7 +85,14 @@ fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader, Encoding), M
     let (properties, format) = LineReader::configuration(parsed)?;
     let reader = LineReader::of(&properties)?;
     let settings = Settings::of(parsed, &io.err)?;
-    let encoding = Encoding::of(&properties, format, &settings.properties, &io.err)?;
+    let encoding = Encoding::of(
+        &properties,
+        format,
+        parsed.has("key"),
+        &settings.properties,
+        &io.err,
+    )?;
+    known::warn(parsed, &properties, encoding.has_schema(), &io.err);
     Ok((settings, reader, encoding))
 }
 
@@ -96,51 +107,95 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
     let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
     let prompt = io.interactive.then(|| io.out.clone());
     let result = runtime::block_on(async {
-        let encoders = match encoding.load(&settings.topic).await {
-            Ok(encoders) => encoders,
-            Err(exception) => return die(&io, &exception),
-        };
-        let failures = Arc::new(Failures::new(&settings.topic, &io.err));
-        let mut config = settings.producer.clone();
-        if !settings.sync {
-            let hook = Arc::clone(&failures);
-            config = config.on_failure(move |it| hook.add(it.key_len, it.value_len, it.error));
+        let encoders = encoding.load(&settings.topic).await?;
+        let mut signals = Signals::open().map_err(|error| Exception::kafka(error.to_string()))?;
+        let (load, mut config) = (Load::new(&io.err), settings.producer.clone());
+        if !settings.sync && !io.err.is_ottla() {
+            let err = io.err.clone();
+            config = config.on_failure(move |record| failures::log(&err, record));
         }
         let producer = Producer::new(settings.client.clone(), config);
         let sending = Sending {
             producer: &producer,
             settings,
             encoders,
-            failures: &failures,
+            load: io.err.is_ottla().then_some(&load),
             err: &io.err,
-            sent: Cell::new(0),
+            passed: Cell::new(0),
+            is_blocked: Cell::new(false),
             retention: Retention::default(),
         };
         let input = match sending.checks_encoding() && !io.interactive {
             true => Box::new(utf16::Transcoder::new(input)),
             false => input,
         };
-        let all = async {
-            let sent = sending.all(Lines::spawn(input, prompt), reader).await;
-            sent.map_or_else(|exception| die(&io, &exception), |()| 0)
+        let is_hopeless: IsHopeless = match settings.input {
+            Input::Json { .. } => json::is_hopeless,
+            Input::Text | Input::Unspecified => |_| false,
         };
-        let interrupt = signal(SignalKind::interrupt());
-        let terminate = signal(SignalKind::terminate());
-        let code = match (interrupt, terminate) {
-            (Ok(mut interrupt), Ok(mut terminate)) => tokio::select! {
-                code = all => code,
-                _ = interrupt.recv() => INTERRUPTED,
-                _ = terminate.recv() => TERMINATED,
-            },
-            _ => all.await,
+        let work = async {
+            let code = tokio::select! {
+                sent = sending.all(Lines::spawn(input, prompt, is_hopeless), reader) => {
+                    sent.map_or_else(|exception| die(&io, &exception), |()| 0)
+                }
+                code = signals.next() => code,
+            };
+            let finish = async {
+                producer.flush().await;
+                load.await_all().await;
+            };
+            // The lines that have been read are still sent after one signal. Only a second one drops them.
+            let mut last = code;
+            let impatience = async {
+                if code <= 1 {
+                    last = signals.next().await;
+                }
+                signals.next().await
+            };
+            let second = tokio::select! {
+                () = finish => None,
+                code = impatience => Some(code),
+            };
+            (second.unwrap_or(last), code != 0)
         };
-        let sent = sending.sent.get();
-        producer.close().await;
-        failures.summarize(sent, code == 1);
-        code
+        let (code, is_cut) = tokio::select! {
+            ended = Box::pin(work) => ended,
+            error = load.confirm() => (die(&io, &error.into()), true),
+            never = Box::pin(explain_waits(&sending, &load)) => match never {},
+        };
+        let unread = is_cut.then(|| sending.passed.get() + 1);
+        load.summarize(&settings.topic, unread, io.interactive);
+        if code == 0 {
+            producer.close().await;
+        }
+        Ok(code)
     });
-    match result {
-        Ok(code) => code,
-        Err(error) => die(&io, &Exception::kafka(error.to_string())),
-    }
+    let result = result.unwrap_or_else(|error| Err(Exception::kafka(error.to_string())));
+    result.unwrap_or_else(|exception| die(&io, &exception))
+}
+
+/// Says why a line is not written yet.
+async fn explain_waits(sending: &Sending<'_>, load: &Load<'_>) -> Infallible {
+    let Sending { settings, err, .. } = sending;
+    let admin = Admin::new(settings.client.clone());
+    let addresses = settings
+        .properties
+        .get("bootstrap.servers")
+        .unwrap_or_default();
+    let open = || {
+        load.first_open()
+            .or_else(|| sending.is_blocked.get().then(|| sending.passed.get() + 1))
+    };
+    // The wait for the input counts as progress.
+    let ticks = Cell::new(0);
+    let progress = || {
+        ticks.update(|it| it + u64::from(open().is_none()));
+        ticks.get() + load.results()
+    };
+    let cause = async || {
+        let line = open()?;
+        let found = waiting::obstacle(&admin, addresses, &settings.topic).await;
+        Some(found.unwrap_or_else(|| format!("the brokers to confirm line {line}.")))
+    };
+    waiting::explain(err, progress, cause).await
 }

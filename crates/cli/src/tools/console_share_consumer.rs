@@ -4,7 +4,7 @@ mod options;
 
 use std::{ffi::OsString, ops::ControlFlow};
 
-use ottla_client::{AcknowledgeType, Decompressor, ShareConsumer, ShareRecords};
+use ottla_client::{AcknowledgeType, Admin, Decompressor, ShareConsumer, ShareRecords};
 use ottla_config::Properties;
 
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
     },
     shared::{
         console::{
-            Ended,
+            Ended, explain_waits,
             printer::{Printer, Total},
             settings, unknown_error, until_signal,
         },
@@ -77,11 +77,20 @@ async fn consume(
     }
     let key = "share.acknowledgement.mode";
     support::set_fixed(&mut properties, key, "explicit", &io.err);
+    settings::forbid_creation(&mut properties, &io.err);
     let settings = ShareSettings::of(&properties, &io.err)?;
     support::check(Client::ShareConsumer, &properties, &io.err)?;
+    let admin = Admin::new(settings.client.clone());
     let mut consumer = ShareConsumer::new(settings.client, settings.config);
     consumer.subscribe(parsed.value("topic")?);
-    let ended = until_signal(print_all(&mut consumer, &mut printer, parsed)).await;
+    let explaining = explain_waits(io, parsed, &admin, parsed.value("topic")?, "new records.");
+    let ended = until_signal(async {
+        tokio::select! {
+            ended = print_all(&mut consumer, &mut printer, parsed) => ended,
+            never = Box::pin(explaining) => match never {},
+        }
+    })
+    .await;
     let closed = until_signal(async {
         let acknowledged = consumer.close().await;
         log_failures(&acknowledged, &io.err);

@@ -13,6 +13,7 @@ use crate::{
     args::{options::Parsed, syntax::Syntax},
     io::{Io, lossy},
     print::{
+        columns,
         output::{self, Format},
         report,
     },
@@ -91,6 +92,7 @@ fn check(parsed: &Parsed, io: &Io) -> Result<(), Failure> {
         checks::needs_one(parsed, "reset-offsets", &GROUPS)?;
         checks::at_most_one(parsed, &TARGETS)?;
     }
+    checks::own_targets(parsed, &TARGETS)?;
     checks::needs_one(parsed, "status", &["list"])?;
     checks::excludes(parsed, "status", &["state", "type"])?;
     checks::needs_one(parsed, "force", &["reset-offsets"])?;
@@ -159,10 +161,8 @@ async fn list_groups(session: &Session<'_>) -> Result<(), Failure> {
         output::json(&session.io.out, &json::listings(&groups));
         return Ok(());
     }
-    let longest = groups
-        .iter()
-        .map(|it| length(&it.id))
-        .fold(WIDTH, usize::max);
+    let lengths = groups.iter().map(|it| length(&it.id));
+    let longest = columns::kafka_width(&session.io.out, lengths).max(WIDTH);
     let columns = [
         ("GROUP", Width::Fixed(longest + 10)),
         ("TYPE", Width::Fixed(20).when(session.has("type"))),

@@ -3,18 +3,17 @@
 use std::ffi::OsString;
 
 use ottla_client::TopicPartition;
-use ottla_types::ErrorCode;
 
 use crate::{
     args::{
         options::{HELP, Parsed, Usage, VERSION, text},
         syntax::Syntax,
     },
-    io::Io,
+    io::{Io, Sink},
     java::{exception::Exception, hash_order::joined},
     print::report,
     shared::{
-        connect,
+        connect, deletion,
         json_input::{Document, OnInvalid, repeated},
         tool_error::{self, ToolError},
     },
@@ -58,27 +57,13 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 
 async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let admin = connect::admin_of(parsed, &io.err)?;
-    let offsets = read_offsets(parsed.value("offset-json-file")?.unwrap_or_default())?;
+    let offsets = read_offsets(
+        parsed.value("offset-json-file")?.unwrap_or_default(),
+        &io.err,
+    )?;
     io.out.line("Executing records delete operation");
     let results = admin.delete_records(&offsets).await;
-    // The response has no field for the reason of a refusal.
-    let refused = results.iter().filter(|it| {
-        it.1.as_ref()
-            .is_err_and(|error| error.code() == Some(ErrorCode::POLICY_VIOLATION))
-    });
-    let mut refused = Vec::from_iter(refused.map(|it| &*it.0.topic));
-    refused.dedup();
-    for topic in refused {
-        match admin.protected_topic(topic).await {
-            Ok(Some(row)) => io
-                .err
-                .line(row.refusal(topic, "its records cannot be deleted")),
-            Ok(None) => {}
-            Err(error) => io.err.line(format_args!(
-                "warning: The owner of {topic} is unknown: {error}"
-            )),
-        }
-    }
+    deletion::explain_refusals(&admin, &results, &io.err).await;
     let lines = results.into_iter().map(|(partition, result)| match result {
         Ok(offset) => format!("partition: {partition}\tlow_watermark: {offset}\n"),
         Err(error) => format!(
@@ -91,8 +76,12 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     Ok(0)
 }
 
-fn read_offsets(path: &str) -> Result<Vec<(TopicPartition, i64)>, ToolError> {
+fn read_offsets(path: &str, err: &Sink) -> Result<Vec<(TopicPartition, i64)>, ToolError> {
     let document = Document::parse(path, Document::read(path)?, OnInvalid::NOT_JSON)?;
+    document.warn_of_extras(
+        &["version", "partitions", "topic", "partition", "offset"],
+        err,
+    );
     let root = document.root()?;
     root.check_version()?;
     let missing = || root.blame(ToolError::operation, "Missing partitions field");

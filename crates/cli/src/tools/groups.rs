@@ -11,6 +11,7 @@ use crate::{
     io::{Io, Sink, lossy},
     java::exception::Exception,
     print::{
+        columns,
         log::{Level, log},
         output::{self, Format},
         report,
@@ -20,7 +21,7 @@ use crate::{
         group_tools::{
             json, list,
             session::terse,
-            table::{length, pad, printable},
+            table::{length, pad},
         },
         runtime,
     },
@@ -122,14 +123,18 @@ async fn list_groups(parsed: &Parsed, io: &Io) -> Result<i32, Exception> {
 fn print(out: &Sink, groups: &[GroupListing]) {
     let rows = groups.iter();
     let rows = rows.map(|it| [it.id.as_str(), it.kind.name(), it.protocol_type.as_str()]);
-    let width = rows.clone().flatten().map(length).fold(20, usize::max);
+    let lengths = rows
+        .clone()
+        .flatten()
+        .map(|it| length(&columns::cell(out, it)));
+    let width = columns::kafka_width(out, lengths).max(20);
     let mut text = String::new();
     for (index, row) in std::iter::once(["GROUP", "TYPE", "PROTOCOL"])
         .chain(rows)
         .enumerate()
     {
         for cell in row {
-            pad(&mut text, &printable(out, cell), width);
+            pad(&mut text, &columns::cell(out, cell), width);
             text.push(' ');
         }
         if index == 0 {

@@ -94,7 +94,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     check_selection(parsed)?;
     let kind = election_type(parsed.value("election-type")?.unwrap_or_default())?;
     let partitions = match (parsed.value("path-to-json-file")?, parsed.value("topic")?) {
-        (Some(path), _) => Some(read_partitions(path)?),
+        (Some(path), _) => Some(read_partitions(path, &io.err)?),
         (None, Some(topic)) => {
             let index: i32 = parsed.number("partition")?.unwrap_or_default().saturate();
             Some(vec![TopicPartition::new(topic, index)])
@@ -153,13 +153,14 @@ fn election_type(name: &str) -> Result<ElectionType, ParseError> {
     })
 }
 
-fn read_partitions(path: &str) -> Result<Vec<TopicPartition>, ToolError> {
+fn read_partitions(path: &str, err: &Sink) -> Result<Vec<TopicPartition>, ToolError> {
     let text = Document::read(path).map_err(ToolError::unchecked)?;
     let document = Document::parse(
         path,
         text,
         OnInvalid::Message("Replica election data is empty"),
     )?;
+    document.warn_of_extras(&["version", "partitions", "topic", "partition"], err);
     let root = document.root().map_err(ToolError::unchecked)?;
     let Some(list) = root.get("partitions").map_err(ToolError::unchecked)? else {
         let message = "Replica election data is missing \"partitions\" field";

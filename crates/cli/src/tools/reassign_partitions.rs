@@ -53,10 +53,10 @@ async fn perform(action: Action, parsed: &Parsed, io: &Io) -> Result<(), ToolErr
     }
     let admin = &admin_of(parsed, io)?;
     match action {
-        Action::Generate => generate::generate(admin, parsed, format, &io.out).await,
-        Action::Execute => execute::execute(admin, parsed, &io.out).await,
-        Action::Verify => status::verify(admin, parsed, format, &io.out).await,
-        Action::Cancel => execute::cancel(admin, parsed, &io.out).await,
+        Action::Generate => generate::generate(admin, parsed, format, io).await,
+        Action::Execute => execute::execute(admin, parsed, io).await,
+        Action::Verify => status::verify(admin, parsed, format, io).await,
+        Action::Cancel => execute::cancel(admin, parsed, io).await,
         Action::List => status::list(admin, format, &io.out).await,
     }
 }

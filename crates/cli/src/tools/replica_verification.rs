@@ -93,6 +93,8 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let (fetch_size, max_wait) = (number("fetch-size")?, millis("max-wait-ms")?);
     let properties = connect::properties_of(parsed.value("command-config")?)?;
     let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
+    // The tool runs until it is stopped, and reports at its own interval.
+    io.err.waits_for(None);
     let topics = admin.describe_all_partitions().await?.topics.into_keys();
     let topics: Vec<_> = topics.filter(|name| pattern.is_match(name)).collect();
     if topics.is_empty() {

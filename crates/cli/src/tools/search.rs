@@ -7,7 +7,7 @@ use std::{ffi::OsString, io::ErrorKind, time::Duration};
 
 use clap::CommandFactory as _;
 use jiff::Timestamp;
-use ottla_client::{ClientError, ErrorCode, Isolation, admin::OffsetQuery};
+use ottla_client::{ClientError, ErrorCode, Isolation, OffsetSpec, admin::OffsetQuery};
 use ottla_operations::records::{
     Budget, Direction, Plan, Problems, Range, Scan, Step, Stop, Topic,
 };
@@ -25,6 +25,8 @@ use crate::{
     shared::{
         connect::{self, Bootstrap},
         runtime,
+        selection::Offset,
+        waiting,
     },
 };
 
@@ -56,6 +58,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
             result = execute(&arguments, &search, &io) => {
                 result.unwrap_or_else(|exception| report::plain(&io, &exception))
             }
+            never = waiting::break_silence(&io) => match never {},
             code = signals.next() => {
                 // The lines in the buffer are matches too.
                 io.out.text("");
@@ -89,9 +92,8 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
         })?;
     let mut plan = plan(&topic, arguments, search).await?;
     plan.decoder = Some(decoder);
-    let records = arguments
-        .max_messages
-        .map_or(usize::MAX, Saturate::saturate);
+    let records =
+        (arguments.max_messages.or(arguments.last)).map_or(usize::MAX, Saturate::saturate);
     let mut scan = Scan::new(topic, plan, Budget::new(records, u64::MAX, Duration::MAX));
     let mut progress = Progress::new(io, scan.progress().1, arguments.quiet);
     let stop = loop {
@@ -114,6 +116,12 @@ async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32,
         _ => Err(unwritable(error)),
     })?;
     progress.finish(scan.progress().0, scan.bytes());
+    // `--last` leaves out the older matches on purpose.
+    let stop = if arguments.last.is_some() {
+        Stop::End
+    } else {
+        stop
+    };
     Ok(conclude(&scan, stop, search, progress.matches, io))
 }
 
@@ -189,7 +197,12 @@ async fn plan(topic: &Topic, arguments: &Arguments, search: &Search) -> Result<P
                         problems.add_open_transaction(partition, bounds);
                     }
                 }
-                let low = low.unwrap_or(0).clamp(bounds.start, end);
+                let first = match arguments.offset {
+                    Some(Offset::At(offset)) => offset,
+                    Some(Offset::Spec(OffsetSpec::Latest)) => end,
+                    _ => 0,
+                };
+                let low = low.unwrap_or(0).max(first).clamp(bounds.start, end);
                 ranges.push(Range::new(
                     partition,
                     low,
@@ -206,7 +219,7 @@ async fn plan(topic: &Topic, arguments: &Arguments, search: &Search) -> Result<P
     if let Some(error) = failure.filter(|_| ranges.is_empty()) {
         return Err(error.into());
     }
-    let direction = match arguments.newest_first {
+    let direction = match arguments.newest_first || arguments.last.is_some() {
         true => Direction::Backward,
         false => Direction::Forward,
     };

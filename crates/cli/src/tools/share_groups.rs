@@ -89,13 +89,18 @@ fn check(parsed: &Parsed) -> Result<(), Failure> {
         checks::reset_mode(parsed, true)?;
         let message = "Option [reset-offsets] takes the option: [group]";
         refuse_if(!parsed.has("group"), message)?;
-        checks::needs_one(parsed, "reset-offsets", &SCOPES)?;
+        if !parsed.has("from-group") {
+            checks::needs_one(parsed, "reset-offsets", &SCOPES)?;
+        }
         for scope in ["topic", "all-topics"] {
             checks::excludes(parsed, scope, &SCOPES)?;
         }
-        checks::needs_one(parsed, "reset-offsets", &TARGETS)?;
+        if parsed.count(&checks::OWN_TARGETS) == 0 {
+            checks::needs_one(parsed, "reset-offsets", &TARGETS)?;
+        }
         checks::at_most_one(parsed, &TARGETS)?;
     }
+    checks::own_targets(parsed, &TARGETS)?;
     checks::excludes(parsed, "group", &["all-groups", "list"])?;
     checks::excludes(parsed, "topic", &["list", "describe"])?;
     refuse_if(

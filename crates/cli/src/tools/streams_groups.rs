@@ -96,6 +96,7 @@ fn check(parsed: &Parsed) -> Result<(), Failure> {
         checks::needs_one(parsed, "reset-offsets", &GROUPS)?;
         checks::at_most_one(parsed, &TARGETS)?;
     }
+    checks::own_targets(parsed, &TARGETS)?;
     check_internal_topics(parsed)?;
     refuse_if(
         checks::count(parsed, &["dry-run", "execute"]) > 0 && !parsed.has("reset-offsets"),

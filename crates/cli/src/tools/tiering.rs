@@ -87,6 +87,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 async fn run_audit(options: &AuditOptions, io: &Io) -> Result<i32, Exception> {
     let store = options.bucket.open(&io.err)?;
     let mut connector = (options.connection.admin(&io.err)?.cluster().connector()).clone();
+    (io.err).waits_for(Some("the cluster and the bucket.".to_owned()));
     let config = &mut connector.config;
     config.api_timeout = config.api_timeout.min(PATIENCE);
     config.request_timeout = config.request_timeout.min(PATIENCE);

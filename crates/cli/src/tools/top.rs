@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use crate::{
     args::syntax::Syntax,
     io::Io,
+    io::printable,
     java::exception::Exception,
     print::{
         output::{self, Format},
@@ -92,8 +93,7 @@ async fn watch(arguments: &Arguments, io: &Io) -> Result<i32, Exception> {
                 io.out.text(format_args!("\n{}", table.to_text()));
             }
             for error in &overview.errors {
-                io.err
-                    .line(format_args!("warning: {}", report::printable(error)));
+                io.err.line(format_args!("warning: {}", printable(error)));
             }
         }
     }

@@ -4,6 +4,8 @@ mod commands;
 mod deleted;
 mod describe;
 mod options;
+mod set;
+mod trim;
 mod usage;
 
 use std::ffi::OsString;
@@ -35,8 +37,11 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         Err(error) => return report::trace(&io, &error.into()),
     };
     let command = match options::check(&parsed, &io.out, &io.err) {
-        Ok(action) => action,
+        Ok(command) => command,
         Err(code) => return code,
+    };
+    let Some(command) = command else {
+        return set::run(&parsed, io);
     };
     let admin = match connect::admin_of(&parsed, &io.err) {
         Ok(admin) => admin,
@@ -45,6 +50,10 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     runtime::run(&io, async {
         let action = match command {
             Command::Kafka(action) => action,
+            Command::Trim => {
+                let result = Box::pin(trim::run(&parsed, &admin, &io)).await;
+                return result.unwrap_or_else(|exception| report::plain(&io, &exception));
+            }
             Command::Deleted(action) => {
                 let result = Box::pin(deleted::run(action, &parsed, &admin, &io)).await;
                 return result.unwrap_or_else(|exception| report::plain(&io, &exception));

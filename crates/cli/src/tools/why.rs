@@ -116,6 +116,8 @@ async fn answer(question: &Question, io: &Io) -> Result<i32, Exception> {
     if common.output == Format::Text && shows_health {
         io.out.line(format_args!("{outline}\n"));
     }
+    let awaited = "a second sample, which shows whether there is progress.";
+    io.err.waits_for(Some(awaited.to_owned()));
     let mut diagnosis = match question {
         Question::Lag {
             group,

@@ -35,7 +35,10 @@ impl Role {
     }
 
     pub(super) const fn is_internal(self) -> bool {
-        matches!(self, Self::Service | Self::Registry | Self::Viewer { is_internal: true })
+        matches!(
+            self,
+            Self::Service | Self::Registry | Self::Viewer { is_internal: true }
+        )
     }
 
     /// Whether the client's traffic is a use of its topics. The console writes only on a visitor's order.

@@ -1,6 +1,6 @@
 //! Prints records, counts them, and reports the end of a run.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use ottla_client::{ConsumedRecord, PartitionBatches, TopicPartition};
 use ottla_records::AnyBatch;
@@ -44,6 +44,8 @@ pub(crate) struct Printer<'a> {
     is_closed: bool,
     /// Whether [`Self::check_transactions`] still has to warn.
     pub(crate) warns_of_transactions: bool,
+    /// The timestamps of the records that are printed, if they are limited.
+    pub(crate) times: Option<Range<i64>>,
 }
 
 impl<'a> Printer<'a> {
@@ -65,6 +67,7 @@ impl<'a> Printer<'a> {
             buffer: Vec::with_capacity(BUFFER_BYTES),
             is_closed: false,
             warns_of_transactions: false,
+            times: None,
         }
     }
 
@@ -123,6 +126,9 @@ impl<'a> Printer<'a> {
         consumed: &ConsumedRecord<'_>,
         delivery: Option<i16>,
     ) -> Result<(), Exception> {
+        if (self.times.as_ref()).is_some_and(|it| !it.contains(&consumed.record.timestamp)) {
+            return Ok(());
+        }
         self.count += 1;
         self.formatter
             .write(partition, consumed, delivery, &mut self.buffer)

@@ -7,12 +7,14 @@ use ottla_types::java::sort_like_hash_map;
 
 use crate::{
     args::options::{Parsed, Usage},
-    io::Io,
+    io::{Io, Sink},
     java::exception::Exception,
     print::report,
     properties::{load_verbatim, pairs, resolve, support},
     shared::formatter::Formatter,
 };
+
+const AUTO_CREATE: &str = "allow.auto.create.topics";
 
 /// The consumer's properties from the file and the command line, with `bootstrap.servers`. `group.id` is set if
 /// it was given in any way. `old_config` is the deprecated name of `--command-config`.
@@ -91,6 +93,13 @@ pub(crate) fn formatter(
     Formatter::of(parsed, client, io).map_err(|exception| {
         report::failure(io, &exception, || usage.refuse(&io.err, exception.text()))
     })
+}
+
+/// Under the name `ottla`, reading a topic creates it only if the user's `properties` ask for that.
+pub(crate) fn forbid_creation(properties: &mut Properties, err: &Sink) {
+    if err.is_ottla() && properties.get(AUTO_CREATE).is_none() {
+        properties.set(AUTO_CREATE, "false");
+    }
 }
 
 /// The value of `--timeout-ms`, unless it is negative.

@@ -15,6 +15,19 @@ pub(crate) const TARGETS: [&str; 8] = [
     "from-file",
 ];
 
+/// The further targets that only Ottla's tools have.
+pub(crate) const OWN_TARGETS: [&str; 3] = ["since", "offset", "from-group"];
+
+/// Refuses Ottla's options of a reset without a reset, or beside another of the `targets`.
+pub(crate) fn own_targets(parsed: &Parsed, targets: &[&str]) -> Result<(), Failure> {
+    for option in OWN_TARGETS {
+        excludes(parsed, option, &[targets, &OWN_TARGETS].concat())?;
+    }
+    excludes(parsed, "partitions", &["from-file"])?;
+    let mut options = OWN_TARGETS.into_iter().chain(["partitions"]);
+    options.try_for_each(|option| needs_one(parsed, option, &["reset-offsets"]))
+}
+
 /// Refuses the options that belong to `--describe` or `--list` without these, as jopt-simple does.
 pub(crate) fn available(parsed: &Parsed) -> Result<(), Exception> {
     let (describes, lists) = (parsed.has("describe"), parsed.has("list"));

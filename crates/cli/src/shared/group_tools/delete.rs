@@ -6,6 +6,7 @@ use ottla_client::{
     ClientError, ErrorCode, TopicPartition,
     admin::groups::{GroupKind, GroupState},
 };
+use ottla_types::text::Escaped;
 
 use super::{
     list,
@@ -101,7 +102,7 @@ impl Deletion {
                 let error = report::failed_part(&session.io.out, error);
                 let text = format!("* Group '{id}' could not be deleted due to: {error}");
                 if session.io.err.is_ottla() {
-                    session.io.err.line(report::printable(&text));
+                    session.io.err.line(Escaped(&text));
                 } else {
                     session.say(text);
                 }

@@ -10,7 +10,7 @@ use ottla_client::{
 use super::{
     json,
     session::{Failure, Session, in_runtime, is_not_found},
-    table::{self, Width, printable},
+    table::{self, Width},
 };
 use crate::{
     io::Sink,
@@ -18,7 +18,10 @@ use crate::{
         exception::Exception,
         java_map::{JavaMap, name_order},
     },
-    print::output::{self, Format},
+    print::{
+        columns,
+        output::{self, Format},
+    },
 };
 
 /// The groups that `filter` accepts, in the order in which Apache Kafka's tools print them. Warns if an offline
@@ -134,7 +137,7 @@ pub(crate) async fn print_ids(session: &Session<'_>, kind: GroupKind) -> Result<
     match session.format {
         Format::Json => output::json(out, &json::listings(&groups)),
         Format::Text => {
-            let lines = groups.iter().map(|it| printable(out, &it.id) + "\n");
+            let lines = groups.iter().map(|it| columns::cell(out, &it.id) + "\n");
             out.text(lines.collect::<String>());
         }
     }

@@ -1,11 +1,12 @@
 //! `--reset-offsets`: turns the options into plans, applies them and prints them.
 
+mod copy;
 mod forced;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{
-    ClientError, ErrorCode, TopicPartition,
+    ClientError, ErrorCode, OffsetSpec, TopicPartition,
     admin::groups::{
         GroupDescription, GroupKind, GroupState, OffsetReset, PlannedOffset, ResetOutcome,
         ResetPlan, ResetTarget,
@@ -27,10 +28,14 @@ use crate::{
         java_map::{name_order, partition_order},
     },
     print::{
+        columns,
         log::{Level, log},
         output::{self, Format},
     },
-    shared::input,
+    shared::{
+        input,
+        selection::{Offset, Partitions, time_of},
+    },
 };
 
 const LOGGER: &str = "org.apache.kafka.tools.OffsetsUtils";
@@ -141,10 +146,17 @@ impl<'a> Resets<'a> {
             };
             if session.io.err.is_plain() {
                 self.check_rows(path, &offsets).await?;
+                warn_of_repeats(session, path, &offsets);
             }
             partitions = partition_order(offsets.iter().map(|(it, _)| it.clone()));
             ResetTarget::Offsets(offsets.into_iter().collect())
+        } else if let Some(source) = session.parsed.value("from-group")? {
+            let mut offsets = copy::offsets(session, self.kind, source, &partitions).await?;
+            partitions = selected(session, partition_order(offsets.keys().cloned()))?;
+            offsets.retain(|it, _| partitions.contains(it));
+            ResetTarget::Offsets(offsets)
         } else {
+            partitions = selected(session, partitions)?;
             target(session)?
         };
         if partitions.is_empty() && session.io.err.is_ottla() && !session.has("all-groups") {
@@ -227,12 +239,25 @@ impl<'a> Resets<'a> {
         Ok(())
     }
 
+    /// Names the groups of `--from-file` that the command leaves out.
+    fn warn_of_other_groups(&self) {
+        let others = self.file.iter().flat_map(|it| it.0.keys());
+        let others = Vec::from_iter(others.filter(|it| !self.groups.contains(it)).map(Quoted));
+        if !others.is_empty() && self.session.io.err.is_ottla() {
+            self.session.remark(format_args!(
+                "Warning: The file also has offsets of groups that this command does not reset: {}.",
+                abridged(others, 20)
+            ));
+        }
+    }
+
     fn is_single_group(&self) -> bool {
         self.session.parsed.values("group").len() == 1
     }
 
     /// Applies the plans if `--execute` is given. Stops at the first that fails.
     pub(crate) async fn execute(&self) -> Result<(), Failure> {
+        self.warn_of_other_groups();
         if self.session.has("execute") {
             for Planned { plan, order, .. } in self.plans.values() {
                 apply(self.session, plan, order).await?;
@@ -265,9 +290,10 @@ impl<'a> Resets<'a> {
             });
             return out.line(lines.collect::<String>());
         }
-        let Some(longest) = self.groups.iter().map(|group| length(group)).max() else {
+        if self.groups.is_empty() {
             return out.line("");
-        };
+        }
+        let longest = columns::kafka_width(out, self.groups.iter().map(|group| length(group)));
         let (group, topic, offset) = match self.kind {
             GroupKind::Streams => (Width::Fixed(30), Width::Fixed(30), Width::Fixed(15)),
             _ => (Width::Fixed(longest.max(WIDTH)), Width::FIT, Width::NONE),
@@ -322,12 +348,39 @@ impl Planned {
     }
 }
 
-/// The partitions of `option`, which is `--topic` or `--input-topic`. Only `--from-file` needs none.
+fn warn_of_repeats(session: &Session<'_>, path: &str, rows: &[(TopicPartition, i64)]) {
+    let mut seen = BTreeSet::new();
+    let repeated = BTreeSet::from_iter(rows.iter().map(|it| &it.0).filter(|it| !seen.insert(*it)));
+    if !repeated.is_empty() {
+        session.remark(format_args!(
+            "Warning: {path} names {} more than once. The last offset counts.",
+            abridged(repeated, 20)
+        ));
+    }
+}
+
+/// The `partitions` that `--partitions` selects.
+fn selected(
+    session: &Session<'_>,
+    mut partitions: Vec<TopicPartition>,
+) -> Result<Vec<TopicPartition>, Failure> {
+    let list = Partitions::of(session.parsed)?;
+    let is_absent = |index: &i32| partitions.iter().all(|it| it.partition.0 != *index);
+    if let Some(index) = list.last().filter(is_absent) {
+        return Err(Failure::Usage(format!(
+            "No topic of the reset has a partition {index}."
+        )));
+    }
+    partitions.retain(|it| list.contains(it.partition.0));
+    Ok(partitions)
+}
+
+/// The partitions of `option`, which is `--topic` or `--input-topic`. Only `--from-file` and `--from-group` need none.
 pub(crate) async fn scope(
     session: &Session<'_>,
     option: &str,
 ) -> Result<Vec<TopicPartition>, Failure> {
-    if !session.has(option) && !session.has("from-file") {
+    if !session.has(option) && !session.has("from-file") && !session.has("from-group") {
         let message = "One of the reset scopes should be defined: --all-topics, --topic.";
         return Err(Failure::Usage(message.to_owned()));
     }
@@ -399,14 +452,37 @@ pub(crate) async fn all_topics(
 /// The target that the options name, apart from `--from-file`.
 fn target(session: &Session<'_>) -> Result<ResetTarget, Failure> {
     let parsed = session.parsed;
+    // A bare number may be meant as seconds or as an offset, so only `--since` reads it as a time.
+    let or_own_time = |option, kafkas: Result<i64, Exception>| {
+        let is_number = parsed
+            .values(option)
+            .iter()
+            .any(|it| it.trim().parse::<i64>().is_ok());
+        let own = time_of(parsed, option).ok().flatten();
+        let own = own.filter(|_| session.io.err.is_ottla() && !is_number);
+        kafkas
+            .or_else(|error| own.ok_or(error))
+            .map(ResetTarget::Timestamp)
+    };
     Ok(if let Some(offset) = parsed.number("to-offset")? {
         ResetTarget::Offset(offset)
     } else if let Some(shift) = parsed.number("shift-by")? {
         ResetTarget::Shift(shift)
     } else if let Some(text) = parsed.values("to-datetime").first() {
-        ResetTarget::Timestamp(time::datetime(text).map_err(|error| in_runtime(&error))?)
+        or_own_time(
+            "to-datetime",
+            time::datetime(text).map_err(|error| in_runtime(&error)),
+        )?
     } else if let Some(text) = parsed.value("by-duration")? {
-        ResetTarget::Timestamp(time::ago(text)?)
+        or_own_time("by-duration", time::ago(text))?
+    } else if let Some(time) = time_of(parsed, "since")? {
+        ResetTarget::Timestamp(time)
+    } else if let Some(offset) = Offset::of(parsed)? {
+        match offset {
+            Offset::At(offset) => ResetTarget::Offset(offset),
+            Offset::Spec(OffsetSpec::Earliest) => ResetTarget::Earliest,
+            Offset::Spec(_) => ResetTarget::Latest,
+        }
     } else if parsed.has("to-earliest") {
         ResetTarget::Earliest
     } else if parsed.has("to-latest") {

@@ -6,13 +6,13 @@ use ottla_client::{
     Admin, ClientError, ErrorCode,
     admin::groups::{GroupKind, GroupLag, GroupResults, ResetError},
 };
+use ottla_types::text::Escaped;
 
-use super::table::printable;
 use crate::{
     args::options::{ParseError, Parsed, Usage},
     io::Io,
     java::exception::Exception,
-    print::{output::Format, report},
+    print::{columns, output::Format, report},
     shared::connect::{self, Bootstrap},
 };
 
@@ -204,13 +204,13 @@ impl<'a> Session<'a> {
             Format::Text => &self.io.out,
             Format::Json => &self.io.err,
         };
-        sink.line(printable(sink, &text.to_string()));
+        sink.line(columns::cell(sink, &text.to_string()));
     }
 
     /// Prints an empty line and a remark on standard error.
     pub(crate) fn remark(&self, text: impl Display) {
         let text = text.to_string();
-        let text = printable(&self.io.err, &text);
+        let text = columns::cell(&self.io.err, &text);
         self.io.err.line(format_args!("\n{text}"));
     }
 
@@ -218,7 +218,7 @@ impl<'a> Session<'a> {
     pub(crate) fn error(&self, text: impl Display) {
         if self.io.err.is_ottla() {
             self.io.err.note_failure();
-            return report::on_terminal(&self.io.err, &text.to_string(), None);
+            return report::on_terminal(&self.io.err, &Escaped(text).to_string(), None);
         }
         self.say("");
         self.say(format_args!("Error: {text}"));

@@ -1,10 +1,10 @@
 //! Tables whose cells are padded as by Java's `%-15s`.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::collections::BTreeMap;
 
 use ottla_client::{TopicPartition, admin::groups::GroupDescription};
 
-use crate::io::Sink;
+use crate::{io::Sink, print::columns};
 
 /// The usual least width of a column.
 pub(crate) const WIDTH: usize = 15;
@@ -38,13 +38,14 @@ pub(crate) fn print<const N: usize>(
     columns: [(&str, Width); N],
     rows: impl IntoIterator<Item = [String; N]>,
 ) {
-    let rows: Vec<_> = rows.into_iter().collect();
+    let shown = |row: [String; N]| row.map(|it| columns::cell(out, &it).into_owned());
+    let rows: Vec<_> = rows.into_iter().map(shown).collect();
     let widths: Vec<_> = (columns.iter().enumerate())
         .map(|(index, (_, width))| match *width {
             Width::Fixed(width) => Some(width),
             Width::AtLeast(least) => {
                 let cells = rows.iter().filter_map(|row| row.get(index));
-                Some(cells.map(|cell| length(cell)).fold(least, usize::max))
+                Some(columns::kafka_width(out, cells.map(|cell| length(cell))).max(least))
             }
             Width::Hidden => None,
         })
@@ -56,7 +57,7 @@ pub(crate) fn print<const N: usize>(
         for (cell, width) in row.iter().zip(&widths) {
             let Some(width) = width else { continue };
             text.push_str(std::mem::replace(&mut separator, " "));
-            pad(&mut text, &printable(out, cell), *width);
+            pad(&mut text, cell, *width);
         }
         text.push('\n');
     }
@@ -82,23 +83,6 @@ pub(crate) fn pad(text: &mut String, cell: &str, width: usize) {
 /// The length of a string in Java.
 pub(crate) fn length(text: &str) -> usize {
     text.encode_utf16().count()
-}
-
-/// `text` with escapes for its control characters, if `out` is a terminal. Clients choose the ids
-/// of groups and members.
-pub(crate) fn printable<'a>(out: &Sink, text: &'a str) -> Cow<'a, str> {
-    if !out.is_terminal() || !text.contains(char::is_control) {
-        return text.into();
-    }
-    let mut escaped = String::new();
-    for character in text.chars() {
-        if character.is_control() {
-            escaped.extend(character.escape_default());
-        } else {
-            escaped.push(character);
-        }
-    }
-    escaped.into()
 }
 
 /// The value, or `-` for a missing one.
@@ -132,9 +116,10 @@ mod tests {
 
     #[test]
     fn control_characters_are_escaped_only_on_a_terminal() {
-        for (is_terminal, expected) in
-            [(false, "A   C\na\x1bb z\n"), (true, "A   C\na\\u{1b}b z\n")]
-        {
+        for (is_terminal, expected) in [
+            (false, "A   C\na\x1bb z\n"),
+            (true, "A        C\na\\u001Bb z\n"),
+        ] {
             let (io, captured) = Io::captured(b"");
             let columns = [
                 ("A", Width::AtLeast(2)),

@@ -12,9 +12,7 @@ use ottla_types::text::counted;
 use serde_json::{Value, json};
 
 use crate::java::hash_order::joined;
-
-/// The longest cell that sets the width of its column. A longer one shifts only the rest of its own row.
-const MAX_WIDTH: usize = 48;
+use crate::print::columns;
 
 /// The moves, the effect on each broker, and the totals.
 pub(super) fn plan(plan: &Plan) -> String {
@@ -108,22 +106,7 @@ fn brokers(plan: &Plan) -> String {
 
 /// Left-aligned columns, and an empty line.
 fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    let rows: Vec<_> = [header.map(str::to_owned)]
-        .into_iter()
-        .chain(rows)
-        .collect();
-    let width = |column: usize| {
-        let lengths = rows.iter().map(|row| row[column].chars().count());
-        lengths.filter(|it| *it <= MAX_WIDTH).max()
-    };
-    let widths: [usize; N] = std::array::from_fn(|column| width(column).unwrap_or(0));
-    let mut text = String::new();
-    for row in &rows {
-        let cells = row.iter().zip(widths);
-        text += joined(cells.map(|(cell, width)| format!("{cell:width$}")), "  ").trim_end();
-        text.push('\n');
-    }
-    text + "\n"
+    columns::aligned(&header, rows) + "\n"
 }
 
 pub(super) fn throttle(rate: Option<u64>) -> String {

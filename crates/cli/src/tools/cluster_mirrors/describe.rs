@@ -7,7 +7,10 @@ use ottla_types::text::{Escaped, abridged, counted, joined};
 
 use crate::{
     io::{Io, Sink},
-    print::output::{self, Format},
+    print::{
+        columns,
+        output::{self, Format},
+    },
 };
 
 /// The most groups, excluded topics and forks of a topic that the text shows. `--json` has all.
@@ -299,19 +302,5 @@ fn show_findings(link: &LinkStatus, out: &Sink) {
 }
 
 fn table<const N: usize>(out: &Sink, headers: [&str; N], rows: impl Iterator<Item = [String; N]>) {
-    let escaped = rows.map(|row| row.map(|cell| Escaped(cell).to_string()));
-    let rows = Vec::from_iter(std::iter::once(headers.map(str::to_owned)).chain(escaped));
-    let widths: [usize; N] = std::array::from_fn(|column| {
-        rows.iter()
-            .map(|row| row[column].chars().count())
-            .max()
-            .unwrap_or(0)
-    });
-    for row in &rows {
-        let cells = row
-            .iter()
-            .zip(widths)
-            .map(|(cell, width)| format!("{cell:width$}"));
-        out.line(Vec::from_iter(cells).join("  ").trim_end());
-    }
+    out.text(columns::aligned(&headers, rows));
 }

@@ -6,21 +6,21 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{
-    Admin, ClientError, Consumer, ErrorCode, Isolation, OffsetSpec, Subscription, TopicPartition,
+    Admin, Consumer, ConsumerConfig, Isolation, OffsetSpec, Subscription, TopicPartition,
 };
-use ottla_types::text::{Quoted, counted};
+use ottla_types::text::Quoted;
 
-use super::{LOGGER, settings::Topics};
+use super::{LOGGER, selected::Offsets, settings::Topics};
 use crate::{
     io::Sink,
     java::exception::Exception,
     print::log::{Level, log},
-    properties::consumer::ConsumerSettings,
-    shared::subscription::pattern_subscription,
+    shared::{
+        selection::{Partitions, unknown},
+        subscription::pattern_subscription,
+        waiting::PAGE,
+    },
 };
-
-/// The most partitions in one response of a broker.
-const PAGE: i32 = 2000;
 
 /// The partitions that are not finished, with the end offsets that they had at the start.
 pub(super) struct Ends {
@@ -32,12 +32,14 @@ pub(super) struct Ends {
 }
 
 impl Ends {
+    /// `limits` are ends that were found earlier. No end lies beyond them.
     pub(super) async fn look_up(
-        settings: &ConsumerSettings,
+        admin: Admin,
+        config: &ConsumerConfig,
         topics: &Topics,
+        limits: Option<Offsets>,
         err: &Sink,
     ) -> Result<Self, Exception> {
-        let (admin, config) = (Admin::new(settings.client.clone()), &settings.config);
         let partitions = partitions(&admin, topics, config.exclude_internal).await?;
         let list = |spec, isolation| admin.list_offsets(&partitions, spec, isolation);
         let mut pending = list(OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
@@ -50,6 +52,12 @@ impl Ends {
                 log(err, Level::Warn, text, LOGGER);
             }
             pending = stable;
+        }
+        for (partition, end) in &mut pending {
+            let limit = limits
+                .as_ref()
+                .map(|it| it.get(partition).copied().unwrap_or(0));
+            *end = limit.map_or(*end, |it| it.min(*end));
         }
         let starts = list(OffsetSpec::Earliest, config.isolation).await?;
         pending.retain(|partition, end| starts.get(partition).is_none_or(|start| *start < *end));
@@ -114,43 +122,29 @@ async fn partitions(
     topics: &Topics,
     exclude_internal: bool,
 ) -> Result<Vec<TopicPartition>, Exception> {
-    let names = match topics {
-        Topics::Named(name) | Topics::Partition(name, ..) => vec![name.clone()],
-        Topics::Matching(pattern) => {
-            let subscription = pattern_subscription(pattern)?;
-            let mut all = admin.list_topics().await?;
-            all.retain(|it| {
-                matches!(&subscription, Subscription::Matching(accepts) if accepts(&it.name))
-                    && !(it.is_internal && exclude_internal)
-            });
-            if all.is_empty() {
-                return Err(unknown(&format!("No topic matches {}.", Quoted(pattern))));
-            }
-            all.into_iter().map(|it| it.name).collect()
+    let pattern = match topics {
+        Topics::Named(name) => return Partitions::default().look_up(admin, name).await,
+        Topics::Partition(name, index, _) => {
+            return Partitions(vec![*index..=*index]).look_up(admin, name).await;
         }
+        Topics::Selected(it) => return it.partitions.look_up(admin, &it.topic).await,
+        Topics::Matching(pattern) => pattern,
     };
+    let subscription = pattern_subscription(pattern)?;
+    let mut all = admin.list_topics().await?;
+    all.retain(|it| {
+        matches!(&subscription, Subscription::Matching(accepts) if accepts(&it.name))
+            && !(it.is_internal && exclude_internal)
+    });
+    if all.is_empty() {
+        return Err(unknown(&format!("No topic matches {}.", Quoted(pattern))));
+    }
+    let names = Vec::from_iter(all.into_iter().map(|it| it.name));
     let mut partitions = Vec::new();
-    for (name, topic) in names.iter().zip(admin.describe_topics(&names, PAGE).await?) {
-        let topic = topic.map_err(|error| match error.code() {
-            Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
-                unknown(&format!("The topic {} does not exist.", Quoted(name)))
-            }
-            _ => error.into(),
-        })?;
+    for topic in admin.describe_topics(&names, PAGE).await? {
+        let topic = topic?;
         let indexes = topic.partitions.iter().map(|it| it.index);
         partitions.extend(indexes.map(|index| TopicPartition::new(topic.name.as_str(), index)));
     }
-    if let Topics::Partition(name, index, _) = topics {
-        let (name, count) = (Quoted(name), counted(partitions.len(), "partition"));
-        partitions.retain(|it| it.partition.0 == *index);
-        if partitions.is_empty() {
-            let text = format!("There is no partition {index}. The topic {name} has {count}.");
-            return Err(unknown(&text));
-        }
-    }
     Ok(partitions)
-}
-
-fn unknown(text: &str) -> Exception {
-    ClientError::api_with(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, Some(text)).into()
 }

@@ -1,7 +1,7 @@
 //! The options of `kafka-console-consumer`, and the check of their combinations.
 
 use crate::{
-    args::options::{HELP, Kind, OUTPUT, Opt, Parsed, Usage, VERSION, flag, text},
+    args::options::{HELP, Kind, OUTPUT, Opt, Parsed, Usage, VERSION, flag, shared, text},
     io::Sink,
 };
 
@@ -142,6 +142,16 @@ const OPTIONS: &[Opt] = &[
         "Print the records that exist now, and exit. Starts at the beginning, unless --offset or the group's offsets say otherwise.",
     )
     .extension(),
+    text("since", "time", "Start at this time: an age such as 2h, or a date and time in UTC or with an offset.").extension(),
+    text("until", "time", "Print only the existing records before this time, and exit.").extension(),
+    text("last", "count", "Print the newest records of the topic, and exit.").of(Kind::Int).extension(),
+    flag("follow", "With --last, go on with new records.").extension(),
+    text("format", "fields", "Print these fields: %k key, %v value, %h headers, %t topic, %p partition, %o offset, %d timestamp, %D time.").extension(),
+    flag("decode", "Print keys and values as JSON if they have a schema id.").extension(),
+    shared::PARTITIONS,
+    shared::KEY_FORMAT,
+    shared::VALUE_FORMAT,
+    shared::SCHEMA_REGISTRY,
     OUTPUT,
     HELP,
     VERSION,
@@ -168,9 +178,13 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<(), i32> 
         if parsed.has("from-beginning") {
             return refuse("Options from-beginning and offset cannot be specified together.");
         }
-        if !parsed.has("partition") {
+        if !parsed.has("partition") && !parsed.has("partitions") && !err.is_ottla() {
             return refuse("The partition is required when offset is specified.");
         }
     }
+    let starts = ["offset", "from-beginning"];
+    USAGE.exclude(parsed, "since", &starts, err)?;
+    USAGE.exclude(parsed, "last", &starts, err)?;
+    USAGE.exclude(parsed, "follow", &["until", "until-end"], err)?;
     USAGE.require(parsed, &["bootstrap-server"], err)
 }

@@ -6,7 +6,7 @@ use ottla_client::OffsetSpec;
 use ottla_config::Properties;
 use ottla_types::Saturate;
 
-use super::options::USAGE;
+use super::{options::USAGE, selected::Selection};
 use crate::{
     args::options::{ParseError, Parsed},
     io::{Io, Sink},
@@ -16,22 +16,27 @@ use crate::{
         consumer::{ConsumerSettings, random_group},
         support::{self, Client},
     },
-    shared::console,
+    shared::{console, selection::Offset},
 };
-
-/// Where one partition is started.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Start {
-    At(i64),
-    Spec(OffsetSpec),
-}
 
 /// The topics or partitions that are read.
 #[derive(Clone, Debug)]
 pub(super) enum Topics {
     Named(String),
     Matching(String),
-    Partition(String, i32, Start),
+    Partition(String, i32, Offset),
+    Selected(Selection),
+}
+
+impl Topics {
+    /// The topic, unless a pattern selects them.
+    pub(super) fn name(&self) -> Option<&str> {
+        match self {
+            Self::Named(name) | Self::Partition(name, ..) => Some(name),
+            Self::Selected(selection) => Some(&selection.topic),
+            Self::Matching(_) => None,
+        }
+    }
 }
 
 pub(super) struct Settings {
@@ -40,6 +45,8 @@ pub(super) struct Settings {
     pub(super) properties: Properties,
     /// Whether the user has named a group. Otherwise the properties have a random one.
     pub(super) has_group: bool,
+    /// Whether the consumer starts at the end only because that is the default.
+    pub(super) starts_by_default: bool,
 }
 
 impl Settings {
@@ -49,10 +56,30 @@ impl Settings {
         let timeout = console::settings::timeout(parsed);
         let timeout = timeout.map_err(|exception| report::uncaught(io, &exception))?;
         let given = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
+        let has_group = given.get("group.id").is_some();
+        if has_group && matches!(topics, Topics::Selected(_)) {
+            let text = "A group reads all partitions from its own offsets, so --since, --until, --last, --offset and --partitions cannot be used with it.";
+            report::on_terminal(
+                &io.err,
+                text,
+                Some("Leave out the group, or move it with `ottla groups reset`."),
+            );
+            return Err(1);
+        }
+        let starts = [
+            "from-beginning",
+            "until-end",
+            "offset",
+            "since",
+            "until",
+            "last",
+        ];
         Ok(Self {
             topics,
             timeout,
-            has_group: given.get("group.id").is_some(),
+            has_group,
+            starts_by_default: parsed.count(&starts) == 0
+                && given.get("auto.offset.reset").is_none(),
             properties: with_defaults(given, parsed, io)?,
         })
     }
@@ -75,6 +102,10 @@ impl Settings {
 }
 
 fn topics(parsed: &Parsed, io: &Io) -> Result<Topics, i32> {
+    let selection = Selection::of(parsed, &io.err);
+    if let Some(selection) = selection.map_err(|it| USAGE.refuse(&io.err, it.text()))? {
+        return Ok(Topics::Selected(selection));
+    }
     let uncaught = |error: ParseError| report::uncaught(io, &error.into());
     let value = |name: &str| parsed.value(name).map_err(uncaught);
     if let Some(pattern) = value("include")? {
@@ -88,29 +119,20 @@ fn topics(parsed: &Parsed, io: &Io) -> Result<Topics, i32> {
     let start = match value("offset")? {
         Some(text) if parsed.has("offset") => offset(text, &io.err)?,
         _ if parsed.has("from-beginning") || parsed.has("until-end") => {
-            Start::Spec(OffsetSpec::Earliest)
+            Offset::Spec(OffsetSpec::Earliest)
         }
-        _ => Start::Spec(OffsetSpec::Latest),
+        _ => Offset::Spec(OffsetSpec::Latest),
     };
     Ok(Topics::Partition(topic, partition.saturate(), start))
 }
 
-fn offset(text: &str, err: &Sink) -> Result<Start, i32> {
-    match text.to_lowercase().as_str() {
-        "earliest" => Ok(Start::Spec(OffsetSpec::Earliest)),
-        "latest" => Ok(Start::Spec(OffsetSpec::Latest)),
-        number => number
-            .parse()
-            .ok()
-            .filter(|offset| *offset >= 0)
-            .map(Start::At)
-            .ok_or_else(|| {
-                let message = format!(
-                    "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
-                );
-                USAGE.refuse(err, message)
-            }),
-    }
+fn offset(text: &str, err: &Sink) -> Result<Offset, i32> {
+    Offset::parse(text).map_err(|_| {
+        let message = format!(
+            "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
+        );
+        USAGE.refuse(err, message)
+    })
 }
 
 fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result<Properties, i32> {
@@ -127,6 +149,7 @@ fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result
             properties.set("enable.auto.commit", "false");
         }
     }
+    console::settings::forbid_creation(&mut properties, &io.err);
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-consumer");
     }
@@ -154,7 +177,9 @@ fn set_reset(parsed: &Parsed, properties: &mut Properties, err: &Sink) -> Result
         }
         Some(_) => Ok(()),
         None => {
-            let is_earliest = from_beginning || parsed.has("until-end");
+            // If a selected start has been deleted meanwhile, the next records are the first ones.
+            let is_earliest =
+                from_beginning || parsed.count(&["until-end", "since", "until", "last"]) > 0;
             let reset = if is_earliest { "earliest" } else { "latest" };
             properties.set("auto.offset.reset", reset);
             Ok(())

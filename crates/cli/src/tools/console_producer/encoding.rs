@@ -9,7 +9,7 @@ use ottla_operations::schemas::{
 use ottla_types::text::Quoted;
 
 use super::schema::SchemaChoice;
-use crate::{io::Sink, java::exception::Exception, shared::registry};
+use crate::{io::Sink, java::exception::Exception, properties::doubts::is_on, shared::registry};
 
 /// The formats that can be written.
 const FORMATS: [Reading; 9] = [
@@ -67,19 +67,19 @@ pub(super) struct Bytes<'a> {
 }
 
 impl Encoding {
-    /// `format` is that of the reader's class. The properties of the Kafka `client` alone never turn on encoding.
+    /// `format` is that of the reader's class. The properties of the Kafka `client` alone never turn on encoding. `has_key`
+    /// says that the command line gives the key.
     pub(super) fn of(
         properties: &Properties,
         format: Option<Format>,
+        has_key: bool,
         client: &Properties,
         err: &Sink,
     ) -> Result<Self, Exception> {
         let has_registry = format.is_some() || properties.get(URL_PROPERTY).is_some();
         let key = reading(Part::Key, properties, has_registry)?;
         let value = reading(Part::Value, properties, has_registry)?;
-        let parses_key = (properties.get("parse.key"))
-            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
-        if key != Reading::Text && !parses_key {
+        if key != Reading::Text && !has_key && !is_on(properties, "parse.key") {
             return Err(Exception::config(
                 "A schema or format for keys needs parse.key=true.",
             ));
@@ -101,6 +101,12 @@ impl Encoding {
             key: choice(Part::Key, key)?,
             value: choice(Part::Value, value)?,
         })
+    }
+
+    pub(super) fn has_schema(&self) -> bool {
+        [&self.key, &self.value]
+            .iter()
+            .any(|it| matches!(it, Choice::Schema(..)))
     }
 
     /// The encoders of keys and values. Their schemas are registered or fetched.
@@ -188,7 +194,13 @@ mod tests {
     fn encoding(given: &str, client: &str) -> Result<Encoding, Exception> {
         let properties = |line: &str| pairs(&Vec::from_iter(line.split_whitespace()));
         let (io, _) = Io::captured(b"");
-        Encoding::of(&properties(given)?, None, &properties(client)?, &io.err)
+        Encoding::of(
+            &properties(given)?,
+            None,
+            false,
+            &properties(client)?,
+            &io.err,
+        )
     }
 
     #[test]

@@ -15,16 +15,28 @@ const AHEAD: usize = 4;
 /// Most bytes without a line feed.
 const MAX_LINE: usize = 1 << 30;
 
+/// The length at which a line is first checked before its end.
+const FIRST_CHECK: usize = 1 << 20;
+/// The most characters of the input that an error repeats.
+const MAX_QUOTE: usize = 200;
+
+/// Tells from the start of a line that it will be refused.
+pub(super) type IsHopeless = fn(&str) -> bool;
+
 type Chunk = io::Result<Vec<u8>>;
 
 /// Chunks of whole lines.
 pub(super) struct Lines(mpsc::Receiver<Chunk>);
 
 impl Lines {
-    /// Starts reading. With a `prompt` it is shown before each wait for input.
-    pub(super) fn spawn(input: Box<dyn Read + Send>, prompt: Option<Sink>) -> Self {
+    /// Starts reading. With a `prompt` it is shown before each wait for input. The start of a hopeless line is the last chunk.
+    pub(super) fn spawn(
+        input: Box<dyn Read + Send>,
+        prompt: Option<Sink>,
+        is_hopeless: IsHopeless,
+    ) -> Self {
         let (sender, receiver) = mpsc::channel(AHEAD);
-        thread::spawn(move || read(input, prompt.as_ref(), &sender));
+        thread::spawn(move || read(input, prompt.as_ref(), is_hopeless, &sender));
         Self(receiver)
     }
 
@@ -35,15 +47,28 @@ impl Lines {
 }
 
 /// Reads until the end of the input, or until an error, which is the last chunk.
-fn read(mut input: Box<dyn Read + Send>, prompt: Option<&Sink>, chunks: &mpsc::Sender<Chunk>) {
+fn read(
+    mut input: Box<dyn Read + Send>,
+    prompt: Option<&Sink>,
+    is_hopeless: IsHopeless,
+    chunks: &mpsc::Sender<Chunk>,
+) {
     let mut pending = Vec::new();
     let mut buffer = vec![0; BUFFER];
+    let mut next_check = FIRST_CHECK;
     let last = loop {
         if let Some(prompt) = prompt {
             prompt.text(">");
         }
         if pending.len() > MAX_LINE {
             break Err(io::Error::other("a line is longer than 1 GiB"));
+        }
+        if pending.len() >= next_check {
+            next_check = pending.len() * 4;
+            let start = pending.utf8_chunks().next().map_or("", |it| it.valid());
+            if is_hopeless(start) {
+                break Ok(start.into());
+            }
         }
         let count = match input.read(&mut buffer) {
             Ok(0) if pending.is_empty() => return,
@@ -60,6 +85,7 @@ fn read(mut input: Box<dyn Read + Send>, prompt: Option<&Sink>, chunks: &mpsc::S
         let (lines, tail) = read.split_at(end + 1);
         pending.extend_from_slice(lines);
         let chunk = std::mem::replace(&mut pending, tail.to_vec());
+        next_check = FIRST_CHECK;
         if chunks.blocking_send(Ok(chunk)).is_err() {
             return;
         }
@@ -88,6 +114,14 @@ pub(super) fn split(chunk: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
+/// The start of `text`, for an error.
+pub(super) fn shortened(text: &str) -> String {
+    match text.char_indices().nth(MAX_QUOTE) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -100,10 +134,23 @@ mod tests {
     }
 
     #[test]
+    fn an_endless_array_is_not_read_to_its_end() {
+        let (sender, mut receiver) = mpsc::channel(8);
+        read(
+            Box::new(io::repeat(b'[')),
+            None,
+            super::super::json::is_hopeless,
+            &sender,
+        );
+        let chunk = receiver.try_recv().expect("a chunk").expect("readable");
+        assert!(chunk.len() < 2 * FIRST_CHECK);
+    }
+
+    #[test]
     fn chunks_hold_whole_lines() {
         let (sender, mut receiver) = mpsc::channel(8);
         let input = (&b"one\n"[..]).chain(&b"two\nth"[..]).chain(&b"ree"[..]);
-        read(Box::new(input), None, &sender);
+        read(Box::new(input), None, |_| false, &sender);
         drop(sender);
         let mut chunks = Vec::new();
         while let Ok(chunk) = receiver.try_recv() {

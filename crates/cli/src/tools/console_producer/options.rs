@@ -3,7 +3,7 @@
 use ottla_types::text::Quoted;
 
 use crate::{
-    args::options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, text},
+    args::options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, shared, text},
     io::Sink,
 };
 
@@ -164,6 +164,14 @@ const OPTIONS: &[Opt] = &[
         "With --input json, write each record to the partition that its line names. Otherwise its key chooses the partition.",
     )
     .extension(),
+    text("key", "key", "The key of all records.").extension(),
+    text("key-separator", "text", "Each line is a key, this text and a value.").extension(),
+    text("header", "name:value", "A header of all records. It may be repeated.").extension(),
+    text("partition", "partition", "The partition of all records. Otherwise the key chooses it.").of(Kind::Int).extension(),
+    text("timestamp", "time", "The time of all records: an age such as 2h, or a date and time in UTC or with an offset.").extension(),
+    shared::KEY_FORMAT,
+    shared::VALUE_FORMAT,
+    shared::SCHEMA_REGISTRY,
     HELP,
     VERSION,
 ];
@@ -206,6 +214,14 @@ fn check_input(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
         "reader-config",
         "reader-property",
         "property",
+        "key",
+        "key-separator",
+        "header",
+        "partition",
+        "timestamp",
+        "key-format",
+        "value-format",
+        "schema-registry",
     ];
     let mistake = match parsed.value("input") {
         Ok(Some("json")) => match of_text.iter().find(|it| parsed.has(it)) {

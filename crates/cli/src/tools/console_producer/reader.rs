@@ -5,11 +5,11 @@ use ottla_operations::schemas::Format;
 use ottla_records::Header;
 use regex::Regex;
 
-use super::Mistake;
+use super::{Mistake, lines::shortened};
 use crate::{
-    args::options::Parsed,
+    args::options::{Parsed, shared::DECODING},
     java::exception::Exception,
-    properties::{load_verbatim, pairs},
+    properties::{doubts::is_on, load_verbatim, pairs},
 };
 
 /// The default of `--line-reader`.
@@ -77,6 +77,20 @@ impl LineReader {
                 properties.set(key, value);
             }
         }
+        for (option, key) in DECODING {
+            if let Some(value) = parsed.value(option)? {
+                properties.set(key, value);
+            }
+        }
+        if let Some(separator) = parsed.value("key-separator")? {
+            properties.set("parse.key", "true");
+            properties.set("key.separator", separator.replace("\\t", "\t"));
+        }
+        if parsed.has("key") && is_on(&properties, "parse.key") {
+            let text =
+                "--key gives all records one key, so it cannot be used with keys in the lines.";
+            return Err(Exception::illegal_argument(text).into());
+        }
         let format = SCHEMA_READERS.iter().find(|(known, _)| *known == class);
         if class != DEFAULT_READER && format.is_none() {
             return Err(Exception::new("java.lang.ClassNotFoundException", class).into());
@@ -86,11 +100,7 @@ impl LineReader {
 
     pub(super) fn of(properties: &Properties) -> Result<Self, Exception> {
         let text = |key: &str, default: &str| properties.get(key).unwrap_or(default).to_owned();
-        let is_set = |key: &str| {
-            properties
-                .get(key)
-                .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
-        };
+        let is_set = |key: &str| is_on(properties, key);
         let separator = text("headers.separator", ",");
         let reader = Self {
             parse_key: is_set("parse.key"),
@@ -193,8 +203,9 @@ impl LineReader {
             }
             None if self.ignore_error => Ok(None),
             None => Err(Exception::kafka(format!(
-                "No {name} found on line number {}: '{line}'",
-                self.line_number
+                "No {name} found on line number {}: '{}'",
+                self.line_number,
+                shortened(line)
             ))),
         }
     }
@@ -217,7 +228,8 @@ impl LineReader {
                 return Ok((pair, None));
             }
             return Err(Exception::kafka(format!(
-                "No header key separator found in pair '{pair}' on line number {}",
+                "No header key separator found in pair '{}' on line number {}",
+                shortened(pair),
                 self.line_number
             )));
         };

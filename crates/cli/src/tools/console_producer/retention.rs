@@ -6,10 +6,7 @@ use ottla_client::{Admin, ClientError, ConfigResource};
 use ottla_types::text::Quoted;
 
 use super::settings::Settings;
-use crate::{
-    io::Sink,
-    print::{log::now_ms, report::printable},
-};
+use crate::{io::Sink, print::log::now_ms};
 
 /// The age up to which a record counts as new, so that the topic's settings are not read.
 const NEW_MS: i64 = 60_000;
@@ -36,7 +33,7 @@ impl Retention {
             ),
         };
         self.0.set(Some(i64::MAX));
-        err.line(format_args!("warning: {}", printable(&text)));
+        err.line(format_args!("warning: {text}"));
     }
 }
 

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The properties after `key.` or `value.`.
-const PROPERTIES: [&str; 12] = [
+pub(super) const PROPERTIES: [&str; 12] = [
     "schema",
     "schema.file",
     "schema.id",
@@ -33,7 +33,7 @@ const PROPERTIES: [&str; 12] = [
 ];
 
 /// The properties of Confluent's serializers that would change the id or the subject, and are not implemented.
-const UNSUPPORTED: [&str; 4] = [
+pub(super) const UNSUPPORTED: [&str; 4] = [
     "use.schema.id",
     "use.schema.guid",
     "use.latest.with.metadata",

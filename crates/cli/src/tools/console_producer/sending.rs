@@ -2,15 +2,15 @@
 
 use std::cell::Cell;
 
-use ottla_client::{ClientError, ProduceRecord, Producer};
+use ottla_client::{ClientError, FailedRecord, ProduceRecord, Producer};
 use ottla_operations::schemas::Part;
 use ottla_records::Header;
 
 use super::{
     encoding::Encoder,
-    failures::Failures,
-    json,
+    failures, json,
     lines::{self, Lines},
+    load::{Load, is_refusal},
     reader::LineReader,
     retention::Retention,
     settings::{Input, Settings},
@@ -26,10 +26,13 @@ pub(super) struct Sending<'a> {
     pub(super) settings: &'a Settings,
     /// The encoders of keys and values.
     pub(super) encoders: [Encoder; 2],
-    pub(super) failures: &'a Failures,
+    /// The results of the lines, unless the tool reports them as Apache Kafka's does.
+    pub(super) load: Option<&'a Load<'a>>,
     pub(super) err: &'a Sink,
-    /// The number of records that were given to the producer.
-    pub(super) sent: Cell<u64>,
+    /// The number of lines that were given to the producer or passed over.
+    pub(super) passed: Cell<u64>,
+    /// Whether a record waits for its topic, or for room in the producer.
+    pub(super) is_blocked: Cell<bool>,
     pub(super) retention: Retention,
 }
 
@@ -77,7 +80,10 @@ impl Sending<'_> {
                     }
                     self.text(&line, &mut reader).await?;
                 }
+                self.passed.set(number);
             }
+            // The results and the signals are taken by the same task.
+            tokio::task::yield_now().await;
         }
         Ok(())
     }
@@ -119,13 +125,7 @@ impl Sending<'_> {
             value: record.content.value.as_deref(),
             headers: &Vec::from_iter(headers),
         };
-        self.one(&record).await?;
-        // The topic may exist only since this record was sent.
-        if let Some(timestamp) = record.timestamp.filter(|it| *it >= 0) {
-            let retention = &self.retention;
-            retention.check(timestamp, self.settings, self.err).await;
-        }
-        Ok(())
+        self.one(&record).await
     }
 
     async fn text(&self, line: &str, reader: &mut LineReader) -> Result<(), Exception> {
@@ -133,7 +133,12 @@ impl Sending<'_> {
         if values.has_schema() && reader.skip_blank(line) {
             return Ok(());
         }
-        let record = reader.record(line)?;
+        // A blank line that is no valid record is no mistake.
+        let is_blank = self.err.is_ottla() && line.trim().is_empty();
+        let record = match reader.record(line) {
+            Err(_) if is_blank => return Ok(()),
+            record => record?,
+        };
         let encode = |part: Part, encoder: &Encoder, text| {
             encoder.encode(text).map_err(|reason| {
                 let (part, number) = (part.name(), reader.line_number());
@@ -143,9 +148,16 @@ impl Sending<'_> {
                 )
             })
         };
-        let key = encode(Part::Key, keys, record.key)?;
-        let value = encode(Part::Value, values, record.value)?;
+        let key = encode(Part::Key, keys, record.key.or(self.settings.key.as_deref()))?;
+        let value = match encode(Part::Value, values, record.value) {
+            Err(_) if is_blank => return Ok(()),
+            value => value?,
+        };
         let mut headers = record.headers();
+        headers.extend(self.settings.headers.iter().map(|(name, value)| Header {
+            key: name.as_bytes(),
+            value: Some(value.as_bytes()),
+        }));
         for (part, encoder, bytes) in [(Part::Key, keys, &key), (Part::Value, values, &value)] {
             // A reader would prefer such a header to the id that this record gets.
             if encoder.has_schema() {
@@ -161,35 +173,72 @@ impl Sending<'_> {
             key: key.data.as_deref(),
             value: value.data.as_deref(),
             headers: &headers,
-            ..ProduceRecord::default()
+            partition: self.settings.partition,
+            timestamp: self.settings.timestamp,
         };
         self.one(&record).await
     }
 
     async fn one(&self, record: &ProduceRecord<'_>) -> Result<(), Exception> {
-        match (self.producer.send(record).await, self.settings.sync) {
-            (Ok(delivery), true) => {
-                delivery.wait().await.map_err(Exception::of_call)?;
-            }
-            (Ok(_), false) => {}
-            (Err(error), true) => return Err(Exception::of_call(error)),
-            // The cluster, the topic or the partition was not found, and each further line would wait as long.
-            (Err(error @ ClientError::Timeout(_)), false)
-                if record.partition.is_some() || (self.sent.get() == 0 && self.err.is_ottla()) =>
+        self.is_blocked.set(true);
+        let sent = self.producer.send(record).await;
+        self.is_blocked.set(false);
+        match (sent, self.load) {
+            // The partition was not found, and each further line would wait as long.
+            (Err(error @ ClientError::Timeout(_)), _)
+                if record.partition.is_some() && !self.settings.sync =>
             {
+                let option = if self.settings.partition.is_some() {
+                    "--partition"
+                } else {
+                    "--keep-partitions"
+                };
                 return Err(match error.to_string() {
                     text if text.starts_with("Partition ") => Exception::kafka(format!(
-                        "{text} Add partitions to the topic, or leave out --keep-partitions."
+                        "{text} Add partitions to the topic, or leave out {option}."
                     )),
                     _ => error.into(),
                 });
             }
-            (Err(error), false) => {
-                let [key, value] = [record.key, record.value].map(|it| it.map(<[u8]>::len));
-                self.failures.add(key, value, &error);
+            (Err(error), Some(_)) if !is_refusal(&error) => return Err(error.into()),
+            (sent, Some(load)) => {
+                if !load.add(self.passed.get() + 1, sent) {
+                    load.await_room().await;
+                }
+                if self.settings.sync {
+                    load.await_all().await;
+                }
+                if self.settings.sync && load.has_refusals() {
+                    self.passed.update(|it| it + 1);
+                    return Err(Exception::kafka(
+                        "With --sync, a refused line ends the load.",
+                    ));
+                }
+            }
+            (sent, None) if self.settings.sync => {
+                let delivery = sent.map_err(Exception::of_call)?;
+                delivery.wait().await.map_err(Exception::of_call)?;
+            }
+            (Ok(_), None) => {}
+            (Err(error), None) => {
+                let [key_len, value_len] = [record.key, record.value].map(|it| it.map(<[u8]>::len));
+                let (topic, error) = (record.topic, &error);
+                failures::log(
+                    self.err,
+                    &FailedRecord {
+                        topic,
+                        key_len,
+                        value_len,
+                        error,
+                    },
+                );
             }
         }
-        self.sent.update(|sent| sent + 1);
+        // The topic may exist only since this record was sent.
+        if let Some(timestamp) = record.timestamp.filter(|it| *it >= 0) {
+            let retention = &self.retention;
+            retention.check(timestamp, self.settings, self.err).await;
+        }
         Ok(())
     }
 }

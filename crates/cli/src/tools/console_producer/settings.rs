@@ -2,17 +2,20 @@
 
 use ottla_client::{Connector, ProducerConfig};
 use ottla_config::Properties;
+use ottla_types::{Saturate, text::Quoted};
 
 use super::Mistake;
 use crate::{
     args::options::Parsed,
     io::Sink,
+    java::exception::Exception,
     properties::{
         load, pairs,
         producer::ProducerSettings,
         resolve,
         support::{self, Client},
     },
+    shared::selection::time_of,
 };
 
 /// The meaning of a line of input.
@@ -30,6 +33,11 @@ pub(super) struct Settings {
     pub(super) input: Input,
     pub(super) topic: String,
     pub(super) sync: bool,
+    /// The parts that the command line gives all records.
+    pub(super) key: Option<String>,
+    pub(super) headers: Vec<(String, String)>,
+    pub(super) partition: Option<i32>,
+    pub(super) timestamp: Option<i64>,
     pub(super) client: Connector,
     pub(super) producer: ProducerConfig,
     pub(super) properties: Properties,
@@ -67,10 +75,33 @@ impl Settings {
             },
             topic: parsed.value("topic")?.unwrap_or_default().to_owned(),
             sync: parsed.has("sync"),
+            key: parsed.value("key")?.map(str::to_owned),
+            headers: (parsed.values("header").into_iter().map(header)).collect::<Result<_, _>>()?,
+            partition: partition(parsed)?,
+            timestamp: time_of(parsed, "timestamp")?,
             client,
             producer: config,
             properties,
         })
+    }
+}
+
+fn header(text: &str) -> Result<(String, String), Exception> {
+    match text.split_once([':', '=']) {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err(Exception::illegal_argument(format!(
+            "--header needs NAME:VALUE, not {}.",
+            Quoted(text)
+        ))),
+    }
+}
+
+fn partition(parsed: &Parsed) -> Result<Option<i32>, Exception> {
+    match parsed.number("partition")? {
+        Some(..0) => Err(Exception::illegal_argument(
+            "--partition must be at least 0.",
+        )),
+        index => Ok(index.map(Saturate::saturate)),
     }
 }
 
@@ -103,7 +134,9 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
         properties.set("client.id", "console-producer");
     }
     for (option, key, is_number) in OPTIONS {
-        if !parsed.has(option) && properties.get(key).is_some() {
+        // Apache Kafka's three retries are over long before a broker has restarted.
+        let keeps_default = key == "retries" && err.is_ottla();
+        if !parsed.has(option) && (keeps_default || properties.get(key).is_some()) {
             continue;
         }
         let value = if is_number {

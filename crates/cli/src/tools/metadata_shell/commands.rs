@@ -6,7 +6,7 @@ use super::tree::{Found, Node};
 use crate::{
     args::argparse::{Command, Count, Matches, Program, Stop, Type, positional},
     io::Sink,
-    print::{pretty_table::printable, report},
+    print::report,
 };
 
 const CAT: Command = Command::new(
@@ -294,7 +294,7 @@ impl Shell {
     }
 
     fn line(&self, text: impl Display) {
-        self.out.line(printable(&self.out, &text.to_string()));
+        self.out.line(text);
     }
 }
 

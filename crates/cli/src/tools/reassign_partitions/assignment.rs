@@ -8,6 +8,7 @@ use ottla_client::{
 use serde_json::{Value, json};
 
 use crate::{
+    io::Sink,
     java::hash_order::{duplicates, hash_set, joined},
     shared::{
         json_input::{Document, Node, OnInvalid, repeated},
@@ -34,8 +35,19 @@ pub(super) enum Checks {
 }
 
 impl Assignment {
-    pub(super) fn read(path: &str, checks: Checks) -> Result<Self, ToolError> {
+    pub(super) fn read(path: &str, checks: Checks, err: &Sink) -> Result<Self, ToolError> {
         let document = Document::parse(path, Document::read(path)?, OnInvalid::Jackson)?;
+        document.warn_of_extras(
+            &[
+                "version",
+                "partitions",
+                "topic",
+                "partition",
+                "replicas",
+                "log_dirs",
+            ],
+            err,
+        );
         let root = document.root()?;
         root.check_version()?;
         let entries = root.get("partitions")?.map(|list| list.elements());

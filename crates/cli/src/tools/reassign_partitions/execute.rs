@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     args::options::Parsed,
-    io::Sink,
+    io::{Io, Sink},
     java::{
         exception::Exception,
         hash_order::{hash_set, joined},
@@ -29,13 +29,18 @@ const MOVE_BACKOFF: Duration = Duration::from_millis(100);
 
 const BUSY: &str = "Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.";
 
-pub(super) async fn execute(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), ToolError> {
+pub(super) async fn execute(admin: &Admin, parsed: &Parsed, io: &Io) -> Result<(), ToolError> {
+    let out = &io.out;
     // A negative rate means none.
     let rate_of = |name| parsed.number(name).map(|it| u64::try_from(it?).ok());
     let rate = rate_of("throttle")?;
     let directory_rate = rate_of("replica-alter-log-dirs-throttle")?;
     let timeout = timeout_of(parsed)?;
-    let target = Assignment::read(parsed.value(PLAN_FILE)?.unwrap_or_default(), Checks::All)?;
+    let target = Assignment::read(
+        parsed.value(PLAN_FILE)?.unwrap_or_default(),
+        Checks::All,
+        &io.err,
+    )?;
     let ongoing = admin.list_partition_reassignments().await?;
     if !ongoing.is_empty() && !parsed.has("additional") {
         return Err(ToolError::terse(BUSY));
@@ -79,9 +84,14 @@ pub(super) async fn execute(admin: &Admin, parsed: &Parsed, out: &Sink) -> Resul
     move_logs(admin, target.directories, timeout, out).await
 }
 
-pub(super) async fn cancel(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), ToolError> {
+pub(super) async fn cancel(admin: &Admin, parsed: &Parsed, io: &Io) -> Result<(), ToolError> {
+    let out = &io.out;
     let timeout = timeout_of(parsed)?;
-    let target = Assignment::read(parsed.value(PLAN_FILE)?.unwrap_or_default(), Checks::Form)?;
+    let target = Assignment::read(
+        parsed.value(PLAN_FILE)?.unwrap_or_default(),
+        Checks::Form,
+        &io.err,
+    )?;
     let active = admin.list_partition_reassignments().await?.into_keys();
     let active: Vec<_> = active
         .filter(|it| target.replicas.contains_key(it))

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::assignment::{Assignment, describe};
 use crate::{
     args::{lists, options::Parsed},
-    io::Sink,
+    io::Io,
     java::{
         exception::Exception,
         hash_order::{duplicates, hash_set, joined},
@@ -24,14 +24,17 @@ pub(super) async fn generate(
     admin: &Admin,
     parsed: &Parsed,
     format: Format,
-    out: &Sink,
+    io: &Io,
 ) -> Result<(), ToolError> {
+    let out = &io.out;
     let path = parsed
         .value("topics-to-move-json-file")?
         .unwrap_or_default();
     let text = Document::read(path)?;
     let ids = broker_ids(parsed.value("broker-list")?.unwrap_or_default())?;
-    let topics = topics_in(&Document::parse(path, text, OnInvalid::NOT_JSON)?)?;
+    let document = Document::parse(path, text, OnInvalid::NOT_JSON)?;
+    document.warn_of_extras(&["version", "topics", "topic"], &io.err);
+    let topics = topics_in(&document)?;
     let mut brokers = admin.brokers().await?;
     let metadata = describe(admin, &hash_set(topics)).await?;
     let current = Assignment::of_cluster(admin, &metadata, |_| true).await?;

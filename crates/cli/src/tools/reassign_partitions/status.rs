@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     args::options::Parsed,
-    io::Sink,
+    io::{Io, Sink},
     java::hash_order::{hash_set, joined},
     print::output::{self, Format},
     shared::tool_error::ToolError,
@@ -97,9 +97,14 @@ pub(super) async fn verify(
     admin: &Admin,
     parsed: &Parsed,
     format: Format,
-    out: &Sink,
+    io: &Io,
 ) -> Result<(), ToolError> {
-    let target = Assignment::read(parsed.value(PLAN_FILE)?.unwrap_or_default(), Checks::Form)?;
+    let out = &io.out;
+    let target = Assignment::read(
+        parsed.value(PLAN_FILE)?.unwrap_or_default(),
+        Checks::Form,
+        &io.err,
+    )?;
     let text = (format == Format::Text).then_some(out);
     let ongoing = admin.list_partition_reassignments().await?;
     let ongoing = ongoing.into_iter().map(|(key, it)| (key, it.replicas));

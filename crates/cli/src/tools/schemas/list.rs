@@ -7,9 +7,7 @@ use serde_json::{Value, json};
 
 use super::{CONCURRENCY, FORBIDDEN, Session, options::List};
 use crate::java::exception::Exception;
-
-/// The widest column of subjects. A longer subject pushes the rest of its row to the right.
-const MAX_WIDTH: usize = 80;
+use crate::print::columns;
 
 /// A version without its text.
 struct Row {
@@ -104,7 +102,7 @@ async fn row(
 fn table(rows: &[Row]) -> String {
     let subjects = Vec::from_iter(rows.iter().map(|it| Escaped(&it.subject).to_string()));
     let lengths = subjects.iter().map(|it| it.chars().count());
-    let width = (lengths.filter(|it| *it <= MAX_WIDTH)).fold("SUBJECT".len(), usize::max);
+    let width = columns::width(lengths).max("SUBJECT".len());
     let id = |row: &Row| row.id.map_or_else(|| "-".to_owned(), |it| it.to_string());
     let id_width = (rows.iter().map(|it| id(it).len())).fold("ID".len(), usize::max);
     let mut text = format!("{:width$}  VERSION  {:id_width$}  TYPE\n", "SUBJECT", "ID");

@@ -5,7 +5,7 @@ use ottla_types::text::Escaped;
 use serde_json::json;
 
 use super::{Session, options::Show};
-use crate::{java::exception::Exception, print::report::printable};
+use crate::{io::printable, java::exception::Exception};
 
 /// The deepest indentation, which keeps the output in proportion to the schema.
 const MAX_LEVELS: usize = 40;

@@ -9,15 +9,18 @@ use clap::{
 };
 use ottla_config::Properties;
 use ottla_operations::{
-    records::{Filter, SearchKind, TIME_HINT, parse_time},
+    records::{Filter, SearchKind},
     schemas::{Codec, Decoder, Notation, Part, Reading},
 };
-use ottla_types::{Saturate, text::Quoted};
+use ottla_types::Saturate;
 
 use crate::{
     io::Sink,
     java::exception::Exception,
-    shared::{connect, registry},
+    shared::{
+        connect, registry,
+        selection::{self, Offset, Partitions, partition_range},
+    },
 };
 
 /// Find records by text, key or JSON query, and print them as JSON lines
@@ -68,8 +71,11 @@ pub(super) struct Arguments {
     #[arg(long, requires = "until")]
     pub(super) assume_ordered: bool,
     /// Only these partitions, such as 0,4-7
-    #[arg(long, alias = "partition", value_name = "LIST", value_delimiter = ',', value_parser = partition_range)]
+    #[arg(long, short, alias = "partition", value_name = "LIST", value_delimiter = ',', value_parser = partition_range)]
     partitions: Vec<RangeInclusive<i32>>,
+    /// Only records from this offset on, in each partition
+    #[arg(long, short, value_name = "OFFSET", value_parser = Offset::parse)]
+    pub(super) offset: Option<Offset>,
     /// Whether to leave out the records of aborted and open transactions
     #[arg(long, value_name = "LEVEL", default_value = "read_committed", value_parser = ["read_committed", "read_uncommitted"])]
     isolation_level: String,
@@ -89,8 +95,11 @@ pub(super) struct Arguments {
     #[arg(long)]
     pub(super) newest_first: bool,
     /// Stop after this many matches
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
+    #[arg(long, short = 'n', value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
     pub(super) max_messages: Option<u64>,
+    /// Only the newest matches, as with --newest-first and --max-messages
+    #[arg(long, value_name = "COUNT", conflicts_with = "max_messages", value_parser = value_parser!(u64).range(1..))]
+    pub(super) last: Option<u64>,
     /// Print no progress and no summary. Warnings remain
     #[arg(long)]
     pub(super) quiet: bool,
@@ -108,13 +117,10 @@ pub(super) struct Search {
 impl Arguments {
     pub(super) fn search(&self, now_ms: i64) -> Result<Search, String> {
         let time = |option: &str, text: &Option<String>| {
-            let parse = |text: &str| {
-                let invalid = || format!("{} is not valid for {option}. {TIME_HINT}", Quoted(text));
-                parse_time(text, now_ms).ok_or_else(invalid)
-            };
+            let parse = |text: &str| selection::time(option, text, now_ms);
             text.as_deref().map(parse).transpose()
         };
-        let (since, until) = (time("--since", &self.since)?, time("--until", &self.until)?);
+        let (since, until) = (time("since", &self.since)?, time("until", &self.until)?);
         let text_kind = self.part.as_deref().and_then(SearchKind::named);
         let conditions = [
             (text_kind.unwrap_or(SearchKind::Text), &self.text),
@@ -185,26 +191,16 @@ impl Arguments {
 
     /// The selected partitions in ascending order, of a topic that has `count`.
     pub(super) fn selected_partitions(&self, count: usize) -> Result<Vec<i32>, Exception> {
-        let (count, ranges): (i32, _) = (count.saturate(), &self.partitions);
-        if ranges.iter().any(|it| *it.end() >= count) {
+        let (count, selected): (i32, _) = (count.saturate(), Partitions(self.partitions.clone()));
+        if selected.last().is_some_and(|it| it >= count) {
             let message = format!("The topic has the partitions 0 to {}.", count - 1);
             return Err(Exception::illegal_argument(message));
         }
-        let is_selected =
-            |it: &i32| ranges.is_empty() || ranges.iter().any(|range| range.contains(it));
-        Ok((0..count).filter(is_selected).collect())
+        Ok((0..count).filter(|it| selected.contains(*it)).collect())
     }
 }
 
 fn reading() -> impl TypedValueParser<Value = Reading> {
     let names = PossibleValuesParser::new(Reading::ALL.iter().map(|it| it.name()));
     names.try_map(|name| Reading::named(&name).ok_or("unknown format"))
-}
-
-fn partition_range(text: &str) -> Result<RangeInclusive<i32>, &'static str> {
-    let (first, last) = text.split_once('-').unwrap_or((text, text));
-    match (first.parse(), last.parse()) {
-        (Ok(first @ 0..), Ok(last)) if first <= last => Ok(first..=last),
-        _ => Err("expected a partition or a range, such as 4-7"),
-    }
 }

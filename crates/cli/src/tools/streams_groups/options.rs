@@ -1,6 +1,6 @@
 //! The options of `kafka-streams-groups`.
 
-use crate::args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, text};
+use crate::args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, shared, text};
 
 pub(super) const USAGE: Usage = Usage {
     purpose: "This tool helps to list, or describe streams groups.",
@@ -60,5 +60,6 @@ const OPTIONS: &[Opt] = &[
     flag("execute", "Execute operation. Supported operations: reset-offsets."),
     flag("export", "Export operation execution to a CSV file. Supported operations: reset-offsets."),
     HELP,
+    shared::RESET_SINCE, shared::RESET_OFFSET, shared::FROM_GROUP, shared::PARTITIONS,
     OUTPUT, VERSION,
 ];

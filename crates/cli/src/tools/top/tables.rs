@@ -11,9 +11,10 @@ use ottla_client::{
         overview::{Load, Overview},
     },
 };
+use ottla_types::text::Escaped;
 
 use super::snapshot::{Sizes, Snapshot};
-use crate::print::report::printable;
+use crate::print::columns;
 
 /// The space between two columns.
 pub(super) const GAP: usize = 2;
@@ -72,20 +73,16 @@ impl Table {
         self.hidden_rows += all - self.rows.len();
     }
 
-    fn widths(&self) -> Vec<usize> {
-        let width = |(column, heading): (usize, &&str)| {
-            let cells = self
-                .rows
-                .iter()
-                .map(|row| row.cells[column].chars().count());
-            cells.fold(heading.len(), usize::max)
-        };
-        self.headings.iter().enumerate().map(width).collect()
+    /// The length of the heading and of each cell in a column.
+    fn lengths(&self, column: usize) -> impl Iterator<Item = usize> {
+        let cells = self.rows.iter().map(move |row| &row.cells[column]);
+        (cells.map(|it| it.chars().count())).chain([self.headings[column].len()])
     }
 
     /// The index and the width of each column that is shown in `space` cells.
     pub(super) fn fit(&self, space: usize) -> Vec<(usize, usize)> {
-        let mut columns: Vec<_> = self.widths().into_iter().enumerate().collect();
+        let longest = |column| (column, self.lengths(column).max().unwrap_or(0));
+        let mut columns = Vec::from_iter((0..self.headings.len()).map(longest));
         let left_for_names = |columns: &[(usize, usize)]| {
             space.saturating_sub(columns[1..].iter().map(|(_, width)| width + GAP).sum())
         };
@@ -105,7 +102,8 @@ impl Table {
     }
 
     pub(super) fn to_text(&self) -> String {
-        let widths = self.widths();
+        let width = |column| columns::width(self.lengths(column));
+        let widths = Vec::from_iter((0..self.headings.len()).map(width));
         let line = |cells: Vec<&str>| {
             let padded = cells
                 .iter()
@@ -359,7 +357,7 @@ fn lag(group: &GroupLag) -> String {
 
 /// A name that a user chose, on one line.
 pub(super) fn name(text: &str) -> String {
-    printable(text).replace('\n', "\\n").replace('\t', "\\t")
+    Escaped(text).to_string()
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "the cast saturates")]

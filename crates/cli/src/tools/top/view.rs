@@ -18,7 +18,7 @@ use super::{
     snapshot::Snapshot,
     tables::{self, Table},
 };
-use crate::print::report::printable;
+use crate::io::printable;
 
 /// The number of updates that the chart remembers.
 const HISTORY: usize = 500;
@@ -217,7 +217,7 @@ impl View {
             .as_ref()
             .or_else(|| self.snapshot.overview.errors.first());
         error
-            .map(|it| Line::from(printable(it)).red())
+            .map(|it| Line::from(printable(it).into_owned()).red())
             .into_iter()
             .chain([keys])
             .collect()

@@ -21,8 +21,30 @@ use crate::{
     print::output::{self, Format},
 };
 
+/// Under the name `ottla`, the command may name several topics. It stops at the first that fails.
 pub(super) async fn create(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), Exception> {
-    let name = text(parsed, "topic")?.unwrap_or_default();
+    let names = parsed.values("topic");
+    if names.len() < 2 || !out.is_ottla() {
+        return create_one(
+            admin,
+            parsed,
+            text(parsed, "topic")?.unwrap_or_default(),
+            out,
+        )
+        .await;
+    }
+    for name in names {
+        create_one(admin, parsed, name, out).await?;
+    }
+    Ok(())
+}
+
+async fn create_one(
+    admin: &Admin,
+    parsed: &Parsed,
+    name: &str,
+    out: &Sink,
+) -> Result<(), Exception> {
     let mut settings = parsed.values("config").into_iter();
     if let Some(wrong) = settings.find(|it| out.is_plain() && split_config(it).is_none()) {
         let wrong = ottla_types::text::Quoted(wrong);

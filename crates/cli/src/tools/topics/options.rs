@@ -10,6 +10,7 @@ use crate::{
 pub(super) enum Command {
     Kafka(Action),
     Deleted(deleted::Action),
+    Trim,
 }
 
 /// An action of Apache Kafka's tool.
@@ -135,7 +136,11 @@ const OPTIONS: &[Opt] = &[
     flag("list-deleted", "List the deleted topics, and what is left of them.").extension(),
     flag("undelete", "Show the plan to bring back the deleted topics given as --topic NAME[:ID] or a regular expression.").extension(),
     flag("purge", "Erase the deleted topic given as --topic NAME[:ID] for good, at once. With a regular expression, show the plan.").extension(),
-    flag("execute", "Carry out the plan of --undelete or --purge.").extension(),
+    flag("set", "Change the topic's settings with --config and --delete-config.").extension(),
+    flag("trim", "Show the plan to delete the topic's records before --offset or --until, in all --partitions or in a list of them.").extension(),
+    text("offset", "offset", "With --trim, the first offset that is kept, or latest for none.").extension(),
+    text("until", "time", "With --trim, the time from which records are kept, such as 7d or 2026-03-01.").extension(),
+    flag("execute", "Carry out the plan of --undelete, --purge or --trim.").extension(),
     text("as", "name", "Undelete the topic under another name.").extension(),
     flag("accept-loss", "Undelete even if a partition has no complete copy.").extension(),
     flag("no-acls", "With --as, neither compare nor copy the ACLs of the old name.").extension(),
@@ -166,8 +171,8 @@ const REPLICA_FILTERS: [&str; 4] = [
     "unavailable-partitions",
 ];
 
-/// The command; or the exit code, after an error message was printed.
-pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Command, i32> {
+/// The command, or `None` for `--set`, which another tool runs. The error is the exit code, after an error message was printed.
+pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Option<Command>, i32> {
     if parsed.is_bare() {
         return Err(USAGE.refuse(err, "Create, delete, describe, or change a topic."));
     }
@@ -178,7 +183,27 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Command, 
         .into_iter()
         .find(|(name, _)| parsed.has(name))
     {
-        return check_deleted(parsed, name, action, err).map(|()| Command::Deleted(action));
+        return check_deleted(parsed, name, action, err).map(|()| Some(Command::Deleted(action)));
+    }
+    if parsed.has("set") {
+        check_only(
+            parsed,
+            "set",
+            &["topic", "exact", "config", "delete-config"],
+            err,
+        )?;
+        return USAGE.require(parsed, &["topic"], err).map(|()| None);
+    }
+    if parsed.has("trim") {
+        check_only(
+            parsed,
+            "trim",
+            &["topic", "exact", "offset", "until", "partitions", "execute"],
+            err,
+        )?;
+        return USAGE
+            .require(parsed, &["topic"], err)
+            .map(|()| Some(Command::Trim));
     }
     let mut actions = ACTIONS.iter().filter(|(name, _)| parsed.has(name));
     let (Some((_, action)), None) = (actions.next(), actions.next()) else {
@@ -192,7 +217,17 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Command, 
     if parsed.has("delete-config") {
         err.line("delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future releases.");
     }
-    Ok(Command::Kafka(*action))
+    Ok(Some(Command::Kafka(*action)))
+}
+
+/// Refuses every option beside the `action` but the `allowed` ones and those of the connection.
+fn check_only(parsed: &Parsed, action: &str, allowed: &[&str], err: &Sink) -> Result<(), i32> {
+    let is_foreign = |option: &&str| {
+        !["bootstrap-server", "command-config", action].contains(option)
+            && !allowed.contains(option)
+    };
+    let foreign = Vec::from_iter(OPTIONS.iter().map(|it| it.name).filter(is_foreign));
+    USAGE.exclude(parsed, action, &foreign, err)
 }
 
 fn check_deleted(
@@ -201,12 +236,7 @@ fn check_deleted(
     action: deleted::Action,
     err: &Sink,
 ) -> Result<(), i32> {
-    let is_foreign = |option: &&str| {
-        !["bootstrap-server", "command-config"].contains(option)
-            && !action.options().contains(option)
-    };
-    let foreign = Vec::from_iter(OPTIONS.iter().map(|it| it.name).filter(is_foreign));
-    USAGE.exclude(parsed, name, &foreign, err)?;
+    check_only(parsed, name, action.options(), err)?;
     match action {
         deleted::Action::List => Ok(()),
         deleted::Action::Undelete | deleted::Action::Purge => {
@@ -224,6 +254,11 @@ fn check_required(parsed: &Parsed, action: Action, err: &Sink) -> Result<(), i32
         Action::Create | Action::Delete => USAGE.require(parsed, &["topic"], err),
         Action::Alter => {
             USAGE.require(parsed, &["topic"], err)?;
+            if parsed.has("config") && err.is_ottla() {
+                let message =
+                    "To change a topic's settings, use `ottla topics set TOPIC NAME=VALUE`.";
+                return Err(USAGE.refuse(err, message));
+            }
             if parsed.has("config") {
                 let message = format!(
                     "Option combination \"[[bootstrap-server], [config]]\" can't be used with option \"[alter]\" {TO_ALTER}"
@@ -243,7 +278,15 @@ fn check_required(parsed: &Parsed, action: Action, err: &Sink) -> Result<(), i32
 
 fn check_combinations(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
     let not_with = |name: &str, others: &[&str]| USAGE.exclude(parsed, name, others, err);
-    for option in ["as", "execute", "accept-loss", "no-acls", "keep-retention"] {
+    for option in [
+        "as",
+        "execute",
+        "accept-loss",
+        "no-acls",
+        "keep-retention",
+        "offset",
+        "until",
+    ] {
         not_with(option, &ACTIONS.map(|(name, _)| name))?;
     }
     not_with("unused", &["create", "alter", "describe", "delete"])?;

@@ -11,11 +11,10 @@ use super::Resets;
 use crate::{
     io::Sink,
     java::exception::Exception,
-    print::output::Format,
+    print::{columns, output::Format},
     shared::group_tools::{
         offsets_file,
         session::{Failure, Session},
-        table::printable,
     },
 };
 
@@ -61,7 +60,7 @@ impl Drop for UndoOnCancel<'_> {
             );
         }
         for row in &self.rows {
-            self.sink.line(printable(self.sink, row.trim_end()));
+            self.sink.line(columns::cell(self.sink, row.trim_end()));
         }
     }
 }
@@ -120,6 +119,7 @@ impl Resets<'_> {
 
     /// Forces and prints the resets. Fails unless all members of all groups have followed.
     pub(crate) async fn force(mut self) -> Result<(), Failure> {
+        self.warn_of_other_groups();
         let session = self.session;
         let wait = session
             .parsed
@@ -196,7 +196,7 @@ impl Resets<'_> {
             sink.line("\nTo undo the reset, pass these former offsets to --from-file:");
         }
         for row in &rows {
-            sink.line(printable(sink, row.trim_end()));
+            sink.line(columns::cell(sink, row.trim_end()));
         }
     }
 }

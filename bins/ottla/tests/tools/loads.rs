@@ -1,0 +1,69 @@
+//! A load with `ottla produce` is complete, or names the lines that are not written.
+
+use std::io::Write as _;
+
+use ottla_test_wait as wait;
+
+use crate::{
+    daily::{Running, await_line, lines, produce},
+    replicas::tool,
+    server::cluster::Cluster,
+};
+
+fn stored(cluster: &Cluster) -> String {
+    tool(cluster, "consume t --until-end").ok()
+}
+
+#[test]
+fn refused_lines_are_named_and_blank_ones_are_harmless() {
+    let cluster = Cluster::start(1);
+    tool(&cluster, "topics create t -p 1").ok();
+    let large = "x".repeat(2 << 20);
+    let ran = produce(
+        &cluster,
+        "t --key-separator :",
+        &format!("a:1\n\nb:{large}\nc:3\n\n"),
+    );
+    assert!(
+        ran.code == Some(1)
+            && ran.err.contains("Line 3 was refused")
+            && !ran.err.contains("again from"),
+        "{ran:?}"
+    );
+    let ran = produce(&cluster, "t --key-separator :", "d:4\nno key\ne:5\n");
+    assert!(
+        ran.code == Some(1) && ran.err.contains("again from line 2."),
+        "{ran:?}"
+    );
+    assert_eq!(stored(&cluster), "1\n3\n4\n");
+}
+
+#[test]
+fn a_load_outlasts_an_outage_or_names_where_it_stopped() {
+    let cluster = Cluster::start(3);
+    tool(&cluster, "topics create t --replica-assignment 3").ok();
+    let start = |options: &str, first: &str, expected: &str| {
+        let mut load = Running::start(&cluster, &format!("produce t --timeout 0 {options}"));
+        writeln!(load.0.stdin.as_mut().unwrap(), "{first}").unwrap();
+        wait::retry(|| {
+            Some(stored(&cluster))
+                .filter(|it| it == expected)
+                .ok_or("the line is missing")
+        });
+        load
+    };
+    let mut patient = start("", "a", "a\n");
+    let mut hasty = start("--command-property delivery.timeout.ms=6000", "b", "a\nb\n");
+    cluster.control("kill 3");
+    for (load, line) in [(&mut patient, "c"), (&mut hasty, "d")] {
+        writeln!(load.0.stdin.as_mut().unwrap(), "{line}").unwrap();
+    }
+    // Its input is still open.
+    await_line(&mut lines(&mut hasty.0.stderr), "again from line 2.");
+    assert_eq!(hasty.0.wait().unwrap().code(), Some(1));
+    let mut err = lines(&mut patient.0.stderr);
+    await_line(&mut err, "Waiting for ");
+    cluster.control("restart 3");
+    assert_eq!(patient.0.wait().unwrap().code(), Some(0));
+    assert_eq!(stored(&cluster), "a\nb\nc\n");
+}

@@ -1,0 +1,124 @@
+//! The text of `--format`, such as `%k %v\n`.
+
+use ottla_client::{ConsumedRecord, TopicPartition};
+use ottla_operations::schemas::Part;
+use ottla_types::text::{Escaped, Quoted, utc_millis};
+
+use super::{
+    decoding::{Decoders, undecodable},
+    push,
+};
+use crate::java::exception::Exception;
+
+#[derive(Debug, PartialEq, Eq)]
+enum Piece {
+    Text(char),
+    Part(Part),
+    Headers,
+    Topic,
+    Partition,
+    Offset,
+    Millis,
+    Time,
+}
+
+/// Prints the named fields of each record. A null is printed as nothing.
+#[derive(Debug)]
+pub(crate) struct Template {
+    pieces: Vec<Piece>,
+    decoders: Option<Decoders>,
+}
+
+impl Template {
+    /// A text without any line end gets one at its end.
+    pub(super) fn parse(text: &str, decoders: Option<Decoders>) -> Result<Self, Exception> {
+        let (mut pieces, mut rest) = (Vec::new(), text.chars());
+        while let Some(first) = rest.next() {
+            if !matches!(first, '%' | '\\') {
+                pieces.push(Piece::Text(first));
+                continue;
+            }
+            pieces.push(match (first, rest.next()) {
+                ('%', Some('k')) => Piece::Part(Part::Key),
+                ('%', Some('v' | 's')) => Piece::Part(Part::Value),
+                ('%', Some('h')) => Piece::Headers,
+                ('%', Some('t')) => Piece::Topic,
+                ('%', Some('p')) => Piece::Partition,
+                ('%', Some('o')) => Piece::Offset,
+                ('%', Some('d')) => Piece::Millis,
+                ('%', Some('D')) => Piece::Time,
+                ('\\', Some('n')) => Piece::Text('\n'),
+                ('\\', Some('r')) => Piece::Text('\r'),
+                ('\\', Some('t')) => Piece::Text('\t'),
+                ('\\', Some('0')) => Piece::Text('\0'),
+                (_, Some(second)) if second == first => Piece::Text(first),
+                (_, second) => {
+                    let typed = String::from_iter(std::iter::once(first).chain(second));
+                    return Err(Exception::illegal_argument(format!(
+                        "--format has the unknown field {}. It knows %k, %v, %h, %t, %p, %o, %d, %D, %%, \\n, \\r, \\t, \\0 and \\\\.",
+                        Quoted(typed)
+                    )));
+                }
+            });
+        }
+        if !pieces
+            .iter()
+            .any(|it| matches!(it, Piece::Text('\n' | '\0')))
+        {
+            pieces.push(Piece::Text('\n'));
+        }
+        Ok(Self { pieces, decoders })
+    }
+
+    pub(super) fn write(
+        &self,
+        partition: &TopicPartition,
+        consumed: &ConsumedRecord<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        let start = out.len();
+        let mut pieces = self.pieces.iter();
+        let written = pieces.try_for_each(|it| self.write_piece(it, partition, consumed, out));
+        // A failure leaves no part of a line.
+        written.inspect_err(|_| out.truncate(start))
+    }
+
+    fn write_piece(
+        &self,
+        piece: &Piece,
+        partition: &TopicPartition,
+        consumed: &ConsumedRecord<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Exception> {
+        let record = &consumed.record;
+        match *piece {
+            Piece::Text(character) => out.extend(character.encode_utf8(&mut [0; 4]).bytes()),
+            Piece::Part(part) => {
+                let decoders = self.decoders.as_ref();
+                let decoding = decoders.map(|it| it.decode(part, partition, consumed));
+                let decoded = decoding.transpose()?.flatten().transpose();
+                let bytes = if part == Part::Key {
+                    record.key
+                } else {
+                    record.value
+                };
+                match decoded.map_err(|error| undecodable(part, partition, consumed, error))? {
+                    Some(decoded) => push(out, format_args!("{}", Escaped(&decoded.text))),
+                    None => out.extend_from_slice(bytes.unwrap_or_default()),
+                }
+            }
+            Piece::Headers => {
+                for (index, header) in record.headers.enumerate() {
+                    out.extend((index > 0).then_some(b','));
+                    out.extend([header.key, b":", header.value.unwrap_or_default()].concat());
+                }
+            }
+            Piece::Topic => out.extend_from_slice(partition.topic.as_bytes()),
+            Piece::Partition => push(out, format_args!("{}", partition.partition)),
+            Piece::Offset => push(out, format_args!("{}", record.offset)),
+            Piece::Millis => push(out, format_args!("{}", record.timestamp)),
+            Piece::Time => out.extend(utc_millis(record.timestamp).bytes()),
+        }
+        Ok(())
+    }
+}

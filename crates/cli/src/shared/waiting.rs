@@ -1,0 +1,81 @@
+//! Says on standard error what `ottla TOOL` waits for. Each such line begins with "Waiting for".
+
+use std::{convert::Infallible, future::pending, time::Duration};
+
+use ottla_client::{Admin, ErrorCode};
+use ottla_types::text::{Escaped, Quoted, abridged};
+use tokio::time::{sleep, timeout};
+
+use crate::io::{Io, Sink};
+
+/// The seconds without progress after which a wait is explained.
+const QUIET_SECONDS: u32 = 4;
+/// The seconds after which the cause of a lasting wait is looked up again.
+const REVIEW_SECONDS: u32 = 30;
+/// The time limit of that lookup.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The most partitions in one response of a broker.
+pub(crate) const PAGE: i32 = 2000;
+
+/// Names the `cause` of each wait in which the count of `progress` stays the same.
+pub(crate) async fn explain(
+    err: &Sink,
+    progress: impl Fn() -> u64,
+    mut cause: impl AsyncFnMut() -> Option<String>,
+) -> Infallible {
+    if !err.is_ottla() {
+        return pending().await;
+    }
+    let (mut seen, mut quiet) = (progress(), 0);
+    loop {
+        sleep(Duration::from_secs(1)).await;
+        quiet = if progress() == seen { quiet + 1 } else { 0 };
+        if quiet % REVIEW_SECONDS == QUIET_SECONDS
+            && let Some(found) = cause().await
+            && progress() == seen
+        {
+            err.says_waiting(found);
+        }
+        seen = progress();
+    }
+}
+
+/// Names the thing that a command has [declared](Sink::waits_for), once the command has printed nothing for a while.
+pub(crate) async fn break_silence(io: &Io) -> Infallible {
+    let writes = || io.out.writes() + io.err.writes();
+    explain(&io.err, writes, async || io.err.waits_for(None)).await
+}
+
+/// The end of the sentence for brokers at `addresses` that do not answer.
+pub(crate) fn brokers(addresses: &str) -> String {
+    format!("the cluster at {}.", Escaped(addresses))
+}
+
+/// The end of the sentence for a topic that does not exist.
+pub(crate) fn missing(topic: &str) -> String {
+    format!("the topic {}, which does not exist.", Quoted(topic))
+}
+
+/// The thing that keeps clients from using `topic`, if its metadata shows one. `addresses` are those of `admin`.
+pub(crate) async fn obstacle(admin: &Admin, addresses: &str, topic: &str) -> Option<String> {
+    let names = [topic.to_owned()];
+    let Ok(described) = timeout(PATIENCE, admin.describe_topics(&names, PAGE)).await else {
+        return Some(brokers(addresses));
+    };
+    // The command's own client reports any other error.
+    let partitions = match described.ok()?.pop()? {
+        Ok(found) => found.partitions,
+        Err(error) => {
+            let is_missing = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+            return is_missing.then(|| missing(topic));
+        }
+    };
+    let offline = partitions.iter().filter(|it| it.leader.is_none());
+    let offline = Vec::from_iter(offline.map(|it| format!("{topic}-{}", it.index)));
+    (!offline.is_empty()).then(|| {
+        format!(
+            "a leader of {}. `ottla health` names the cause.",
+            abridged(offline, 5)
+        )
+    })
+}

@@ -1,0 +1,85 @@
+//! `--trim`: deletes the records of a topic before an offset or a time.
+
+use ottla_client::{Admin, OffsetSpec};
+
+use crate::{
+    args::options::Parsed,
+    io::Io,
+    java::exception::Exception,
+    print::{columns, report},
+    shared::{
+        deletion,
+        selection::{Offset, Partitions, time_of},
+    },
+};
+
+/// Prints the plan, and carries it out with `--execute`. The result is the exit code.
+pub(super) async fn run(parsed: &Parsed, admin: &Admin, io: &Io) -> Result<i32, Exception> {
+    let target = match (Offset::of(parsed)?, time_of(parsed, "until")?) {
+        (Some(offset), None) => offset,
+        (None, Some(time)) => Offset::Spec(OffsetSpec::Timestamp(time)),
+        _ => {
+            return Err(Exception::illegal_argument(
+                "Name the records to delete with either --offset or --until.",
+            ));
+        }
+    };
+    let topic = parsed.value("topic")?.unwrap_or_default();
+    let partitions = Partitions::of(parsed)?.look_up(admin, topic).await?;
+    let mut kept = target.look_up(admin, &partitions).await?;
+    let starts = Offset::Spec(OffsetSpec::Earliest)
+        .look_up(admin, &partitions)
+        .await?;
+    let ends = Offset::Spec(OffsetSpec::Latest)
+        .look_up(admin, &partitions)
+        .await?;
+    let mut rows = Vec::new();
+    for (partition, first) in &mut kept {
+        let [start, end] = [&starts, &ends].map(|it| it.get(partition).copied().unwrap_or(0));
+        if *first > end {
+            return Err(Exception::illegal_argument(format!(
+                "{partition} ends at offset {end}, before {first}. Nothing was deleted. Select partitions with --partitions, or use --offset latest."
+            )));
+        }
+        *first = start.max(*first);
+        let cells = [
+            partition.partition.0.into(),
+            start,
+            *first,
+            end,
+            *first - start,
+        ];
+        rows.push(cells.map(|it| it.to_string()));
+    }
+    let headers = [
+        "PARTITION",
+        "START",
+        "NEW-START",
+        "END",
+        "OFFSETS-TO-DELETE",
+    ];
+    io.out.text(columns::aligned(&headers, rows));
+    if !parsed.has("execute") {
+        io.err
+            .line("note: Without --execute, nothing is deleted. A trim cannot be undone.");
+        return Ok(0);
+    }
+    let results = admin.delete_records(&Vec::from_iter(kept)).await;
+    deletion::explain_refusals(admin, &results, &io.err).await;
+    let mut code = 0;
+    for (partition, result) in results {
+        if let Err(error) = result {
+            let cause = report::cause(&io.err, &error.into());
+            report::on_terminal(
+                &io.err,
+                &format!("{partition} was not trimmed. {cause}"),
+                None,
+            );
+            code = 1;
+        }
+    }
+    if code == 0 {
+        io.out.line(format_args!("Trimmed topic {topic}."));
+    }
+    Ok(code)
+}
