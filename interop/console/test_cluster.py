@@ -45,6 +45,7 @@ def test_the_overview_has_room_for_a_lag_that_is_partly_unknown(page: Page) -> N
         const cells = table.querySelector("tbody tr").cells;
         cells[3].textContent = "at least 1.8 h";
         cells[4].innerHTML = "at least 12,345,678<small>; 11 partitions unknown</small>";
+        dispatchEvent(new Event("resize"));
         return table.scrollWidth - table.clientWidth;
     }"""
     for width in (390, 1100, 1280, 1440, 1920):

@@ -48,7 +48,7 @@ fn a_load_outlasts_an_outage_or_names_where_it_stopped() {
         wait::retry(|| {
             Some(stored(&cluster))
                 .filter(|it| it == expected)
-                .ok_or("the line is missing")
+                .ok_or_else(|| "the line is missing".to_owned())
         });
         load
     };
