@@ -259,8 +259,26 @@ impl Listing {
 
 fn merge(brokers: Vec<(i32, Vec<Connection>)>) -> Vec<Client> {
     let mut clients = BTreeMap::<Identity, Client>::new();
+    let peer =
+        |it: &Connection| [&it.user, &it.address, &it.client_id, &it.listener].map(String::clone);
+    let mut libraries = BTreeMap::<_, BTreeSet<_>>::new();
+    for it in brokers
+        .iter()
+        .flat_map(|it| &it.1)
+        .filter(|it| !it.library.is_empty())
+    {
+        let known = libraries.entry(peer(it)).or_default();
+        known.insert((it.library.clone(), it.version.clone()));
+    }
     for (broker, connections) in brokers {
-        for it in connections {
+        for mut it in connections {
+            // Some libraries name themselves only on their first connection.
+            if it.library.is_empty()
+                && let Some(known) = libraries.get(&peer(&it)).filter(|it| it.len() == 1)
+                && let Some(library) = known.first()
+            {
+                (it.library, it.version) = library.clone();
+            }
             let identity = Identity {
                 user: it.user.clone(),
                 address: it.address.clone(),
@@ -310,7 +328,7 @@ mod tests {
         let coordinator = Connection {
             groups: vec!["billing".to_owned()],
             topics: Vec::new(),
-            ..connection("a", "3.10.0", "", 0)
+            ..connection("a", "", "", 0)
         };
         merge(vec![
             (
