@@ -20,6 +20,8 @@ pub struct Sink {
     /// Whether the stream ends on a terminal. Standard error may do so and still count as a pipe.
     escapes: bool,
     is_ottla: bool,
+    /// Whether the text is an error report, and is searched for refusals by ACLs.
+    has_errors: bool,
     state: Arc<State>,
 }
 
@@ -46,6 +48,7 @@ impl Sink {
             is_terminal: false,
             escapes: false,
             is_ottla: false,
+            has_errors: false,
             state: Arc::default(),
         }
     }
@@ -77,9 +80,17 @@ impl Sink {
         self.state.has_failure.store(true, Ordering::Relaxed);
     }
 
-    /// Records that a broker has refused a request for lack of a right.
-    pub(crate) fn note_refusal(&self) {
-        self.state.has_refusal.store(true, Ordering::Relaxed);
+    /// Makes the stream [note each refusal](Self::note_refusal) in its text.
+    pub(crate) const fn watch_for_refusals(&mut self) {
+        self.has_errors = true;
+    }
+
+    /// Records if the error `message` says that a broker has refused a request for lack of a right.
+    pub(crate) fn note_refusal(&self, message: &str) {
+        let message = message.to_ascii_lowercase();
+        if message.contains("authorization failed") || message.contains("not authorized") {
+            self.state.has_refusal.store(true, Ordering::Relaxed);
+        }
     }
 
     pub(crate) fn has_refusal(&self) -> bool {
@@ -115,6 +126,9 @@ impl Sink {
     /// Writes `text`, and ignores failures as [`line`](Self::line) does. On a terminal, characters that are not printable are
     /// escaped, apart from line ends and tabs.
     pub fn text(&self, text: impl fmt::Display) {
+        if self.has_errors {
+            self.note_refusal(&text.to_string());
+        }
         if self.escapes {
             self.styled(printable(&text.to_string()));
         } else {

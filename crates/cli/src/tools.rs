@@ -180,7 +180,7 @@ pub fn tool_for(program: &str) -> Option<&'static Tool> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::front::bootstrap;
+    use crate::front::{bootstrap, verbs};
 
     #[test]
     fn the_options_of_every_tool_make_a_valid_clap_command() {
@@ -204,6 +204,27 @@ mod tests {
             );
         }
         assert!(tool_for("ottla").is_none());
+    }
+
+    #[test]
+    fn each_verb_has_a_help_with_an_example_on_one_screen() {
+        let names = ["topics", "produce", "consume"];
+        for name in names.into_iter().chain(verbs::GROUP_TOOLS) {
+            let tool = tool_for(name).expect("a tool");
+            let mut flags = Vec::from_iter(verbs::of(name).iter().map(|it| it.flag));
+            flags.extend(flags.is_empty().then_some("help"));
+            for flag in flags {
+                let (io, captured) = Io::captured(b"");
+                let arguments = vec![format!("--{flag}").into(), "--help".into()];
+                assert_eq!(io.run_as_ottla(|io| (tool.run)(arguments, io)), 0);
+                let page = captured.out();
+                let fits = page.lines().count() <= 30 && page.lines().all(|it| it.len() <= 100);
+                assert!(
+                    fits && page.contains("\n  ottla "),
+                    "{name} {flag}:\n{page}"
+                );
+            }
+        }
     }
 
     /// The error output of a tool on a terminal.

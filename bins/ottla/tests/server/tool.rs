@@ -79,7 +79,7 @@ pub(crate) fn finish(command: &mut Command, input: &str) -> Ran {
 pub(crate) fn without_waits(text: &str) -> String {
     let things = [
         "the cluster",
-        "the brokers to",
+        "line ",
         "the records",
         "new records",
         "a second sample",

@@ -136,6 +136,10 @@ fn offsets_are_copied_and_records_are_trimmed_only_on_request() {
         run("groups reset b --from-group absent --execute").code,
         Some(1)
     );
+    assert_eq!(
+        run("groups reset b --from-group a -p 0 --execute").code,
+        Some(1)
+    );
 
     let left = || sorted(&run("consume t --until-end").ok());
     run("topics trim t --offset latest").ok();

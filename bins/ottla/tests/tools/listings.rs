@@ -96,7 +96,12 @@ fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
             let ran = finish(&mut command, "");
             let text = format!("{}{}", ran.out, ran.err).replace("\r\n", "\n");
             let start = String::from_iter(text.chars().take(600));
-            assert!(matches!(ran.code, Some(0 | 3)), "{listing}: {start}");
+            // The group with a member cannot be reset.
+            let is_refused = ran.code == Some(1) && text.contains("can only be reset");
+            assert!(
+                matches!(ran.code, Some(0 | 3)) || is_refused,
+                "{listing}: {start:?}"
+            );
             let is_padded = text.contains(&" ".repeat(300));
             let is_raw = text.contains(|it| is_unprintable(it) && !matches!(it, '\n' | '\t'));
             let is_terminal = command.get_program() == "script";

@@ -36,6 +36,8 @@ fn refused_lines_are_named_and_blank_ones_are_harmless() {
         "{ran:?}"
     );
     assert_eq!(stored(&cluster), "1\n3\n4\n");
+    let ran = produce(&cluster, "t --key-separator :", "f:6\rg:7\nno key\n");
+    assert!(ran.err.contains("carriage returns"), "{ran:?}");
 }
 
 #[test]

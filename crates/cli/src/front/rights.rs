@@ -9,7 +9,7 @@ const WRITE: &str = "Write on the topic, and Create on it if it does not exist";
 const READ: &str = "Read on the topic and on the consumer group";
 const ALTER_GROUP: &str = "Read on the group and on its topics";
 
-/// The rights of a command with one of these actions. The empty action stands for all others.
+/// The rights of a command with one of these actions, which are separated by blanks. The empty action stands for all others.
 type Actions = &'static [(&'static str, &'static str)];
 
 const OF_GROUPS: Actions = &[
@@ -80,7 +80,10 @@ const RIGHTS: &[(&str, Actions)] = &[
         "consume console-consumer",
         &[
             ("group", READ),
-            ("until-end", "Read on the topic"),
+            (
+                "until-end since until last offset partition partitions",
+                "Read on the topic",
+            ),
             (
                 "",
                 "Read on the topic and on its group. Without --group, that is a new group with the prefix console-consumer-",
@@ -208,7 +211,9 @@ fn of(tool: &str, words: &[String]) -> Option<&'static str> {
             .iter()
             .filter_map(|it| it.trim_start_matches('-').split('=').next())
     };
-    let is_given = |action: &str| action.is_empty() || names().any(|it| it == action);
+    let is_given = |action: &str| {
+        action.is_empty() || names().any(|it| action.split(' ').any(|own| own == it))
+    };
     Some(actions.iter().find(|it| is_given(it.0))?.1)
 }
 
@@ -216,9 +221,10 @@ fn of(tool: &str, words: &[String]) -> Option<&'static str> {
 pub(super) fn name_if_refused(
     tool: &str,
     words: &[String],
-    io: Io,
+    mut io: Io,
     run: impl FnOnce(Io) -> i32,
 ) -> i32 {
+    io.err.watch_for_refusals();
     let (out, err) = (io.out.clone(), io.err.clone());
     let code = run(io);
     if (out.has_refusal() || err.has_refusal())

@@ -40,7 +40,6 @@ pub(crate) fn log(err: &Sink, level: Level, text: impl fmt::Display, logger: &st
             Level::Error => "error",
         };
         let text = text.to_string();
-        report::note_refusal(err, &text);
         let text = report::without_classes(text.trim_end());
         return err.line(format_args!("{level}: {}", printable(&text)));
     }
@@ -68,7 +67,12 @@ pub(crate) fn notices(err: &Sink) -> Notices {
     let err = err.clone();
     let recent = Mutex::new(VecDeque::new());
     Notices::new(move |notice: &Notice| {
-        let mut text = notice.text.as_str();
+        // `ottla produce` retries for minutes, and each retry's notice has other numbers.
+        let retried = notice.text.split_once(" attempts left). Error: ");
+        let retried = retried.filter(|_| err.is_ottla());
+        let retried =
+            retried.map(|(_, cause)| format!("A write has failed, and is tried again: {cause}"));
+        let mut text = retried.as_deref().unwrap_or(&notice.text);
         if err.is_plain() {
             // The client's name in brackets tells a person nothing.
             let unnamed = text.strip_prefix('[').and_then(|it| it.split_once("] "));

@@ -81,21 +81,12 @@ pub(crate) fn failure(io: &Io, exception: &Exception, apache: impl FnOnce() -> i
 
 /// Prints an error and its remedy for a person.
 pub(crate) fn on_terminal(err: &Sink, message: &str, remedy: Option<&str>) {
-    note_refusal(err, message);
     err.line(format_args!(
         "error: {}",
         printable(&without_classes(message.trim_end()))
     ));
     if let Some(remedy) = remedy {
         err.line(remedy);
-    }
-}
-
-/// Records on `sink` if `message` reports a refusal by ACLs, so that the command's rights are named at its end.
-pub(crate) fn note_refusal(sink: &Sink, message: &str) {
-    let message = message.to_ascii_lowercase();
-    if message.contains("authorization failed") || message.contains("not authorized") {
-        sink.note_refusal();
     }
 }
 
@@ -237,7 +228,7 @@ pub(crate) fn failed_part(sink: &Sink, exception: &Exception) -> String {
 pub(crate) fn cause(sink: &Sink, exception: &Exception) -> String {
     if sink.is_plain() {
         let text = explain(exception).0;
-        note_refusal(sink, &text);
+        sink.note_refusal(&text);
         printable(&without_classes(&text)).into_owned()
     } else {
         exception.to_string()

@@ -12,7 +12,10 @@ use crate::{
     io::Io,
     java::exception::Exception,
     print::{log::log_exception, report},
-    shared::{runtime::Signals, waiting},
+    shared::{
+        runtime::{self, Signals},
+        waiting,
+    },
 };
 
 /// The message of a consumer that stops because it cannot write its output.
@@ -44,6 +47,12 @@ pub(crate) async fn until_signal(work: impl Future<Output = Ended>) -> Ended {
     }
 }
 
+/// Like [`until_signal`], for the closing of a consumer. A closed terminal may be its cause, and must not cut it short.
+pub(crate) async fn close_until_signal(work: impl Future<Output = Ended>) -> Ended {
+    runtime::ignore_hang_up();
+    until_signal(work).await
+}
+
 /// Says why no records of `topic` arrive. If the topic works and none has been printed yet, the consumer waits for `idle`.
 pub(crate) async fn explain_waits(
     io: &Io,
@@ -53,9 +62,13 @@ pub(crate) async fn explain_waits(
     idle: &str,
 ) -> Infallible {
     let (addresses, start) = (parsed.values("bootstrap-server").concat(), io.out.writes());
+    let partition = parsed
+        .values("partition")
+        .first()
+        .and_then(|it| it.parse().ok());
     let cause = async || {
         let found = match topic {
-            Some(topic) => waiting::obstacle(admin, &addresses, topic).await,
+            Some(topic) => waiting::obstacle(admin, &addresses, topic, partition).await,
             None => None,
         };
         found.or_else(|| (io.out.writes() == start).then(|| idle.to_owned()))

@@ -27,6 +27,11 @@ pub fn heed_hang_up() {
     HEEDS_HANG_UP.store(true, Ordering::Relaxed);
 }
 
+/// Keeps SIGHUP from the [`Signals`] that are opened from now on.
+pub(crate) fn ignore_hang_up() {
+    HEEDS_HANG_UP.store(false, Ordering::Relaxed);
+}
+
 /// Ctrl-C, SIGTERM and a closed terminal. Once this exists, they no longer end the process.
 #[derive(Debug)]
 pub(crate) struct Signals {
@@ -60,7 +65,7 @@ impl Signals {
         };
         if code == HUNG_UP {
             self.hang_up = None;
-            HEEDS_HANG_UP.store(false, Ordering::Relaxed);
+            ignore_hang_up();
         }
         code
     }

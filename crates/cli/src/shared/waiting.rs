@@ -56,20 +56,34 @@ pub(crate) fn missing(topic: &str) -> String {
     format!("the topic {}, which does not exist.", Quoted(topic))
 }
 
-/// The thing that keeps clients from using `topic`, if its metadata shows one. `addresses` are those of `admin`.
-pub(crate) async fn obstacle(admin: &Admin, addresses: &str, topic: &str) -> Option<String> {
+/// The thing that keeps clients from using `topic`, or one `partition` of it, if its metadata shows one.
+/// `addresses` are those of `admin`.
+pub(crate) async fn obstacle(
+    admin: &Admin,
+    addresses: &str,
+    topic: &str,
+    partition: Option<i32>,
+) -> Option<String> {
     let names = [topic.to_owned()];
     let Ok(described) = timeout(PATIENCE, admin.describe_topics(&names, PAGE)).await else {
         return Some(brokers(addresses));
     };
     // The command's own client reports any other error.
-    let partitions = match described.ok()?.pop()? {
+    let mut partitions = match described.ok()?.pop()? {
         Ok(found) => found.partitions,
         Err(error) => {
             let is_missing = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             return is_missing.then(|| missing(topic));
         }
     };
+    if let Some(index) = partition {
+        partitions.retain(|it| it.index == index);
+        if partitions.is_empty() {
+            return Some(format!(
+                "the partition {topic}-{index}, which does not exist."
+            ));
+        }
+    }
     let offline = partitions.iter().filter(|it| it.leader.is_none());
     let offline = Vec::from_iter(offline.map(|it| format!("{topic}-{}", it.index)));
     (!offline.is_empty()).then(|| {

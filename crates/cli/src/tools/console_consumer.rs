@@ -136,7 +136,7 @@ async fn consume(
         log(&io.err, Level::Warn, text, LOGGER);
     }
     let commits = settings.has_group && client.config.auto_commit.is_some();
-    let closed = until_signal(async {
+    let closed = console::close_until_signal(async {
         // Closing commits too, but only warns of a failure.
         if commits
             && io.err.is_ottla()
@@ -161,6 +161,8 @@ fn has_end(parsed: &Parsed) -> bool {
 fn idle_text(parsed: &Parsed, settings: &Settings) -> &'static str {
     if has_end(parsed) {
         "the records of the topic."
+    } else if parsed.has("include") {
+        "the records of any topic that matches."
     } else if settings.starts_by_default && !settings.has_group {
         "new records. To print the existing ones, add --from-beginning or --last 10."
     } else {

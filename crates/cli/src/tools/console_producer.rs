@@ -135,10 +135,11 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
         };
         let work = async {
             let code = tokio::select! {
+                biased;
+                code = signals.next() => code,
                 sent = sending.all(Lines::spawn(input, prompt, is_hopeless), reader) => {
                     sent.map_or_else(|exception| die(&io, &exception), |()| 0)
                 }
-                code = signals.next() => code,
             };
             let finish = async {
                 producer.flush().await;
@@ -194,8 +195,8 @@ async fn explain_waits(sending: &Sending<'_>, load: &Load<'_>) -> Infallible {
     };
     let cause = async || {
         let line = open()?;
-        let found = waiting::obstacle(&admin, addresses, &settings.topic).await;
-        Some(found.unwrap_or_else(|| format!("the brokers to confirm line {line}.")))
+        let found = waiting::obstacle(&admin, addresses, &settings.topic, settings.partition).await;
+        Some(found.unwrap_or_else(|| format!("line {line} to be written.")))
     };
     waiting::explain(err, progress, cause).await
 }

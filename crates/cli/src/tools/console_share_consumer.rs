@@ -17,7 +17,7 @@ use crate::{
     },
     shared::{
         console::{
-            Ended, explain_waits,
+            Ended, close_until_signal, explain_waits,
             printer::{Printer, Total},
             settings, unknown_error, until_signal,
         },
@@ -91,7 +91,7 @@ async fn consume(
         }
     })
     .await;
-    let closed = until_signal(async {
+    let closed = close_until_signal(async {
         let acknowledged = consumer.close().await;
         log_failures(&acknowledged, &io.err);
         if acknowledged.iter().any(|it| it.result.is_err()) {

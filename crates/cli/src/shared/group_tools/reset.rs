@@ -151,9 +151,8 @@ impl<'a> Resets<'a> {
             partitions = partition_order(offsets.iter().map(|(it, _)| it.clone()));
             ResetTarget::Offsets(offsets.into_iter().collect())
         } else if let Some(source) = session.parsed.value("from-group")? {
-            let mut offsets = copy::offsets(session, self.kind, source, &partitions).await?;
-            partitions = selected(session, partition_order(offsets.keys().cloned()))?;
-            offsets.retain(|it, _| partitions.contains(it));
+            let offsets = copy::offsets(session, self.kind, source, &partitions).await?;
+            partitions = partition_order(offsets.keys().cloned());
             ResetTarget::Offsets(offsets)
         } else {
             partitions = selected(session, partitions)?;

@@ -92,7 +92,10 @@ impl Selection {
             list(OffsetSpec::Earliest).await?,
             list(OffsetSpec::Latest).await?,
         );
-        let mut starts = self.start.look_up(admin, &partitions).await?;
+        let mut starts = match self.start {
+            Offset::Spec(OffsetSpec::Latest) => ends.clone(),
+            start => start.look_up(admin, &partitions).await?,
+        };
         for (partition, start) in &mut starts {
             *start = firsts.get(partition).copied().unwrap_or(0).max(*start);
         }

@@ -55,7 +55,7 @@ impl Settings {
         let topics = topics(parsed, io)?;
         let timeout = console::settings::timeout(parsed);
         let timeout = timeout.map_err(|exception| report::uncaught(io, &exception))?;
-        let given = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
+        let mut given = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
         let has_group = given.get("group.id").is_some();
         if has_group && matches!(topics, Topics::Selected(_)) {
             let text = "A group reads all partitions from its own offsets, so --since, --until, --last, --offset and --partitions cannot be used with it.";
@@ -74,12 +74,17 @@ impl Settings {
             "until",
             "last",
         ];
+        let starts_by_default =
+            parsed.count(&starts) == 0 && given.get("auto.offset.reset").is_none();
+        // If a selected start has been deleted meanwhile, the next records are the first ones.
+        if matches!(topics, Topics::Selected(_)) && given.get("auto.offset.reset").is_none() {
+            given.set("auto.offset.reset", "earliest");
+        }
         Ok(Self {
             topics,
             timeout,
             has_group,
-            starts_by_default: parsed.count(&starts) == 0
-                && given.get("auto.offset.reset").is_none(),
+            starts_by_default,
             properties: with_defaults(given, parsed, io)?,
         })
     }
@@ -177,9 +182,7 @@ fn set_reset(parsed: &Parsed, properties: &mut Properties, err: &Sink) -> Result
         }
         Some(_) => Ok(()),
         None => {
-            // If a selected start has been deleted meanwhile, the next records are the first ones.
-            let is_earliest =
-                from_beginning || parsed.count(&["until-end", "since", "until", "last"]) > 0;
+            let is_earliest = from_beginning || parsed.has("until-end");
             let reset = if is_earliest { "earliest" } else { "latest" };
             properties.set("auto.offset.reset", reset);
             Ok(())

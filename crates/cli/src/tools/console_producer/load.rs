@@ -41,6 +41,8 @@ pub(super) struct Load<'a> {
     /// The number of records with a result, and that of the refused ones among them.
     results: Cell<u64>,
     refused: Cell<u64>,
+    /// Whether a carriage return alone has ended a line. Other programs number such lines differently.
+    has_lone_return: Cell<bool>,
     /// The refused lines that have not been named yet, and their cause.
     unnamed: RefCell<Option<(Exception, Vec<Range<u64>>)>>,
 }
@@ -70,7 +72,15 @@ impl<'a> Load<'a> {
             last: Cell::new(0),
             results: Cell::new(0),
             refused: Cell::new(0),
+            has_lone_return: Cell::new(false),
             unnamed: RefCell::default(),
+        }
+    }
+
+    pub(super) fn note_line_ends(&self, chunk: &[u8]) {
+        let is_lone = |pair: &[u8]| pair[0] == b'\r' && pair[1] != b'\n';
+        if chunk.contains(&b'\r') && chunk.windows(2).any(is_lone) {
+            self.has_lone_return.set(true);
         }
     }
 
@@ -205,7 +215,11 @@ impl<'a> Load<'a> {
                 "Writing to {topic} failed for {refused} of {records}."
             ));
         }
-        let Some(next) = open.or(unread) else { return };
+        let next = open.or(unread.map(|it| it.max(self.last.get() + 1)));
+        if self.has_lone_return.get() && (refused > 0 || next.is_some()) {
+            err.line("warning: The input has carriage returns without a line feed. Each ends a line here, but `tail` and `sed` do not count them.");
+        }
+        let Some(next) = next else { return };
         if refused == 0 && self.results() > 0 && (!is_typed || open.is_some()) {
             err.line(format_args!("Stopped after writing {records} to {topic}."));
         }

@@ -5,7 +5,7 @@ use ottla_operations::schemas::Format;
 use ottla_records::Header;
 use regex::Regex;
 
-use super::{Mistake, lines::shortened};
+use super::Mistake;
 use crate::{
     args::options::{Parsed, shared::DECODING},
     java::exception::Exception,
@@ -203,9 +203,8 @@ impl LineReader {
             }
             None if self.ignore_error => Ok(None),
             None => Err(Exception::kafka(format!(
-                "No {name} found on line number {}: '{}'",
-                self.line_number,
-                shortened(line)
+                "No {name} found on line number {}: '{line}'",
+                self.line_number
             ))),
         }
     }
@@ -228,8 +227,7 @@ impl LineReader {
                 return Ok((pair, None));
             }
             return Err(Exception::kafka(format!(
-                "No header key separator found in pair '{}' on line number {}",
-                shortened(pair),
+                "No header key separator found in pair '{pair}' on line number {}",
                 self.line_number
             )));
         };

@@ -1,10 +1,11 @@
 //! Turns each line of the input into a record, and sends it.
 
-use std::cell::Cell;
+use std::{cell::Cell, time::Duration};
 
 use ottla_client::{ClientError, FailedRecord, ProduceRecord, Producer};
 use ottla_operations::schemas::Part;
 use ottla_records::Header;
+use tokio::time::sleep;
 
 use super::{
     encoding::Encoder,
@@ -20,6 +21,8 @@ use crate::{io::Sink, java::exception::Exception};
 
 const SERIALIZATION: &str = "org.apache.kafka.common.errors.SerializationException";
 const BYTE_ORDER_MARK: &str = "\u{feff}";
+/// The wait before a last line without a line end. Ctrl-C also ends the writer of a pipe, and its half line must not be sent.
+const SIGNAL_PAUSE: Duration = Duration::from_millis(30);
 
 pub(super) struct Sending<'a> {
     pub(super) producer: &'a Producer,
@@ -57,6 +60,12 @@ impl Sending<'_> {
                 Exception::new("java.io.IOException", text)
             })?;
             let mut chunk = &chunk[..];
+            if let Some(load) = self.load {
+                load.note_line_ends(chunk);
+                if !chunk.ends_with(b"\n") {
+                    sleep(SIGNAL_PAUSE).await;
+                }
+            }
             if checks_encoding && number == 0 {
                 chunk = chunk
                     .strip_prefix(BYTE_ORDER_MARK.as_bytes())
@@ -137,6 +146,9 @@ impl Sending<'_> {
         let is_blank = self.err.is_ottla() && line.trim().is_empty();
         let record = match reader.record(line) {
             Err(_) if is_blank => return Ok(()),
+            Err(error) if self.err.is_ottla() => {
+                return Err(Exception::kafka(lines::shortened(error.text())));
+            }
             record => record?,
         };
         let encode = |part: Part, encoder: &Encoder, text| {
@@ -209,7 +221,6 @@ impl Sending<'_> {
                     load.await_all().await;
                 }
                 if self.settings.sync && load.has_refusals() {
-                    self.passed.update(|it| it + 1);
                     return Err(Exception::kafka(
                         "With --sync, a refused line ends the load.",
                     ));

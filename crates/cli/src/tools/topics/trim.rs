@@ -1,6 +1,6 @@
 //! `--trim`: deletes the records of a topic before an offset or a time.
 
-use ottla_client::{Admin, OffsetSpec};
+use ottla_client::{Admin, OffsetSpec, TopicPartition};
 
 use crate::{
     args::options::Parsed,
@@ -33,6 +33,19 @@ pub(super) async fn run(parsed: &Parsed, admin: &Admin, io: &Io) -> Result<i32, 
     let ends = Offset::Spec(OffsetSpec::Latest)
         .look_up(admin, &partitions)
         .await?;
+    if parsed.has("until") {
+        let dated = Offset::Spec(OffsetSpec::Timestamp(0))
+            .look_up(admin, &partitions)
+            .await?;
+        let has_none = |it: &&TopicPartition| {
+            dated.get(*it) >= ends.get(*it) && starts.get(*it) != ends.get(*it)
+        };
+        if let Some(partition) = partitions.iter().find(has_none) {
+            return Err(Exception::illegal_argument(format!(
+                "No record of {partition} has a timestamp. Nothing was deleted. Use --offset for this partition."
+            )));
+        }
+    }
     let mut rows = Vec::new();
     for (partition, first) in &mut kept {
         let [start, end] = [&starts, &ends].map(|it| it.get(partition).copied().unwrap_or(0));

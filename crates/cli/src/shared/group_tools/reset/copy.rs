@@ -45,6 +45,7 @@ pub(super) async fn offsets(
         let all = found.map_err(executed)?.into_values().flatten().flatten();
         all.chain(committed.keys().cloned()).collect()
     };
+    let partitions = super::selected(session, partitions)?;
     if !partitions.iter().any(|it| committed.contains_key(it)) {
         return Err(Failure::Terse(Exception::illegal_argument(format!(
             "The group {name} has no offsets to copy. Check its name and its topics."
