@@ -54,8 +54,14 @@ pub enum EventLogError {
     },
     /// The file system failed. An append that [lacked space](Fault::is_no_space) can be retried. After any other failed write or
     /// sync, calls fail until the log is reopened, and its unsynced records may or may not be there.
-    #[error(transparent)]
+    #[error("{}", with_cause(.0))]
     Io(Fault),
+}
+
+/// The text of a fault with that of the operating system, which names a full disk.
+fn with_cause(fault: &Fault) -> String {
+    let cause = fault.source();
+    cause.map_or_else(|| fault.to_string(), |cause| format!("{fault}: {cause}"))
 }
 
 impl EventLogError {

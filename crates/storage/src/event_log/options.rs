@@ -33,8 +33,10 @@ pub enum Keep {
     ///
     /// A [tombstone](super::Record::tombstone) stays for at least a day, so that slow readers see it.
     ///
-    /// Between an append and the next compaction, an open log reserves the disk space to rewrite its largest segment, up to a
-    /// third of its size. `df` shows that space, but `du` does not. An append that finds the disk full compacts the log in it.
+    /// An open log reserves the disk space to rewrite its largest segment, up to a third of its size, and some more for tombstones.
+    /// `df` shows that space, but `du` does not. An append that finds the disk full compacts the log in it. If the disk is still
+    /// full, only small batches of tombstones are accepted. A closed log reserves nothing.
+    ///
     /// File systems without `fallocate` reserve nothing, so call [`EventLog::maintain`] before those are full.
     LatestPerKey,
     /// At least the records of this last period. Older ones are deleted in whole segments, each of which spans at most a quarter
@@ -140,7 +142,7 @@ impl EventLogOptions {
         let (log, _) = opened.confirm().map_err(|it| it.in_dir(dir))?;
         // This needs the right to read the parent directory. Without it, no append could become durable.
         log.sync_names().map_err(EventLogError::Io)?;
-        Ok(EventLog {
+        let log = EventLog {
             epoch: log.latest_epoch().unwrap_or(LeaderEpoch(0)),
             log,
             options: self.clone(),
@@ -148,7 +150,11 @@ impl EventLogOptions {
             reserve: RwLock::default(),
             appended: Arc::default(),
             is_closed: false,
-        })
+        };
+        if self.keep == Keep::LatestPerKey {
+            log.fit_reserve(&mut log.reserve.write());
+        }
+        Ok(log)
     }
 
     /// Checks the whole log in `dir`, which must not be open, and gives up its damaged and missing records. Returns their offsets,

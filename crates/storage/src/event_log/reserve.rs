@@ -5,6 +5,7 @@
 //!
 //! R1  the reserve is released only while appends wait, so that they cannot take its space
 //! R2  its file has no name, so it ends with the log or its process
+//! R3  no append gets the part that a compaction needs
 
 use std::{io, sync::Arc};
 
@@ -19,15 +20,19 @@ use crate::{
 
 /// The most space for the checkpoints and the last blocks of the files that a compaction writes.
 const MAX_SLACK_BYTES: u64 = 64 << 10;
+/// The most space beyond what a compaction needs. It is for tombstones, and for index files that are not written yet.
+const MAX_EXTRA_BYTES: u64 = 16 << 20;
 /// The least growth of a log after which its reserve is adjusted.
 const MIN_GROWTH_BYTES: u64 = 4 << 10;
-/// The number of parts in which space is allocated, so that a nearly full disk gives what it has.
-const PARTS: u64 = 16;
+/// The least space that is asked of a nearly full disk.
+const MIN_PART_BYTES: u64 = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Reserve {
     file: Option<Arc<dyn File>>,
     bytes: u64,
+    /// The part that a compaction needs.
+    needed_bytes: u64,
     /// The reserve is enough while the log is smaller than this.
     log_bytes_limit: u64,
 }
@@ -41,7 +46,27 @@ impl Reserve {
         *self = Self::default();
     }
 
-    fn grow(&mut self, log: &EventLog, bytes: u64) -> io::Result<()> {
+    /// Frees half of the extra space, for tombstones. The other half stays, since a compaction makes them larger.
+    pub(super) fn lend(&mut self, log: &EventLog) {
+        if self.bytes > self.needed_bytes {
+            let kept = self.bytes.midpoint(self.needed_bytes);
+            self.release();
+            self.grow(log, kept);
+        }
+    }
+
+    fn grow(&mut self, log: &EventLog, bytes: u64) {
+        if let Err(error) = self.allocate(log, bytes) {
+            let fault = Fault::new("reserve space in", log.log.dir(), error);
+            // On a full disk, one of the next appends compacts the log and tries again.
+            match fault.is_no_space() {
+                true => tracing::debug!("{fault}"),
+                false => tracing::warn!("{fault}. A full disk may stop the compaction of this log"),
+            }
+        }
+    }
+
+    fn allocate(&mut self, log: &EventLog, bytes: u64) -> io::Result<()> {
         let file = match &mut self.file {
             Some(file) => file,
             empty => {
@@ -51,10 +76,15 @@ impl Reserve {
                 empty.insert(file)
             }
         };
+        let mut part = bytes;
         while self.bytes < bytes {
-            let part = bytes.div_ceil(PARTS).min(bytes - self.bytes);
-            file.allocate(self.bytes, part)?;
-            self.bytes += part;
+            part = part.min(bytes - self.bytes);
+            match file.allocate(self.bytes, part) {
+                Ok(()) => self.bytes += part,
+                // Appends would take whatever is left (R3).
+                Err(_) if part > MIN_PART_BYTES => part /= 2,
+                Err(error) => return Err(error),
+            }
         }
         Ok(())
     }
@@ -72,18 +102,12 @@ impl EventLog {
         let limit = size + (size / 8).max(MIN_GROWTH_BYTES);
         let largest = segment_bytes.max(self.log.largest_segment_bytes());
         // Indexes add less than 1%.
-        let wanted = (largest + largest / 64).min(limit / 3) + (limit / 8).min(MAX_SLACK_BYTES);
+        let needed = (largest + largest / 64).min(limit / 3) + (limit / 16).min(MAX_SLACK_BYTES);
+        let wanted = needed + (limit / 8).min(MAX_EXTRA_BYTES);
         if reserve.bytes > 2 * wanted {
             reserve.release();
         }
-        reserve.log_bytes_limit = limit;
-        if let Err(error) = reserve.grow(self, wanted) {
-            let fault = Fault::new("reserve space in", self.log.dir(), error);
-            // On a full disk, one of the next appends compacts the log and tries again.
-            match fault.is_no_space() {
-                true => tracing::debug!("{fault}"),
-                false => tracing::warn!("{fault}. A full disk may stop the compaction of this log"),
-            }
-        }
+        (reserve.needed_bytes, reserve.log_bytes_limit) = (needed, limit);
+        reserve.grow(self, wanted);
     }
 }

@@ -95,6 +95,7 @@ fn age_deletes_records_only_on_request() {
         pass(DAY * 1000);
         log.compact().unwrap();
         assert_eq!(offsets(&log).len(), left, "{keep:?}");
+        log.reserve.write().release();
         assert!(fs.space_used() < log.size_in_bytes() + 1000, "{keep:?}");
     }
 }

@@ -21,11 +21,13 @@ impl EventLog {
     /// unfinished [iterator](super::Events) or replay are left for a later call.
     pub fn maintain(&self) -> Result<(), EventLogError> {
         self.run_upkeep(&|clean_bytes, dirty_bytes| {
-            dirty_bytes >= clean_bytes || self.free_bytes().is_some_and(|it| dirty_bytes >= it)
+            let outgrows_disk = || self.free_bytes().is_some_and(|it| dirty_bytes >= it);
+            dirty_bytes > 0 && (dirty_bytes >= clean_bytes || outgrows_disk())
         })
     }
 
-    /// Like [`maintain`](Self::maintain), but compacts a log with [`Keep::LatestPerKey`] however little it has grown.
+    /// Like [`maintain`](Self::maintain), but compacts a log with [`Keep::LatestPerKey`] even if it has not grown. That removes
+    /// expired tombstones too.
     pub fn compact(&self) -> Result<(), EventLogError> {
         self.run_upkeep(&|_, _| true)
     }
@@ -78,15 +80,21 @@ impl EventLog {
             Err(error) if error.is_no_space() => reserve.release(),
             appended => return appended,
         }
-        let compacted = match self.upkeep_steps(&|_, _| true) {
-            // A part of the log may be compacted. If that is not enough, the append reports the full disk.
-            Err(error) if error.is_no_space() => Ok(()),
-            compacted => compacted,
-        };
-        // Tombstones may use the reserve, since nothing else can shrink a log whose records are all live.
-        let deleted = (only_deletes && compacted.is_ok()).then(&mut append);
+        let compacted = self.upkeep_steps(&|_, dirty_bytes| dirty_bytes > 0);
         self.fit_reserve(&mut reserve);
-        deleted.unwrap_or_else(|| compacted.and_then(|()| append()))
+        match compacted {
+            Err(error) if !error.is_no_space() => return Err(error),
+            // A part of the log may be compacted. If that is not enough, the append reports the full disk.
+            _ => {}
+        }
+        match append() {
+            // Nothing but tombstones can shrink a log whose records are all live.
+            Err(error) if error.is_no_space() && only_deletes => reserve.lend(self),
+            appended => return appended,
+        }
+        let deleted = append();
+        self.fit_reserve(&mut reserve);
+        deleted
     }
 
     fn run_upkeep(&self, is_due: &IsDue<'_>) -> Result<(), EventLogError> {
@@ -101,11 +109,7 @@ impl EventLog {
             reserve.release();
             result = self.upkeep_steps(&|_, _| true);
         }
-        // A clean log has nothing to compact, and the next append reserves before it writes.
-        match self.log.own_cleaner_checkpoint() >= Some(self.log.log_end_offset()) {
-            true => reserve.release(),
-            false => self.fit_reserve(&mut reserve),
-        }
+        self.fit_reserve(&mut reserve);
         result
     }
 
@@ -158,25 +162,36 @@ impl EventLog {
     /// Compacts all records that the log has now, if `is_due` for its clean and dirty bytes.
     fn compact_if(&self, now: Now, is_due: &IsDue<'_>) -> Result<(), CleanError> {
         let log = &self.log;
-        let dirtiness = |end: Offset| log.dirtiness(now.wall, end, log.own_cleaner_checkpoint());
-        let clean_bytes = dirtiness(log.log_end_offset())?.clean_bytes;
+        let mut checkpoint = log.own_cleaner_checkpoint();
+        let dirtiness = |end: Offset, checkpoint| log.dirtiness(now.wall, end, checkpoint);
+        let clean_bytes = dirtiness(log.log_end_offset(), checkpoint)?.clean_bytes;
         let dirty_bytes = log.size().saturating_sub(clean_bytes);
         let is_blocked = Some(log.reader_limits().end)
             <= log
                 .own_cleaner_checkpoint()
                 .max(Some(log.log_start_offset()));
-        if dirty_bytes == 0 || is_blocked || !is_due(clean_bytes, dirty_bytes) {
+        if log.size() == 0 || is_blocked || !is_due(clean_bytes, dirty_bytes) {
             return Ok(());
         }
-        // The active segment is never compacted.
-        log.roll(now)?;
+        if dirty_bytes == 0 {
+            // Only a compaction with a dirty part removes expired tombstones.
+            checkpoint = None;
+        } else {
+            // The active segment is never compacted.
+            log.roll(now)?;
+        }
         let end = log.log_end_offset();
         let mut tools = CleanTools {
             map: &mut OffsetMap::new(self.options.map_bytes, 0.9, RandomState::new().hash_one(0)),
             limit: OutputLimit::default(),
             throttle: &mut |_| true,
         };
-        while log.clean(now, &dirtiness(end)?, &mut tools)?.map_full {}
+        while log
+            .clean(now, &dirtiness(end, checkpoint)?, &mut tools)?
+            .map_full
+        {
+            checkpoint = log.own_cleaner_checkpoint();
+        }
         Ok(())
     }
 }

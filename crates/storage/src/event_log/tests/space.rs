@@ -97,7 +97,7 @@ fn maintain_compacts_before_a_volume_of_known_size_is_full() {
 fn a_disk_that_is_full_of_live_records_takes_tombstones() {
     let log = compacted(&small_disk()).open(DIR).unwrap();
     let count = (0..).find(|key| put(&log, *key).is_err()).unwrap();
-    assert!(count * 4000 > VOLUME_BYTES * 3 / 4);
+    assert!(count * 4000 > VOLUME_BYTES * 7 / 10);
     let keys: Vec<_> = (0..count).map(u64::to_be_bytes).collect();
     log.append_all(keys.iter().map(Record::tombstone)).unwrap();
     for key in count..count + 100 {
@@ -116,4 +116,67 @@ fn a_size_limit_works_with_the_default_segments() {
         }
     }
     assert!(log.size_in_bytes() >= VOLUME_BYTES / 2);
+}
+
+fn delete(log: &EventLog, keys: impl Iterator<Item = u64>) -> Result<(), EventLogError> {
+    let keys: Vec<_> = keys.map(u64::to_be_bytes).collect();
+    log.append_all(keys.iter().map(Record::tombstone)).map(drop)
+}
+
+#[test]
+fn tombstones_leave_room_for_the_compaction_that_applies_them() {
+    let log = compacted(&small_disk()).open(DIR).unwrap();
+    let fill = |first: u64| {
+        let keys: Vec<_> = (first..first + 100).map(u64::to_be_bytes).collect();
+        log.append_all(keys.iter().map(|it| Record::new(&[1; 30]).key(it)))
+    };
+    let count = (0..).step_by(100).find(|it| fill(*it).is_err()).unwrap();
+    let victims: Vec<_> = (0..count).filter(|it| it * 37 % 100 < 44).collect();
+    let refused = delete(&log, victims.iter().copied()).unwrap_err();
+    assert!(refused.is_no_space());
+    assert!(refused.to_string().contains("space"), "{refused}");
+    for part in victims.chunks(1000) {
+        delete(&log, part.iter().copied()).unwrap();
+    }
+    log.compact().unwrap();
+    put(&log, 0).unwrap();
+}
+
+#[test]
+fn a_disk_that_is_full_of_useless_tombstones_recovers_once_they_expire() {
+    let mut options = compacted(&small_disk());
+    options.clock = || UNIX_EPOCH + DAY;
+    let log = options.open(DIR).unwrap();
+    let count = (0..).find(|key| put(&log, *key).is_err()).unwrap();
+    let mut absent = count..;
+    for batch in [1000, 100, 10, 1] {
+        while delete(&log, absent.by_ref().take(batch)).is_ok() {}
+    }
+    log.compact().unwrap();
+    drop(log);
+    options.clock = || UNIX_EPOCH + DAY * 3;
+    let log = options.open(DIR).unwrap();
+    log.compact().unwrap();
+    delete(&log, 0..count / 2).unwrap();
+    put(&log, 0).unwrap();
+}
+
+#[test]
+fn a_clean_or_reopened_log_has_its_reserve() {
+    for reopens in [false, true] {
+        let fs = small_disk();
+        let mut log = compacted(&fs).open(DIR).unwrap();
+        for key in 0..100 {
+            put(&log, key).unwrap();
+        }
+        log.maintain().unwrap();
+        if reopens {
+            drop(log);
+            log = compacted(&fs).open(DIR).unwrap();
+        }
+        fs.limit_space(Some(fs.space_used()));
+        delete(&log, 0..10).unwrap();
+        log.compact().unwrap();
+        put(&log, 0).unwrap();
+    }
 }
