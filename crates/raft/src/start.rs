@@ -11,6 +11,9 @@ use crate::{
     timing::Timing,
 };
 
+/// The longest timeout, so that no deadline overflows.
+const TIMEOUT_MAX: Duration = Duration::from_hours(365 * 24);
+
 /// The initial state of a [`Raft`](crate::Raft) machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaftStart {
@@ -80,6 +83,9 @@ pub enum StartError {
     /// The field of [`Timing`] with this name is zero.
     #[error("Timing::{0} must not be zero")]
     ZeroTimeout(&'static str),
+    /// The field of [`Timing`] with this name is longer than a year.
+    #[error("Timing::{0} must not be longer than a year")]
+    LongTimeout(&'static str),
     /// Followers would give up an idle leader, which answers only after [`Timing::fetch_max_wait`].
     #[error("Timing::fetch_max_wait must be shorter than fetch_timeout and request_timeout")]
     FetchWaitTooLong,
@@ -137,6 +143,17 @@ fn check_timing(timing: &Timing) -> Result<(), StartError> {
     ];
     if let Some((name, _)) = timeouts.iter().find(|it| it.1 == Duration::ZERO) {
         return Err(StartError::ZeroTimeout(name));
+    }
+    let backoffs = [
+        ("election_backoff_max", timing.election_backoff_max),
+        ("retry_backoff", timing.retry_backoff),
+    ];
+    if let Some((name, _)) = timeouts
+        .iter()
+        .chain(&backoffs)
+        .find(|it| it.1 > TIMEOUT_MAX)
+    {
+        return Err(StartError::LongTimeout(name));
     }
     if timing.fetch_max_wait >= timing.fetch_timeout.min(timing.request_timeout) {
         return Err(StartError::FetchWaitTooLong);
