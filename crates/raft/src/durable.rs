@@ -32,6 +32,8 @@ use crate::{
     SnapshotId, Timing,
 };
 
+/// The most bytes of the name of a quorum.
+const NAME_BYTES_MAX: usize = 255;
 /// The most bytes of a proposed value.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The most bytes of a snapshot.
@@ -73,7 +75,7 @@ pub enum Event {
 ///
 /// # let dir = tempfile::tempdir()?;
 /// let (id, now) = (BrokerId(1), Mono(0));
-/// let mut node = DurableNode::open(&dir, id, &[id], Timing::default(), now)?;
+/// let mut node = DurableNode::open(&dir, "settings-1", id, &[id], Timing::default(), now)?;
 /// let record = node.propose(now, b"x = 1")?;
 /// assert_eq!(node.poll(now)?, Some(Event::Committed(record, b"x = 1".to_vec())));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
@@ -83,7 +85,8 @@ pub enum Event {
 ///
 /// - The snapshot and the records after it are also in memory, so call [`snapshot`](Self::snapshot) from time to time.
 /// - A value has at most 1 MiB, and a snapshot 1 GiB. A packet carries at most 8 KiB, or one larger value.
-/// - A node whose directory is lost or reverted must not rejoin: it has forgotten its votes and acknowledgements.
+/// - A node whose directory is lost, reverted, unmounted or mistyped must not rejoin: it has forgotten its votes and
+///   acknowledgements. [`open`](Self::open) cannot tell that from a first start.
 ///
 /// # Errors
 ///
@@ -106,14 +109,19 @@ pub struct DurableNode {
 }
 
 impl DurableNode {
-    /// Opens or creates the node `local` in `dir`, and locks that directory. All nodes must get the same `voters`.
+    /// Opens or creates the node `local` in `dir`, and locks that directory. It needs read access to the parent.
     /// After a crash, it removes an unfinished write.
+    ///
+    /// All nodes must get the same `quorum` and `voters`. `quorum` is a name of at most 255 bytes. Choose a new one whenever you
+    /// start with empty directories, so that the directories and packets of an earlier quorum are refused.
     ///
     /// # Errors
     /// [`NodeError::InUse`], [`NodeError::OtherNode`], [`NodeError::Damaged`], [`NodeError::UnknownVersion`] and
-    /// [`NodeError::Io`] concern the directory; [`NodeError::NotVoter`] and [`NodeError::Start`] the arguments.
+    /// [`NodeError::Io`] concern the directory; [`NodeError::NotVoter`], [`NodeError::TooLarge`] and [`NodeError::Start`]
+    /// the arguments.
     pub fn open(
         dir: impl AsRef<Path>,
+        quorum: &str,
         local: BrokerId,
         voters: &[BrokerId],
         timing: Timing,
@@ -132,10 +140,11 @@ impl DurableNode {
         };
         // Wrong arguments must not be stored.
         start.check()?;
+        check_size(quorum.as_bytes(), NAME_BYTES_MAX)?;
         if !voters.contains(&local) {
             return Err(NodeError::NotVoter(local));
         }
-        let log = DiskLog::open(dir.as_ref(), local, voters)?;
+        let log = DiskLog::open(dir.as_ref(), quorum, local, voters)?;
         (start.election, start.log) = (log.election(), log.state()?);
         start.seed = u64::from(local.0.cast_unsigned()) << 32 | u64::from(log.start_count());
         let mut node = Self {
@@ -189,10 +198,10 @@ impl DurableNode {
     /// Processes a packet of another node.
     ///
     /// # Errors
-    /// [`NodeError::InvalidPacket`] if the packet is for another node, or is not from a voter.
+    /// [`NodeError::InvalidPacket`] if the packet is for another quorum or node, or is not from a voter.
     pub fn receive(&mut self, now: Mono, packet: Packet) -> Result<(), NodeError> {
         self.guarded(|node| {
-            packet.check(&node.raft)?;
+            packet.check(node.log.quorum(), &node.raft)?;
             let Packet { from, id, body, .. } = packet;
             match body {
                 Body::Request(request) => {
@@ -401,8 +410,14 @@ impl DurableNode {
     }
 
     fn send(&mut self, to: BrokerId, id: RequestId, body: Body) {
-        let from = self.raft.local().id;
-        self.packets.push_back(Packet { from, to, id, body });
+        let (quorum, from) = (self.log.quorum().to_owned(), self.raft.local().id);
+        self.packets.push_back(Packet {
+            quorum,
+            from,
+            to,
+            id,
+            body,
+        });
     }
 }
 

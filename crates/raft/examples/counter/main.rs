@@ -6,7 +6,7 @@
 //! ```sh
 //! cargo run -p ottla-raft --example counter          # three rounds
 //! cargo run -p ottla-raft --example counter -- 30
-//! cargo run -p ottla-raft --example counter -- data/0 0 127.0.0.1:7000 127.0.0.1:7001 127.0.0.1:7002   # one node
+//! cargo run -p ottla-raft --example counter -- counter-1 data/0 0 127.0.0.1:7000 127.0.0.1:7001 127.0.0.1:7002   # one node
 //! ```
 #![allow(clippy::print_stdout, reason = "an example")]
 #![allow(clippy::disallowed_methods, reason = "a program reads the clock")]
@@ -19,21 +19,21 @@ use std::{
     io::{self, ErrorKind},
     net::{SocketAddr, UdpSocket},
     path::Path,
-    process::{self, Child, Command, Stdio},
+    process::{self, Child, Command, ExitCode, Stdio},
     thread,
     time::{Duration, Instant},
 };
 
-use node::{Increment, Message, Result, send};
+use node::{Increment, Message, Result, exit_code, send};
 use ottla_raft::{BrokerId, Packet};
 
 /// Makes this program a node. The value has its arguments, one in each line.
 const NODE_VARIABLE: &str = "COUNTER_NODE";
 
-fn main() -> Result<()> {
+fn main() -> ExitCode {
     match &env::args().skip(1).collect::<Vec<_>>()[..] {
-        [] => run(3),
-        [rounds] => run(rounds.parse()?),
+        [] => exit_code(run(3)),
+        [rounds] => exit_code(rounds.parse().map_err(Into::into).and_then(run)),
         _ => node::main(),
     }
 }
@@ -115,9 +115,9 @@ impl<'a> Cluster<'a> {
 
     fn start(&mut self, id: BrokerId) -> Result<()> {
         let mut addresses = vec![self.socket.local_addr()?.to_string(); 3];
-        addresses[usize::try_from(id.0)?] = "127.0.0.1:0".into();
+        addresses[usize::try_from(id.0)?] = "localhost:0".into();
         let dir = self.dir.join(id.to_string());
-        let arguments = format!("{}\n{id}\n{}", dir.display(), addresses.join("\n"));
+        let arguments = format!("example\n{}\n{id}\n{}", dir.display(), addresses.join("\n"));
         let child = Command::new(env::current_exe()?)
             .env(NODE_VARIABLE, arguments)
             .stdin(Stdio::piped())

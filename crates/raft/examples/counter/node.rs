@@ -1,6 +1,6 @@
 //! A node of a durable, replicated counter, over UDP. This file is a whole program.
 //!
-//! Its arguments are a directory, its id from 0, and the addresses of all nodes. A client sends
+//! Its arguments are the name of the quorum, a directory, its id from 0, and the addresses of all nodes. A client sends
 //! `{"Increment":{"client":"alice","sequence":1}}` to all nodes, until the leader answers.
 #![allow(clippy::print_stderr, reason = "an example")]
 #![allow(clippy::disallowed_methods, reason = "a program reads the clock")]
@@ -9,7 +9,8 @@ use std::{
     collections::BTreeMap,
     error::Error,
     io::ErrorKind,
-    net::{SocketAddr, UdpSocket},
+    net::{SocketAddr, ToSocketAddrs as _, UdpSocket},
+    process::ExitCode,
     time::{Duration, Instant},
 };
 
@@ -42,17 +43,25 @@ struct Counter {
     last_sequences: BTreeMap<String, u64>,
 }
 
-pub(crate) fn main() -> Result<()> {
-    run(&std::env::args().skip(1).collect::<Vec<_>>())
+pub(crate) fn main() -> ExitCode {
+    exit_code(run(&std::env::args().skip(1).collect::<Vec<_>>()))
+}
+
+pub(crate) fn exit_code(result: Result<()>) -> ExitCode {
+    let result = result.inspect_err(|error| eprintln!("{error}"));
+    result.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
 pub(crate) fn run(arguments: &[String]) -> Result<()> {
-    let [dir, id, addresses @ ..] = arguments else {
-        return Err("usage: counter DIRECTORY ID HOST:PORT...".into());
+    let [quorum, dir, id, addresses @ ..] = arguments else {
+        return Err("usage: counter QUORUM DIRECTORY ID HOST:PORT...".into());
     };
     let mut peers = BTreeMap::<_, SocketAddr>::new();
     for (id, address) in (0..).zip(addresses) {
-        peers.insert(BrokerId(id), address.parse()?);
+        let found = address.to_socket_addrs();
+        // The lowest one, so that all nodes choose the same, and prefer IPv4.
+        let lowest = found.map_err(|it| format!("{address}: {it}"))?.min();
+        peers.insert(BrokerId(id), lowest.ok_or("a host has no address")?);
     }
     let (id, voters) = (BrokerId(id.parse()?), Vec::from_iter(peers.keys().copied()));
     let started = Instant::now();
@@ -64,7 +73,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<()> {
         fetch_max_wait: Duration::from_millis(100),
         ..Timing::default()
     };
-    let mut node = DurableNode::open(dir, id, &voters, timing, now())?;
+    let mut node = DurableNode::open(dir, quorum, id, &voters, timing, now())?;
     let socket = UdpSocket::bind(peers[&id])?;
     let (mut counter, mut waiting) = (Counter::default(), BTreeMap::new());
     let mut buffer = vec![0; 1 << 16];

@@ -16,7 +16,7 @@ pub enum NodeError {
     /// Only the leader takes proposals. This is the leader, if one is known.
     #[error("this node is not the leader")]
     NotLeader(Option<BrokerId>),
-    /// A value or a snapshot has more than this number of bytes.
+    /// A value, a snapshot or the name of a quorum has more than this number of bytes.
     #[error("the data exceeds the limit of {0} bytes")]
     TooLarge(usize),
     /// A packet was ignored for this reason.
@@ -31,12 +31,14 @@ pub enum NodeError {
     /// Another node has the directory open.
     #[error("{} is already open, in this process or in another", .0.display())]
     InUse(PathBuf),
-    /// The file was created with another node id, or with other voters.
-    #[error("{} belongs to node {local} of the voters {voters:?}", path.display())]
+    /// The file was created for another quorum, with another node id, or with other voters.
+    #[error("{} belongs to node {local} of the quorum {quorum:?} with the voters {voters:?}", path.display())]
     #[non_exhaustive]
     OtherNode {
         /// The file.
         path: PathBuf,
+        /// The name of the quorum that it was created for.
+        quorum: String,
         /// The node that has created it.
         local: BrokerId,
         /// The voters of that node.

@@ -4,6 +4,7 @@
 //! header  "RAFT-LOG", version 0 (u32), then sealed: synced length (u64), starts (u32), epoch (i32), leader (i32),
 //!         voted id (i32), voted directory (16 bytes). An absent id is -1
 //! frame   length (u32), then sealed: node id (i32), snapshot end (i64), snapshot epoch (i32), voter ids (i32 each)
+//! frame   length (u32), then sealed: the name of the quorum (UTF-8)
 //! frame   length (u32), then sealed: the application's state at the snapshot
 //! frames  length (u32), then sealed: epoch (i32), 1 and the value, or 0 for the first record of a leader
 //! ```
@@ -44,6 +45,7 @@ pub(super) struct Header {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Content {
     pub(super) header: Header,
+    pub(super) quorum: String,
     pub(super) local: BrokerId,
     pub(super) voters: Vec<BrokerId>,
     /// It ends at offset 0 if there is no snapshot.
@@ -156,6 +158,7 @@ impl Content {
         identity.extend(self.voters.iter().flat_map(|it| it.0.to_be_bytes()));
         let mut file = vec![0; HEADER_BYTES];
         put_frame(&mut file, &seal(&identity));
+        put_frame(&mut file, &seal(self.quorum.as_bytes()));
         put_frame(&mut file, &self.sealed_state);
         self.entries.iter().for_each(|it| it.encode(&mut file));
         self.header.synced_bytes = file.len().saturate();
@@ -194,6 +197,7 @@ impl Content {
         })?;
         Some(Self {
             header,
+            quorum: take_frame(rest, |name| String::from_utf8(name.to_vec()).ok())?,
             local,
             voters,
             snapshot,

@@ -35,6 +35,7 @@ pub(super) struct DiskLog {
 impl DiskLog {
     pub(super) fn open(
         dir: &Path,
+        quorum: &str,
         local: BrokerId,
         voters: &[BrokerId],
     ) -> Result<Self, NodeError> {
@@ -51,16 +52,22 @@ impl DiskLog {
         voters.sort_unstable();
         let file = match File::options().read(true).write(true).open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                write_whole(&directory, &path, &empty(local, &voters).encode())
+                write_whole(&directory, &path, &empty(quorum, local, &voters).encode())
             }
             opened => opened,
         };
         let file = file.map_err(NodeError::io(&path))?;
         let (content, file_bytes) = read(&file, &path)?;
-        if (content.local, &content.voters) != (local, &voters) {
-            let Content { local, voters, .. } = content;
+        if (&*content.quorum, content.local, &content.voters) != (quorum, local, &voters) {
+            let Content {
+                quorum,
+                local,
+                voters,
+                ..
+            } = content;
             return Err(NodeError::OtherNode {
                 path,
+                quorum,
                 local,
                 voters,
             });
@@ -73,6 +80,16 @@ impl DiskLog {
             content,
         };
         log.state()?;
+        // A killed process may have created the directory without syncing its name.
+        let parent = dir.join("..");
+        File::open(&parent)
+            .and_then(|it| it.sync_all())
+            .map_err(NodeError::io(&parent))?;
+        let temporary = temporary_of(&log.path);
+        match fs::remove_file(&temporary) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            removed => removed.map_err(NodeError::io(&temporary))?,
+        }
         log.write(|log| {
             // The records and the rename of a killed process may be only in the page cache.
             log.file.set_len(log.file_bytes)?;
@@ -84,6 +101,10 @@ impl DiskLog {
             log.file.sync_data()
         })?;
         Ok(log)
+    }
+
+    pub(super) fn quorum(&self) -> &str {
+        &self.content.quorum
     }
 
     pub(super) const fn election(&self) -> ElectionState {
@@ -202,9 +223,10 @@ impl DiskLog {
     }
 }
 
-fn empty(local: BrokerId, voters: &[BrokerId]) -> Content {
+fn empty(quorum: &str, local: BrokerId, voters: &[BrokerId]) -> Content {
     Content {
         header: Header::default(),
+        quorum: quorum.to_owned(),
         local,
         voters: voters.to_vec(),
         snapshot: SnapshotId {
@@ -241,15 +263,22 @@ fn create_directory(dir: &Path) -> io::Result<()> {
     File::open(parent)?.sync_all()
 }
 
+fn temporary_of(path: &Path) -> PathBuf {
+    path.with_extension("tmp")
+}
+
 /// Replaces the file at `path` durably (L2), and returns the new one.
 fn write_whole(directory: &File, path: &Path, bytes: &[u8]) -> io::Result<File> {
-    let temporary = path.with_extension("tmp");
+    let temporary = temporary_of(path);
     let mut options = File::options();
     options.read(true).write(true).create(true).truncate(true);
     let mut file = options.open(&temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)?;
+    let written = file.write_all(bytes).and_then(|()| file.sync_all());
+    if let Err(error) = written.and_then(|()| fs::rename(&temporary, path)) {
+        // It may have filled the disk. If it cannot be removed, the next start reports that.
+        drop(fs::remove_file(&temporary));
+        return Err(error);
+    }
     directory.sync_all()?;
     Ok(file)
 }

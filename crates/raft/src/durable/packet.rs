@@ -9,6 +9,7 @@ use crate::{Raft, Request, RequestId, Response};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Packet {
+    pub(super) quorum: String,
     pub(super) from: BrokerId,
     pub(super) to: BrokerId,
     pub(super) id: RequestId,
@@ -44,7 +45,7 @@ impl Packet {
         self.to
     }
 
-    pub(super) fn check(&self, receiver: &Raft) -> Result<(), NodeError> {
+    pub(super) fn check(&self, quorum: &str, receiver: &Raft) -> Result<(), NodeError> {
         let is_voter = |id| receiver.voters().iter().any(|it| it.id == id);
         let (named, is_intact) = match &self.body {
             Body::Request(Request::Vote(it)) => (Some(it.replica.id), true),
@@ -56,7 +57,9 @@ impl Packet {
                 (response.outcome().leader, payload.fits(response))
             }
         };
-        let fault = if self.to != receiver.local().id {
+        let fault = if self.quorum != quorum {
+            "it is from another quorum"
+        } else if self.to != receiver.local().id {
             "it is for another node"
         } else if !is_voter(self.from) || !named.is_none_or(is_voter) {
             "it names a node that is not a voter"

@@ -8,10 +8,11 @@ use tempfile::TempDir;
 use super::{format::HEADER_BYTES, log::FILE_NAME, *};
 
 const VOTERS: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
+const QUORUM: &str = "orders";
 const NOW: Mono = Mono(0);
 
 fn open_alone(dir: &TempDir) -> Result<DurableNode, NodeError> {
-    DurableNode::open(dir, VOTERS[0], &VOTERS[..1], Timing::default(), NOW)
+    DurableNode::open(dir, QUORUM, VOTERS[0], &VOTERS[..1], Timing::default(), NOW)
 }
 
 /// The values and snapshots of all pending events.
@@ -79,7 +80,9 @@ fn any_changed_or_missing_byte_is_refused_and_the_file_is_kept() {
 #[test]
 fn wrong_use_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let open = |local, voters: &[_]| DurableNode::open(&dir, local, voters, Timing::default(), NOW);
+    let open = |local, voters: &[_]| {
+        DurableNode::open(&dir, QUORUM, local, voters, Timing::default(), NOW)
+    };
     assert!(matches!(
         open(BrokerId(7), &VOTERS),
         Err(NodeError::NotVoter(_))
@@ -132,14 +135,65 @@ fn a_failed_write_stops_the_node() {
     let (dir, _) = written();
     let mut node = open_alone(&dir).unwrap();
     drain(&mut node);
-    fs::create_dir(dir.path().join(FILE_NAME).with_extension("tmp")).unwrap();
+    let (path, moved) = (dir.path().join(FILE_NAME), dir.path().join("moved"));
+    let temporary = path.with_extension("tmp");
+    // No file can be renamed to a directory.
+    fs::rename(&path, &moved).unwrap();
+    fs::create_dir(&path).unwrap();
     assert!(matches!(
         node.snapshot(NOW, b"abc"),
         Err(NodeError::Io { .. })
     ));
     assert!(matches!(node.propose(NOW, b"d"), Err(NodeError::Stopped)));
+    assert!(!temporary.exists());
     drop(node);
+    fs::remove_dir(&path).unwrap();
+    fs::rename(&moved, &path).unwrap();
+    fs::write(&temporary, "left by a crash").unwrap();
     assert_eq!(drain(&mut open_alone(&dir).unwrap()), [&b"ab"[..], b"c"]);
+    assert!(!temporary.exists());
+}
+
+#[test]
+fn the_directory_and_the_packets_of_another_quorum_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let open = |quorum, id: BrokerId| {
+        let dir = dir.path().join(id.to_string());
+        DurableNode::open(dir, quorum, id, &VOTERS, Timing::default(), NOW)
+    };
+    let Ok(Some(Event::Send(packet))) = open("earlier", VOTERS[0]).unwrap().poll(NOW) else {
+        panic!("it asks nobody for the leader");
+    };
+    assert!(matches!(
+        open(QUORUM, VOTERS[0]),
+        Err(NodeError::OtherNode { .. })
+    ));
+    let mut node = open(QUORUM, packet.to()).unwrap();
+    assert!(matches!(
+        node.receive(NOW, packet),
+        Err(NodeError::InvalidPacket(_))
+    ));
+}
+
+#[test]
+fn timeouts_that_would_overflow_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let fields: [fn(&mut Timing) -> &mut Duration; 5] = [
+        |it| &mut it.election_timeout,
+        |it| &mut it.fetch_timeout,
+        |it| &mut it.request_timeout,
+        |it| &mut it.election_backoff_max,
+        |it| &mut it.retry_backoff,
+    ];
+    for field in fields {
+        let mut timing = Timing::default();
+        *field(&mut timing) = Duration::MAX;
+        let opened = DurableNode::open(&dir, QUORUM, VOTERS[0], &VOTERS, timing, NOW);
+        assert!(matches!(
+            opened,
+            Err(NodeError::Start(crate::StartError::LongTimeout(_)))
+        ));
+    }
 }
 
 /// Three nodes whose state is all their values in a row.
@@ -158,7 +212,7 @@ impl Cluster {
     fn start_all(&mut self) {
         for (node, id) in self.nodes.iter_mut().zip(VOTERS) {
             let dir = self.dir.path().join(id.to_string());
-            let open = || DurableNode::open(dir, id, &VOTERS, Timing::default(), self.now);
+            let open = || DurableNode::open(dir, QUORUM, id, &VOTERS, Timing::default(), self.now);
             node.get_or_insert_with(|| (open().unwrap(), Vec::new()));
         }
     }
