@@ -4,6 +4,7 @@
 //! rights, or for the choice of a coordinator.
 
 mod offsets;
+mod partitions;
 mod streams;
 
 use ottla_protocol::{
@@ -15,6 +16,7 @@ use ottla_protocol::{
 };
 use ottla_types::{Now, TopicId};
 
+use self::partitions::UnknownPartitions;
 use crate::{Call, CallDetails, Coordinator, GroupReply, GroupRequest};
 
 /// Why an [`Exchange`] cannot convert a message.
@@ -57,6 +59,7 @@ pub struct Exchange {
     requests: Vec<GroupRequest>,
     /// The topic ids of a TxnOffsetCommit.
     topic_ids: Vec<TopicId>,
+    unknown_partitions: UnknownPartitions,
     /// Whether the client has named no group. A placeholder is then asked for, so that there is a reply.
     is_empty: bool,
     wants_topology_description: bool,
@@ -159,6 +162,7 @@ impl Exchange {
             missing_replies: requests.len(),
             requests,
             topic_ids,
+            unknown_partitions: UnknownPartitions::default(),
             is_empty,
             wants_topology_description: matches!(request, AnyRequest::StreamsGroupDescribe(it) if it.include_topology_description),
             replies: Vec::new(),
@@ -166,15 +170,22 @@ impl Exchange {
     }
 
     /// Passes the request to a coordinator that has all of its groups. One or more [replies](crate::Output::Reply) with the token
-    /// of `call` follow.
-    pub fn submit(&self, coordinator: &mut Coordinator, now: Now, call: Call<'_>) {
+    /// of `call` follow. A commit for a partition that its topic lacks is refused.
+    pub fn submit(&mut self, coordinator: &mut Coordinator, now: Now, call: Call<'_>) {
         for request in &self.requests {
-            coordinator.handle_with(now, call, request, self.details());
+            let topics = &coordinator.topics;
+            let mut request = topics.with_names(request, &self.topic_ids).into_owned();
+            self.unknown_partitions = UnknownPartitions::take(&mut request, topics);
+            coordinator.handle_with(now, call, &request, self.details());
         }
     }
 
     /// The requests that [`submit`](Self::submit) passes on, for callers with several coordinators or with access rights. OffsetFetch
     /// and DescribeShareGroupOffsets have one for each group, and the other APIs one.
+    ///
+    /// **A topic that the client has named by its id has an empty name here**, and the coordinator looks it up later. So check
+    /// the rights for the topic with that id: `topic_id` in OffsetCommit and OffsetFetch, and the `topic_ids` of
+    /// [`details`](Self::details) for TxnOffsetCommit. If you pass these requests on yourself, check that their partitions exist.
     #[must_use]
     pub fn requests(&self) -> &[GroupRequest] {
         &self.requests
@@ -195,10 +206,11 @@ impl Exchange {
     /// [`ExchangeError`]; the client gets no response, so close its connection.
     pub fn add_reply(
         &mut self,
-        reply: GroupReply,
+        mut reply: GroupReply,
     ) -> Result<Option<AnyResponse<'static>>, ExchangeError> {
         let missing = self.missing_replies.checked_sub(1);
         self.missing_replies = missing.ok_or(ExchangeError::UnexpectedReply)?;
+        self.unknown_partitions.refuse(&mut reply);
         let response = match (&self.requests[0], reply) {
             (GroupRequest::OffsetFetch { .. }, reply @ GroupReply::OffsetFetch(_))
             | (

@@ -272,3 +272,62 @@ fn settings_that_cannot_work_are_refused() {
         "share.heartbeat_interval_ms"
     );
 }
+
+#[test]
+fn a_commit_for_a_partition_that_its_topic_lacks_is_refused() {
+    let partitions = [-5, 0, 1];
+    let plain = OffsetCommitRequest {
+        group_id: "g".into(),
+        topics: vec![OffsetCommitRequestTopic {
+            topic_id: IDS[0],
+            partitions: partitions
+                .map(|partition_index| OffsetCommitRequestPartition {
+                    partition_index,
+                    ..Default::default()
+                })
+                .into(),
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let transactional = TxnOffsetCommitRequest {
+        group_id: "g".into(),
+        producer_id: 7,
+        topics: vec![TxnOffsetCommitRequestTopic {
+            name: "payments".into(),
+            partitions: partitions
+                .map(|partition_index| TxnOffsetCommitRequestPartition {
+                    partition_index,
+                    ..Default::default()
+                })
+                .into(),
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let mut coordinator = coordinator();
+    let (AnyResponse::OffsetCommit(plain), AnyResponse::TxnOffsetCommit(transactional)) = (
+        ask(&mut coordinator, 10, &AnyRequest::OffsetCommit(plain)),
+        ask(
+            &mut coordinator,
+            5,
+            &AnyRequest::TxnOffsetCommit(transactional),
+        ),
+    ) else {
+        panic!("another API");
+    };
+    let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    let expected = [(0, ErrorCode::NONE), (-5, unknown), (1, unknown)];
+    let answers = plain.topics[0].partitions.iter();
+    assert!(
+        answers
+            .map(|it| (it.partition_index, it.error_code))
+            .eq(expected)
+    );
+    let answers = transactional.topics[0].partitions.iter();
+    assert!(
+        answers
+            .map(|it| (it.partition_index, it.error_code))
+            .eq(expected)
+    );
+}
