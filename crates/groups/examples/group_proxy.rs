@@ -2,6 +2,7 @@
 //!
 //! It serves classic and KIP-848 consumers, also with patterns, and keeps their groups and offsets in a directory. It passes all
 //! other requests on to the broker. It has no access rights, and hides share groups, streams groups and offsets in transactions.
+//! It reads the topics once a second. Until then, a topic that was deleted and created again still has its old offsets.
 //!
 //! ```sh
 //! cargo run -p ottla-groups --example group_proxy -- 127.0.0.1:9192 localhost:9092 groups-data
@@ -25,13 +26,15 @@ use std::{
 
 use ottla_groups::{
     AnyRequest, AnyResponse, Call, Coordinator, ErrorCode, Exchange, GroupConfig, GroupReply, Mono,
-    Now, Offset, Output, RequestToken, Topic, Topics,
+    Now, Offset, Output, RequestToken, Topic, TopicId, TopicPartition, Topics,
     messages::{MetadataRequest, RequestHeader, ResponseHeader},
 };
 use ottla_protocol::ApiKey;
 use ottla_storage::{EventLog, Keep, Record};
 
 type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
+/// The id and the partition count of each topic, by its name.
+type TopicList = BTreeMap<String, (TopicId, i32)>;
 
 /// These need share coordinators, the creation of topics, or the markers of transactions.
 const HIDDEN: [ApiKey; 3] = [
@@ -42,6 +45,8 @@ const HIDDEN: [ApiKey; 3] = [
 /// The default of a broker's `socket.request.max.bytes`.
 const MAX_FRAME_BYTES: u32 = 100 << 20;
 const TOPICS_INTERVAL: Duration = Duration::from_secs(1);
+/// The key of the last known topics in the log. The keys of the coordinator begin with a zero byte.
+const TOPICS_KEY: &[u8] = b"topics";
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -81,7 +86,7 @@ enum Job {
         client: SocketAddr,
         respond: mpsc::Sender<AnyResponse<'static>>,
     },
-    Topics(BTreeMap<String, Topic>),
+    Topics(TopicList),
 }
 
 /// The coordinator with its log.
@@ -89,7 +94,7 @@ struct Groups {
     coordinator: Coordinator,
     log: EventLog,
     started: Instant,
-    known_topics: BTreeMap<String, Topic>,
+    known_topics: TopicList,
     topics: Topics,
     /// Counts the changes of the topics. The coordinator stores it, so it must rise across restarts too.
     topics_version: Offset,
@@ -98,31 +103,36 @@ struct Groups {
 }
 
 impl Groups {
-    fn open(dir: &Path, topics: BTreeMap<String, Topic>) -> Result<Self> {
+    fn open(dir: &Path, topics: TopicList) -> Result<Self> {
         let log = EventLog::options().keep(Keep::LatestPerKey).open(dir)?;
         log.maintain()?;
         let seed = RandomState::new().hash_one(0);
         let mut coordinator = Coordinator::try_new(GroupConfig::default(), seed)?;
+        let mut known_topics = TopicList::new();
         for event in &log {
             let event = event?;
             let (key, offset) = (
                 event.key.unwrap_or_default(),
                 Offset(event.offset.try_into()?),
             );
-            coordinator.load(&key, event.value.as_deref(), offset)?;
+            match event.value.as_deref() {
+                Some(value) if key == TOPICS_KEY => known_topics = parse_topics(value)?,
+                value => coordinator.load(&key, value, offset)?,
+            }
         }
         let mut groups = Self {
             coordinator,
             log,
             started: Instant::now(),
-            known_topics: BTreeMap::new(),
+            known_topics,
             topics: Topics::default(),
             topics_version: Offset(0),
             waiting: BTreeMap::new(),
             last_token: 0,
         };
-        groups.set_topics(topics);
+        groups.announce(&topics)?;
         groups.coordinator.loaded(groups.now());
+        groups.replace_known(topics)?;
         Ok(groups)
     }
 
@@ -134,7 +144,8 @@ impl Groups {
         }
     }
 
-    fn set_topics(&mut self, current: BTreeMap<String, Topic>) {
+    /// Tells the coordinator which topics there are.
+    fn announce(&mut self, current: &TopicList) -> Result<()> {
         self.topics_version = self.topics_version.next().max(Offset(self.now().wall.0));
         for name in self
             .known_topics
@@ -143,14 +154,33 @@ impl Groups {
         {
             self.topics.remove(self.topics_version, name);
         }
-        for (name, topic) in &current {
-            if self.known_topics.get(name) != Some(topic) {
-                self.topics.insert(self.topics_version, topic.clone());
-            }
+        for (name, (id, partition_count)) in current {
+            let racks = vec![Vec::<&str>::new(); (*partition_count).try_into()?];
+            self.topics
+                .insert(self.topics_version, Topic::new(&**name, *id, &racks));
         }
-        self.known_topics = current;
         self.coordinator
             .topics_changed(Arc::new(self.topics.clone()));
+        Ok(())
+    }
+
+    /// Deletes the offsets of the topics that are gone or have a new id, and only then stores the current topics.
+    fn replace_known(&mut self, current: TopicList) -> Result<()> {
+        let mut deleted = Vec::new();
+        for (name, (id, partition_count)) in &self.known_topics {
+            if current.get(name).is_none_or(|it| it.0 != *id) {
+                deleted.extend((0..*partition_count).map(|it| TopicPartition::new(&**name, it)));
+            }
+        }
+        self.coordinator.partitions_deleted(self.now(), &deleted);
+        self.carry_out(self.now())?;
+        let lines = current
+            .iter()
+            .map(|(name, (id, count))| format!("{id} {count} {name}\n"));
+        self.log
+            .append(Record::new(&String::from_iter(lines)).key(TOPICS_KEY))?;
+        self.known_topics = current;
+        Ok(self.log.sync()?)
     }
 
     /// Fires the timers, does the job, and carries out all outputs.
@@ -159,7 +189,7 @@ impl Groups {
         self.coordinator.tick(now);
         match job {
             Some(Job::Request {
-                exchange,
+                mut exchange,
                 header,
                 client,
                 respond,
@@ -177,9 +207,16 @@ impl Groups {
                     self.log.maintain()?;
                 }
             }
-            Some(Job::Topics(topics)) if topics != self.known_topics => self.set_topics(topics),
+            Some(Job::Topics(topics)) if topics != self.known_topics => {
+                self.announce(&topics)?;
+                self.replace_known(topics)?;
+            }
             Some(Job::Topics(_)) | None => {}
         }
+        self.carry_out(now)
+    }
+
+    fn carry_out(&mut self, now: Now) -> Result<()> {
         while let Some(output) = self.coordinator.poll_output() {
             match output {
                 Output::Append {
@@ -305,7 +342,7 @@ fn redirect(response: &mut AnyResponse<'_>, proxy: SocketAddr) {
     }
 }
 
-fn read_topics(broker: &str) -> Result<BTreeMap<String, Topic>> {
+fn read_topics(broker: &str) -> Result<TopicList> {
     let header = RequestHeader {
         request_api_version: 12,
         ..RequestHeader::default()
@@ -318,12 +355,22 @@ fn read_topics(broker: &str) -> Result<BTreeMap<String, Topic>> {
     else {
         return Err("the response is of another API".into());
     };
+    if metadata.brokers.len() > 1 {
+        return Err("the cluster has several brokers, and this proxy can serve only one".into());
+    }
     let topics = metadata.topics.into_iter().map(|it| {
         let name = it.name.unwrap_or_default().into_owned();
-        let racks = vec![Vec::<&str>::new(); it.partitions.len()];
-        (name.clone(), Topic::new(name, it.topic_id, &racks))
+        Ok((name, (it.topic_id, it.partitions.len().try_into()?)))
     });
-    Ok(topics.collect())
+    topics.collect()
+}
+
+fn parse_topics(stored: &[u8]) -> Result<TopicList> {
+    let parse = |line: &str| match Vec::from_iter(line.splitn(3, ' '))[..] {
+        [id, count, name] => Ok((name.to_owned(), (id.parse()?, count.parse()?))),
+        _ => Err("a stored topic is invalid".into()),
+    };
+    str::from_utf8(stored)?.lines().map(parse).collect()
 }
 
 fn call(
@@ -385,8 +432,7 @@ mod tests {
     #[test]
     fn a_pattern_subscriber_gets_partitions_and_its_offset_survives_a_restart() -> Result<()> {
         let dir = tempfile::tempdir()?;
-        let topics =
-            BTreeMap::from([("orders".into(), Topic::new("orders", ORDERS, &[vec!["a"]]))]);
+        let topics = BTreeMap::from([("orders".into(), (ORDERS, 1))]);
         let mut groups = Groups::open(dir.path(), topics.clone())?;
         let mut own = ottla_groups::OwnSettings::default();
         own.consumer.assignment_interval = Duration::ZERO;
@@ -441,6 +487,47 @@ mod tests {
         };
         assert_eq!(response.topics[0].name, "orders");
         assert_eq!(response.topics[0].partitions[0].committed_offset, 5);
+        Ok(())
+    }
+
+    #[test]
+    fn a_deleted_or_recreated_topic_loses_its_offsets() -> Result<()> {
+        let list = |id| TopicList::from([("orders".into(), (id, 1))]);
+        let commit = AnyRequest::OffsetCommit(OffsetCommitRequest {
+            group_id: "billing".into(),
+            topics: vec![OffsetCommitRequestTopic {
+                name: "orders".into(),
+                partitions: vec![OffsetCommitRequestPartition::default()],
+                ..Default::default()
+            }],
+            ..Default::default()
+        });
+        let fetch = AnyRequest::OffsetFetch(OffsetFetchRequest {
+            group_id: "billing".into(),
+            topics: None,
+            ..Default::default()
+        });
+        for (later, kept) in [
+            (list(ORDERS), 1),
+            (list(Uuid([8; 16])), 0),
+            (TopicList::new(), 0),
+        ] {
+            for restarts in [false, true] {
+                let dir = tempfile::tempdir()?;
+                let mut groups = Groups::open(dir.path(), list(ORDERS))?;
+                ask(&mut groups, 8, &commit)?;
+                if restarts {
+                    drop(groups);
+                    groups = Groups::open(dir.path(), later.clone())?;
+                } else {
+                    groups.step(Some(Job::Topics(later.clone())))?;
+                }
+                let AnyResponse::OffsetFetch(response) = ask(&mut groups, 7, &fetch)? else {
+                    panic!("another API");
+                };
+                assert_eq!(response.topics.len(), kept);
+            }
+        }
         Ok(())
     }
 }

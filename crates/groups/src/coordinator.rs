@@ -150,6 +150,9 @@ impl Coordinator {
     /// The topics of the cluster, or the racks of their replicas, have changed. Groups take note with the next
     /// heartbeat of a member. The heartbeats of all but classic members are refused as long as this was never
     /// called.
+    ///
+    /// This deletes no offsets. If a topic is gone or has a new id, also since before a restart, call
+    /// [`partitions_deleted`](Self::partitions_deleted) next. Otherwise consumers skip records of a new topic with the same name.
     pub fn topics_changed(&mut self, topics: Arc<Topics>) {
         self.topics = topics;
         self.topics_update += 1;
