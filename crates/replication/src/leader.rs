@@ -67,7 +67,8 @@ impl Default for Settings {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaderStart {
     /// The time at which this broker became the leader. With the default, a first `now` beyond the lag time counts as
-    /// that time, so that it removes no follower.
+    /// that time, so that it removes no follower. A first `now` within the lag time does not: the lag then counts from
+    /// `Mono(0)`, and followers have only the rest of it for their first fetch. So set this unless your clock starts with the leader.
     pub now: Mono,
     /// This broker.
     pub local: BrokerId,
