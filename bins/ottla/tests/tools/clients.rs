@@ -48,7 +48,7 @@ fn await_states(cluster: &Cluster, topic: &str, expected: [&str; 2]) {
         let found = states(cluster, topic);
         (found == expected)
             .then_some(())
-            .ok_or(format!("{topic}: {found:?}"))
+            .ok_or_else(|| format!("{topic}: {found:?}"))
     });
 }
 

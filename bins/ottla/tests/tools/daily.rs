@@ -109,6 +109,7 @@ fn consume_and_search_select_the_same_records() {
         "--last 1 -g g",
         "--last 1 -p 2",
         "--since soon",
+        "--since 30",
         "--last 1 -f %x",
     ] {
         assert_eq!(
@@ -275,6 +276,7 @@ fn a_refusal_names_the_rights_of_its_command() {
         ("consume t --until-end", "Read on the topic"),
         ("produce t", "Write on the topic"),
         ("groups describe g", "Describe on the group"),
+        ("groups reset g --from-group h", "Read on the group"),
         ("acls --list", "Describe on the cluster"),
         ("health --acknowledge-losses", "AlterConfigs on the cluster"),
         ("cluster-links --pause --link l", "Alter on the cluster"),
@@ -283,7 +285,9 @@ fn a_refusal_names_the_rights_of_its_command() {
         wait::retry(|| {
             let ran = cluster.run_with_input(&line, "x\n");
             let is_named = ran.code != Some(0) && ran.err.contains(right);
-            is_named.then_some(()).ok_or(format!("{line}: {ran:?}"))
+            is_named
+                .then_some(())
+                .ok_or_else(|| format!("{line}: {ran:?}"))
         });
     }
 }

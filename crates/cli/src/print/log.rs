@@ -67,12 +67,8 @@ pub(crate) fn notices(err: &Sink) -> Notices {
     let err = err.clone();
     let recent = Mutex::new(VecDeque::new());
     Notices::new(move |notice: &Notice| {
-        // `ottla produce` retries for minutes, and each retry's notice has other numbers.
-        let retried = notice.text.split_once(" attempts left). Error: ");
-        let retried = retried.filter(|_| err.is_ottla());
-        let retried =
-            retried.map(|(_, cause)| format!("A write has failed, and is tried again: {cause}"));
-        let mut text = retried.as_deref().unwrap_or(&notice.text);
+        let reworded = err.is_ottla().then(|| reworded(&notice.text)).flatten();
+        let mut text = reworded.as_deref().unwrap_or(&notice.text);
         if err.is_plain() {
             // The client's name in brackets tells a person nothing.
             let unnamed = text.strip_prefix('[').and_then(|it| it.split_once("] "));
@@ -91,6 +87,17 @@ pub(crate) fn notices(err: &Sink) -> Notices {
         };
         log(&err, level, text, notice.logger);
     })
+}
+
+/// Plain words for the notices that each retry repeats with other numbers.
+fn reworded(notice: &str) -> Option<String> {
+    if let Some((_, cause)) = notice.split_once(" attempts left). Error: ") {
+        return Some(format!("A write has failed, and is tried again: {cause}"));
+    }
+    let (_, topic) = notice
+        .strip_suffix("=UNKNOWN_TOPIC_OR_PARTITION}")?
+        .split_once(" : {")?;
+    (!topic.contains('=')).then(|| format!("The topic {topic} does not exist. Brokers may create a topic when a producer writes to it."))
 }
 
 #[expect(

@@ -191,7 +191,7 @@ impl Formatter {
             .filter(|_| parsed.has("decode"))
         {
             let [format, class] = ["format", "deserializer"].map(|it| format!("{part}.{it}"));
-            if properties.get(&format).or(properties.get(&class)).is_none() {
+            if properties.get(&format).is_none() && properties.get(&class).is_none() {
                 properties.set(&format, "auto");
             }
         }

@@ -160,7 +160,7 @@ fn has_end(parsed: &Parsed) -> bool {
 /// The thing that a consumer of a working topic waits for before its first record.
 fn idle_text(parsed: &Parsed, settings: &Settings) -> &'static str {
     if has_end(parsed) {
-        "the records of the topic."
+        "the records of the topic. `ottla health` shows whether a broker is down."
     } else if parsed.has("include") {
         "the records of any topic that matches."
     } else if settings.starts_by_default && !settings.has_group {

@@ -20,7 +20,7 @@ use encoding::Encoding;
 use lines::{IsHopeless, Lines};
 use load::Load;
 use options::USAGE;
-use ottla_client::{Admin, Producer};
+use ottla_client::{Admin, ClientError, Producer};
 use reader::LineReader;
 use retention::Retention;
 use sending::Sending;
@@ -161,7 +161,7 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
         };
         let (code, is_cut) = tokio::select! {
             ended = Box::pin(work) => ended,
-            error = load.confirm() => (die(&io, &error.into()), true),
+            error = load.confirm() => (give_up(&io, error), true),
             never = Box::pin(explain_waits(&sending, &load)) => match never {},
         };
         let unread = is_cut.then(|| sending.passed.get() + 1);
@@ -173,6 +173,20 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
     });
     let result = result.unwrap_or_else(|error| Err(Exception::kafka(error.to_string())));
     result.unwrap_or_else(|exception| die(&io, &exception))
+}
+
+/// Reports the error that has ended a load. The client's text for a timeout would blame the network, whatever the cause was.
+fn give_up(io: &Io, error: ClientError) -> i32 {
+    if !matches!(error, ClientError::Timeout(_)) {
+        return die(io, &error.into());
+    }
+    let text = "A line could not be written within delivery.timeout.ms.";
+    report::on_terminal(
+        &io.err,
+        text,
+        Some("`ottla health` checks the brokers and the partitions."),
+    );
+    1
 }
 
 /// Says why a line is not written yet.

@@ -564,8 +564,12 @@ async fn apply(
     if error.code().is_some() {
         let failed = order.iter().filter(|it| error_of(it).is_some());
         let failed: Vec<_> = failed.map(ToString::to_string).collect();
+        let cause = match session.io.err.is_ottla() {
+            true => format!(". {error}"),
+            false => String::new(),
+        };
         exception.message = Some(format!(
-            "Failed altering group offsets for the following partitions: [{}]",
+            "Failed altering group offsets for the following partitions: [{}]{cause}",
             failed.join(", ")
         ));
     }

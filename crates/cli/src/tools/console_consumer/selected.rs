@@ -128,9 +128,13 @@ impl Selection {
         ends: &Offsets,
         count: usize,
     ) -> Result<Offsets, Exception> {
+        let partitions = Vec::from_iter(ends.keys().cloned());
+        let stable = admin.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadCommitted);
+        let stable = stable.await?;
         let ranges = ends.iter().map(|(partition, end)| {
             let start = starts.get(partition).copied().unwrap_or(0).min(*end);
-            records::Range::new(partition.partition.0, start, *end, *end)
+            let stable = stable.get(partition).copied().unwrap_or(*end);
+            records::Range::new(partition.partition.0, start, *end, stable)
         });
         let mut plan = Plan::new(ranges.collect(), Direction::Backward);
         plan.shows_aborted = isolation == Isolation::ReadUncommitted;

@@ -76,9 +76,15 @@ impl Settings {
         ];
         let starts_by_default =
             parsed.count(&starts) == 0 && given.get("auto.offset.reset").is_none();
-        // If a selected start has been deleted meanwhile, the next records are the first ones.
-        if matches!(topics, Topics::Selected(_)) && given.get("auto.offset.reset").is_none() {
-            given.set("auto.offset.reset", "earliest");
+        // If a selected start has been deleted meanwhile, the next records are the first ones. Aborted records are left out, as
+        // in a search.
+        for (key, value) in [
+            ("auto.offset.reset", "earliest"),
+            ("isolation.level", "read_committed"),
+        ] {
+            if matches!(topics, Topics::Selected(_)) && given.get(key).is_none() {
+                given.set(key, value);
+            }
         }
         Ok(Self {
             topics,

@@ -215,7 +215,7 @@ impl<'a> Load<'a> {
                 "Writing to {topic} failed for {refused} of {records}."
             ));
         }
-        let next = open.or(unread.map(|it| it.max(self.last.get() + 1)));
+        let next = open.or_else(|| unread.map(|it| it.max(self.last.get() + 1)));
         if self.has_lone_return.get() && (refused > 0 || next.is_some()) {
             err.line("warning: The input has carriage returns without a line feed. Each ends a line here, but `tail` and `sed` do not count them.");
         }
@@ -225,6 +225,9 @@ impl<'a> Load<'a> {
         }
         if open.is_some() || (self.results() > 0 && !is_typed) {
             let doubt = match open {
+                Some(_) if next == self.last.get() => {
+                    " That line is not confirmed, and would repeat if it was written.".to_owned()
+                }
                 Some(_) => format!(
                     " Lines {next} to {} are not confirmed, and those that were written would repeat.",
                     self.last.get()

@@ -6,7 +6,7 @@ use crate::{
     args::options::Parsed,
     io::Io,
     java::exception::Exception,
-    print::{columns, report},
+    print::{columns, log::now_ms, report},
     shared::{
         deletion,
         selection::{Offset, Partitions, time_of},
@@ -17,6 +17,11 @@ use crate::{
 pub(super) async fn run(parsed: &Parsed, admin: &Admin, io: &Io) -> Result<i32, Exception> {
     let target = match (Offset::of(parsed)?, time_of(parsed, "until")?) {
         (Some(offset), None) => offset,
+        (None, Some(time)) if time > now_ms() => {
+            return Err(Exception::illegal_argument(
+                "--until is in the future. To delete all records, use --offset latest.",
+            ));
+        }
         (None, Some(time)) => Offset::Spec(OffsetSpec::Timestamp(time)),
         _ => {
             return Err(Exception::illegal_argument(

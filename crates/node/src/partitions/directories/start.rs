@@ -170,10 +170,9 @@ impl Directories {
                 .meta_properties()
                 .and_then(|properties| properties.directory_id)
                 .unwrap_or_default();
-            let journal = Journal::new(Arc::clone(&fs), handle.path(), journal);
             all.push(Directory {
                 id,
-                journal: Arc::new(journal),
+                journal: Arc::new(Journal::new(Arc::clone(&fs), handle.path(), journal)),
                 counters,
                 fault,
                 was_clean: clean_shutdown_epoch.is_some(),
