@@ -59,7 +59,10 @@ def test_idle_topics_are_deleted_together(page: Page, cluster: Cluster, screensh
     reload_until(page, page.locator("#unused tbody tr"), 2)
     expect(page.locator("#unused")).to_contain_text("New copy of old records")
     expect(page.locator("#unused :checked")).to_have_count(0)
-    page.get_by_label("Select all").check()
+    page.get_by_label("Select all").click()
+    expect(page.locator("#unused :checked")).to_have_count(0)
+    for topic in ("stale.a", "stale.b"):
+        page.get_by_label(f"Select {topic}").check()
     screenshot(page, "unused-idle")
     page.get_by_role("button", name="Delete selected").click()
     expect(page.locator("#confirmation")).to_contain_text(re.compile("Not checked.*jobs that run less often"))
