@@ -5,7 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ottla_types::BrokerId;
+use ottla_types::{
+    BrokerId,
+    text::{Quoted, joined},
+};
 
 use crate::{Fault, StartError};
 
@@ -32,7 +35,7 @@ pub enum NodeError {
     #[error("{} is already open, in this process or in another", .0.display())]
     InUse(PathBuf),
     /// The file was created for another quorum, with another node id, or with other voters.
-    #[error("{} belongs to node {local} of the quorum {quorum:?} with the voters {voters:?}", path.display())]
+    #[error("{} belongs to node {local} of the quorum {} with the voters {}", path.display(), Quoted(quorum), joined(voters))]
     #[non_exhaustive]
     OtherNode {
         /// The file.
