@@ -185,7 +185,9 @@ fn tiering_is_turned_off_only_with_the_deletion_of_its_objects() {
 fn segments_stay_local_while_the_store_fails() {
     let mut tiered = Tiered::start(1, |it| it);
     let bucket = tiered.bucket();
-    fs::remove_dir_all(&bucket).unwrap();
+    // The broker may have marked the bucket as its own by now, and would then refuse an empty one.
+    let away = bucket.with_extension("away");
+    fs::rename(&bucket, &away).unwrap();
     fs::write(&bucket, "a file in place of the directory").unwrap();
     tiered.produce(10);
     let failure = |tiered: &Tiered| tiered.samples(1).sum(STORE_FAILURE);
@@ -194,7 +196,7 @@ fn segments_stay_local_while_the_store_fails() {
     tiered.assert_readable_from(0);
 
     fs::remove_file(&bucket).unwrap();
-    fs::create_dir(&bucket).unwrap();
+    fs::rename(&away, &bucket).unwrap();
     tiered.fill();
     eventually("the end of the failure", || failure(&tiered) == 0.0);
     tiered.assert_readable_from(0);

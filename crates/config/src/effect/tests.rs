@@ -167,7 +167,9 @@ fn regex(pattern: &str) -> Regex {
 }
 
 fn read_code(path: &Path, files: &mut Vec<String>) {
-    if path.file_stem().is_some_and(|name| name == "tests") {
+    // `ottla check` reads the keys of metrics reporters only to warn that they have no effect.
+    if path.file_stem().is_some_and(|name| name == "tests") || path.ends_with("check/reporters.rs")
+    {
         return;
     }
     if path.is_dir() {
