@@ -234,10 +234,11 @@ impl Comparison<'_> {
                     .create(source, metadata, &mut self.round.remarks)
                     .await?
             }
-            Err(failure) => self
-                .round
-                .remarks
-                .push(Remark::problem(Subject::Link, failure)),
+            Err(failure) => {
+                let remarks = &mut self.round.remarks;
+                remarks.push(Remark::problem(Subject::Link, failure));
+                remarks.extend(self.topics.name_uncopied());
+            }
         }
         self.topics.grow(metadata, &mut self.round.remarks).await?;
         if (has_created || self.topics.new.is_empty()) && !self.topics.are_outgrown(metadata) {

@@ -59,6 +59,13 @@ pub(super) fn without_settings(topic: &str, error: &ClientError) -> Remark {
 }
 
 impl<'a> Topics<'a> {
+    /// Names the first new topics in a round that cannot create any. The source may be gone before the next round.
+    pub(super) fn name_uncopied(&self) -> impl Iterator<Item = Remark> {
+        const MOST: usize = 20;
+        let first = self.new.iter().take(MOST);
+        first.map(|topic| problem(topic, "is not copied yet."))
+    }
+
     pub(super) fn of(context: &'a Context<'a>, view: &'a View) -> Self {
         let (mut bound, mut stopped) = (BTreeMap::new(), BTreeSet::new());
         let records = context.store.read();
