@@ -24,7 +24,7 @@ const PIECES: [&str; 8] = [
 ];
 const LONG: usize = 14_000;
 
-const LISTINGS: [&str; 19] = [
+const LISTINGS: [&str; 22] = [
     "groups list",
     "groups list --state",
     "groups list --status",
@@ -38,6 +38,9 @@ const LISTINGS: [&str; 19] = [
     "configs --describe --entity-type groups",
     "configs --describe --entity-type clients",
     "configs --describe --entity-type users",
+    "share-groups --list",
+    "share-groups --list --state",
+    "acls --list",
     "clients",
     "clients --details",
     "transactions list",
@@ -59,7 +62,10 @@ fn names() -> Vec<String> {
 
 #[test]
 fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
-    let cluster = Cluster::start(1);
+    let cluster = Cluster::start_with(
+        1,
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS",
+    );
     produce(&cluster, "t", "one\n").ok();
     tool(&cluster, "groups reset plain -t t -o earliest --execute").ok();
     for name in names() {
@@ -68,11 +74,18 @@ fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
             "configs --alter --add-config consumer.session.timeout.ms=50000 --group",
             "configs --alter --add-config producer_byte_rate=1000000 --client",
             "configs --alter --add-config producer_byte_rate=1000000 --user",
+            "acls --add --allow-principal User:a --operation Read --group",
             "client-metrics --alter --interval 1000 --name",
         ] {
             let line = line.replacen(' ', " --bootstrap-server {B} ", 1);
             finish(command(cluster.bootstrap(), &line).arg(&name), "").ok();
         }
+        let line = "share-groups --bootstrap-server {B} --reset-offsets -t t -o earliest --execute --group";
+        finish(
+            command(cluster.bootstrap(), line).arg(format!("queue-{name}")),
+            "",
+        )
+        .ok();
         let mut load = command(
             cluster.bootstrap(),
             "producer-perf-test --bootstrap-server {B} --topic t --num-records 1 --record-size 1 --throughput -1 --transactional-id",
