@@ -1,8 +1,8 @@
 //! A proxy in front of a single broker, which coordinates the consumer groups of real clients itself.
 //!
-//! It serves classic and KIP-848 consumers, also with patterns, and keeps their groups and offsets in a directory. It passes all
+//! The proxy serves classic and KIP-848 consumers, also by pattern, and keeps their groups and offsets in a directory. It passes all
 //! other requests on to the broker. It has no access rights, and hides share groups, streams groups and offsets in transactions.
-//! It reads the topics once a second. Until then, a topic that was deleted and created again still has its old offsets.
+//! The proxy reads the topics once a second. Until then, a topic that was deleted and created again still has its old offsets.
 //!
 //! ```sh
 //! cargo run -p ottla-groups --example group_proxy -- 127.0.0.1:9192 localhost:9092 groups-data

@@ -37,7 +37,7 @@ pub struct Identity {
 /// The sum of a client's connections.
 #[derive(Clone, Debug, Default)]
 pub struct Client {
-    /// What its connections have in common.
+    /// The properties that its connections share.
     pub identity: Identity,
     /// Its connections, each with its broker.
     pub connections: Vec<(i32, Connection)>,

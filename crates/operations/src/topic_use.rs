@@ -25,7 +25,7 @@ const REGISTRY_TOPIC: &str = "_schemas";
 /// The last write or read of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Last {
-    /// It was this long ago.
+    /// The last use was this long ago.
     Ago(Duration),
     /// There has been none since the topic was created.
     Never,
@@ -50,11 +50,11 @@ pub struct TopicUse {
 /// Whether a topic was used within a period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It was read, is new, or belongs to a service or to a group with members.
+    /// The topic was read, is new, or belongs to a service or to a group with members.
     Used,
-    /// It was written, but not read.
+    /// The topic was written, but not read.
     Unread,
-    /// It was neither written nor read.
+    /// The topic was neither written nor read.
     Unused,
     /// The brokers do not know of the whole period.
     Unknown,

@@ -58,7 +58,7 @@ impl<'a> Agent<'a> {
     }
 }
 
-/// What the names of an exporter's `file` lack on this node, as a clause. `None` if the file is missing, or gives served names.
+/// A clause on the metric names of an exporter's `file` that this node lacks. `None` if the file is missing, or gives served names.
 pub(super) fn lost_names(file: &str) -> Option<String> {
     // `read_filters` reports a file that cannot be read.
     lost_names_in(&fs::read_to_string(file).ok()?)

@@ -11,7 +11,7 @@ pub(crate) struct Known {
     pub(crate) key: String,
     /// Whether every value but `true` means false.
     pub(crate) is_switch: bool,
-    /// What must be added for the property to have an effect; `None` if it has one.
+    /// The addition that the property needs to have an effect; `None` if it has one.
     pub(crate) lacks: Option<&'static str>,
 }
 

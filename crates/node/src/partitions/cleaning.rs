@@ -30,7 +30,7 @@ use crate::support::with_causes;
 #[derive(Debug, Default)]
 pub(crate) struct Cleaning {
     state: Mutex<State>,
-    /// It is changed under the lock of `state`, but has its own, since that one is held while logs are read.
+    /// This field has its own lock, since that of `state` is held while logs are read. A change takes both locks.
     uncleanable: Mutex<BTreeSet<(TopicId, PartitionIndex)>>,
     others: Mutex<other_replicas::CleanedOffsets>,
 }

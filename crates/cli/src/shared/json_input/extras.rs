@@ -19,6 +19,7 @@ pub(super) fn find(text: &str, known: &[&str]) -> BTreeSet<String> {
     };
     match walk.deserialize(&mut serde_json::Deserializer::from_str(text)) {
         Ok(()) => doubts,
+        // A blank text has no fields, and the caller reports it.
         Err(_) => BTreeSet::new(),
     }
 }

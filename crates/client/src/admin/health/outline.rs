@@ -1,6 +1,6 @@
 //! The short form of a verdict, which `ottla health` and the console show first.
 //!
-//! It has the cause that the headline names, with one step. An outage is summed up by its effects, and other problems get a
+//! An outline has the headline's cause, with one step. An outage is summed up by its effects, and other problems get a
 //! clause each. Losses and the checks that could not be made are never left out.
 
 use std::fmt;
@@ -48,7 +48,7 @@ enum Extent<'a> {
     Whole,
     OneStep,
     Clause(&'a str),
-    /// It is one cause of offline partitions or of failing writes.
+    /// The finding is one cause of offline partitions or of failing writes.
     Effect,
     Nothing,
 }
