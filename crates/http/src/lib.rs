@@ -19,6 +19,8 @@
 
 mod eviction;
 mod idle;
+#[doc(hidden)]
+pub mod logins;
 mod progress;
 mod server;
 #[cfg(test)]

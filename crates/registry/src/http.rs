@@ -105,7 +105,8 @@ async fn answer(site: &Site, request: Request) -> Result<Answer, Answer> {
         };
         bytes = to_bytes(body, MAX_BODY_BYTES).await.map_err(too_large)?;
     }
-    let (caller, user) = session.map_or((None, None), |it| (Some(it.admin), it.user));
+    let caller = session.as_ref().map(|it| it.admin.clone());
+    let user = session.as_ref().and_then(|it| it.credentials.user());
     let address = peer.map_or_else(
         || "an unknown address".to_owned(),
         |it| it.address.ip().to_string(),

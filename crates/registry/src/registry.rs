@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ottla_client::Admin;
+use ottla_http::logins::LoginError;
 use ottla_schemas::subjects::{Answer, Request};
 use ottla_types::text::Escaped;
 use serde_json::{Value, json};
@@ -246,7 +247,7 @@ impl Call {
                 Ok(true) => {}
                 Ok(false) => return Ok(answer),
                 Err(error) if error.is_authentication_failure() => {
-                    return Err(crate::access::unauthorized());
+                    return Err(LoginError::Refused.into());
                 }
                 Err(error) => {
                     return Err(Failure::store(format_args!(
