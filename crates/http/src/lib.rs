@@ -22,6 +22,8 @@ mod idle;
 #[doc(hidden)]
 pub mod logins;
 mod progress;
+#[doc(hidden)]
+pub mod receipt;
 mod server;
 #[cfg(test)]
 mod tests;

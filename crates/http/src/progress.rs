@@ -13,6 +13,8 @@ use hyper::{
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::receipt::{Delivery, Receipt};
+
 /// The state of a connection, with the time since which it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
@@ -40,6 +42,10 @@ struct State {
     receiving: Option<Instant>,
     /// Since when the socket has accepted no bytes of a response.
     sending: Option<Instant>,
+    /// The number of requests so far.
+    requests: u64,
+    /// The receipt of the last response, until its state is final.
+    receipt: Option<Receipt>,
 }
 
 impl Progress {
@@ -48,6 +54,8 @@ impl Progress {
             phase: Phase::New(Instant::now()),
             receiving: None,
             sending: None,
+            requests: 0,
+            receipt: None,
         })))
     }
 
@@ -59,10 +67,48 @@ impl Progress {
 
     /// Notes that the headers of a request have arrived.
     pub(crate) fn begin_request(&self, method: &Method) {
-        self.0.lock().phase = match *method {
+        self.end_receipt(Delivery::Followed);
+        let mut state = self.0.lock();
+        state.requests += 1;
+        state.phase = match *method {
             Method::GET | Method::HEAD => Phase::Repeatable(Instant::now()),
             _ => Phase::Busy,
         };
+    }
+
+    /// Notes the receipt of the response that is about to be written.
+    pub(crate) fn set_receipt(&self, receipt: Receipt) {
+        self.0.lock().receipt = Some(receipt);
+    }
+
+    /// Whether a handler waits to learn what becomes of its response.
+    pub(crate) fn has_receipt(&self) -> bool {
+        self.0.lock().receipt.is_some()
+    }
+
+    /// Notes that the socket has accepted all bytes so far.
+    pub(crate) fn flushed(&self) {
+        let state = self.0.lock();
+        if let (Some(receipt), Phase::Idle(_)) = (&state.receipt, state.phase) {
+            receipt.report(Delivery::Written);
+        }
+    }
+
+    /// Notes that the peer has closed the connection in good order.
+    pub(crate) fn closed(&self) {
+        let was_reused = self.0.lock().requests > 1;
+        self.end_receipt(match was_reused {
+            true => Delivery::Abandoned,
+            false => Delivery::Written,
+        });
+    }
+
+    /// Gives a response that was completely written its final state.
+    pub(crate) fn end_receipt(&self, delivery: Delivery) {
+        let receipt = self.0.lock().receipt.take();
+        if let Some(receipt) = receipt.filter(Receipt::is_written) {
+            receipt.report(delivery);
+        }
     }
 
     /// Notes whether the last write or flush has to wait for the peer.

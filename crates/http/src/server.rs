@@ -29,6 +29,7 @@ use crate::{
     Limits, Options, Peer, eviction,
     idle::IdleLimit,
     progress::{Progress, RequestBody, ResponseBody},
+    receipt::Receipt,
 };
 
 /// The smallest buffer that hyper accepts.
@@ -212,10 +213,15 @@ impl Connection {
             let response =
                 router.call(request.map(|body| RequestBody::new(body, progress.clone())));
             async move {
-                Ok::<_, Infallible>(response.await?.map(|body| ResponseBody { body, progress }))
+                let mut response = response.await?;
+                if let Some(receipt) = response.extensions_mut().remove::<Receipt>() {
+                    progress.set_receipt(receipt);
+                }
+                Ok::<_, Infallible>(response.map(|body| ResponseBody { body, progress }))
             }
         });
-        let stream = IdleLimit::new(stream, idle_timeout, self.progress.clone());
+        let mut stream = IdleLimit::new(stream, idle_timeout, self.progress.clone());
+        stream.is_tls = self.peer.is_tls;
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(header_timeout)
