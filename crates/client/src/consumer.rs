@@ -289,6 +289,25 @@ impl Consumer {
         self.next_event(clock::after(limit)).await
     }
 
+    /// Takes the next step of a rebalance and looks up positions, like [`poll_event`](Self::poll_event), but fetches no records.
+    /// It waits up to `limit` for a join that is under way.
+    ///
+    /// # Errors
+    /// The errors of [`poll`](Self::poll).
+    #[doc(hidden)]
+    pub async fn poll_group(
+        &mut self,
+        limit: Duration,
+    ) -> Result<Option<ConsumerEvent>, ClientError> {
+        let deadline = clock::after(limit);
+        self.follow_metadata(deadline).await?;
+        let event = self.follow_group(deadline).await?;
+        if event.is_none() {
+            self.find_positions(deadline).await?;
+        }
+        Ok(event)
+    }
+
     async fn next_event(&mut self, deadline: Instant) -> Result<ConsumerEvent, ClientError> {
         loop {
             self.follow_metadata(deadline).await?;

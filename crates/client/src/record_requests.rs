@@ -80,13 +80,7 @@ pub(crate) fn result_of(
     id: Uuid,
     index: i32,
 ) -> Result<i64, ClientError> {
-    let partition = response
-        .responses
-        .iter()
-        .filter(|topic| topic.name == name || (topic.name.is_empty() && topic.topic_id == id))
-        .flat_map(|topic| &topic.partition_responses)
-        .find(|partition| partition.index == index)
-        .ok_or(ClientError::Disconnected)?;
+    let partition = answer_for(response, name, id, index).ok_or(ClientError::Disconnected)?;
     match partition.error_code {
         ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => Ok(partition.base_offset),
         code @ ErrorCode::TOPIC_AUTHORIZATION_FAILED if partition.error_message.is_none() => {
@@ -94,6 +88,21 @@ pub(crate) fn result_of(
         }
         code => Err(refusal(partition, code)),
     }
+}
+
+/// The part of `response` that is about one partition.
+pub(crate) fn answer_for<'a>(
+    response: &'a ProduceResponse<'a>,
+    name: &str,
+    id: Uuid,
+    index: i32,
+) -> Option<&'a PartitionProduceResponse<'a>> {
+    response
+        .responses
+        .iter()
+        .filter(|topic| topic.name == name || (topic.name.is_empty() && topic.topic_id == id))
+        .flat_map(|topic| &topic.partition_responses)
+        .find(|partition| partition.index == index)
 }
 
 fn refusal(partition: &PartitionProduceResponse<'_>, code: ErrorCode) -> ClientError {

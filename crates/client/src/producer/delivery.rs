@@ -34,6 +34,20 @@ impl Delivery {
     /// - [`ClientError::Timeout`] if the record could not be written within `delivery.timeout.ms`.
     /// - Any other permanent error, or the last one after `retries` attempts.
     pub async fn wait(self) -> Result<RecordMetadata, ClientError> {
+        self.result().await
+    }
+
+    /// Like [`Self::wait`], and also returns the timestamp that the leader has set, in a topic with `LogAppendTime`.
+    #[doc(hidden)]
+    pub async fn wait_with_append_time(self) -> Result<(RecordMetadata, Option<i64>), ClientError> {
+        let written = self.result().await?;
+        let parts = self.outcome.parts.lock();
+        let parts = parts.unwrap_or_else(PoisonError::into_inner);
+        let part = parts.iter().find(|part| part.contains(self.index));
+        Ok((written, part.and_then(|part| part.append_time)))
+    }
+
+    async fn result(&self) -> Result<RecordMetadata, ClientError> {
         loop {
             let done = self.outcome.done.notified();
             if let Some(result) = self.outcome.of(self.index) {
@@ -59,6 +73,14 @@ struct Part {
     count: usize,
     /// Offset of the part's first record.
     result: Result<i64, ClientError>,
+    /// The timestamp that the leader has given all records of the part.
+    append_time: Option<i64>,
+}
+
+impl Part {
+    fn contains(&self, index: usize) -> bool {
+        (self.from..self.from.saturating_add(self.count)).contains(&index)
+    }
 }
 
 impl Outcome {
@@ -72,6 +94,10 @@ impl Outcome {
     }
 
     pub(super) fn settle(&self, from: usize, count: usize, result: Result<i64, ClientError>) {
+        self.settle_at(from, count, result, None);
+    }
+
+    pub(super) fn settle_at(&self, from: usize, count: usize, result: Result<i64, ClientError>, append_time: Option<i64>) {
         self.parts
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -79,6 +105,7 @@ impl Outcome {
                 from,
                 count,
                 result,
+                append_time,
             });
         self.done.notify_waiters();
     }
@@ -87,7 +114,7 @@ impl Outcome {
         let parts = self.parts.lock().unwrap_or_else(PoisonError::into_inner);
         let part = parts
             .iter()
-            .find(|part| (part.from..part.from.saturating_add(part.count)).contains(&index))?;
+            .find(|part| part.contains(index))?;
         let delta = i64::try_from(index - part.from).ok()?;
         Some(part.result.clone().map(|base| RecordMetadata {
             topic: Arc::clone(&self.topic),

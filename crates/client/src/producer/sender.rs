@@ -23,7 +23,7 @@ use crate::{
     cluster::{Abandon, Role},
     connection::Reply,
     coordinator::millis,
-    record_requests::{add_produce, result_of},
+    record_requests::{add_produce, answer_for, result_of},
 };
 
 const LOGGER: &str = "org.apache.kafka.clients.producer.internals.Sender";
@@ -322,7 +322,9 @@ fn settle(
         };
         match result {
             Ok(offset) => {
-                drained.batch.settle(Ok(offset));
+                let response = decoded.as_ref().ok();
+                let append_time = response.and_then(|it| append_time(it, &drained));
+                drained.batch.settle_written(offset, append_time);
                 shared.accumulator.release(
                     &drained.topic,
                     drained.partition,
@@ -341,6 +343,12 @@ fn settle(
     shared.accumulator.landed(leader);
     shared.work.notify_one();
     shared.progress.notify_waiters();
+}
+
+/// The timestamp that the leader has given a batch, in a topic with `LogAppendTime`.
+fn append_time(response: &ProduceResponse<'_>, drained: &Drained) -> Option<i64> {
+    let partition = answer_for(response, &drained.topic, drained.topic_id, drained.partition)?;
+    Some(partition.log_append_time_ms).filter(|it| *it >= 0)
 }
 
 /// Passes on the leader that `response` names for a refused batch. A response without topic ids is ignored, since

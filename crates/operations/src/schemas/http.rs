@@ -105,6 +105,21 @@ impl HttpTransport {
         })))
     }
 
+    /// A transport for the same URLs that sends `credentials` instead.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_credentials(&self, credentials: &Credentials) -> Self {
+        let server = |it: &Server| Server {
+            url: it.url.clone(),
+            credentials: credentials.clone(),
+        };
+        Self(Arc::new(Servers {
+            agent: self.0.agent.clone(),
+            servers: self.0.servers.iter().map(server).collect(),
+            current: AtomicUsize::new(self.0.current.load(Ordering::Relaxed)),
+        }))
+    }
+
     /// The URLs, without credentials.
     pub fn urls(&self) -> impl Iterator<Item = &str> {
         self.0.servers.iter().map(|it| &*it.url)
