@@ -75,6 +75,16 @@ def registry_python(cache):
     return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.86.0"], "registry")
 
 
+def browser_python(cache):
+    """A Python that can drive Chromium."""
+    return _pip(cache, ["playwright==1.66.1"])
+
+
+def schemathesis(cache):
+    """The program that tests an API with its OpenAPI file."""
+    return [_pip(cache, ["schemathesis==4.32.5"])[0].with_name("schemathesis")]
+
+
 def _pip(cache, wanted, name=None):
     home = cache / ("python-" + (name or wanted[0].split("[")[0].split("=")[0]))
     stamp = home / "complete"

@@ -6,10 +6,12 @@ pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod completion;
 pub(crate) mod console;
+mod http_service;
 pub(crate) mod links;
 pub(crate) mod manual;
 pub(crate) mod mirror;
 pub(crate) mod registry;
+pub(crate) mod rest_proxy;
 pub(crate) mod retired;
 pub(crate) mod test_broker;
 

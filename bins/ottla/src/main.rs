@@ -18,7 +18,7 @@ use ottla_types::text::Escaped;
 use crate::{
     commands::{
         bundle, catalog, check, cluster, completion, console, links, manual, mirror, registry,
-        retired, test_broker,
+        rest_proxy, retired, test_broker,
     },
     server::stop,
 };
@@ -154,6 +154,8 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>, io: Io) 
             .and_then(|arguments| console::run(&parse(arguments), &io)),
         "schema-registry" => expand_profile(&registry::Arguments::command(), arguments, &io.err)
             .and_then(|arguments| registry::run(&parse(arguments), &io)),
+        "rest-proxy" => expand_profile(&rest_proxy::Arguments::command(), arguments, &io.err)
+            .and_then(|arguments| rest_proxy::run(&parse(arguments), &io)),
         mirror::NAME if typed.starts_with("kafka-") || mirror::legacy::is_meant(&arguments) => {
             mirror::legacy::run(&parse(arguments), &io)
         }

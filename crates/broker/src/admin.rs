@@ -1,10 +1,10 @@
-//! The admin listener: metrics, health checks and the console over HTTP, and the port of the schema registry.
+//! The admin listener: metrics, health checks and the console over HTTP, and the ports of the schema registry and the REST proxy.
 //!
 //! The listener has its own threads, so it answers while the node recovers its logs or shuts down, and its work never occupies
 //! a thread that serves Kafka's clients. The background services also use [`Shared`] and [`clients`].
 //!
-//! A1  visitors of the console and the registry get neither the node's key nor its login, and only those are admitted
-//!     whom a Kafka listener would admit
+//! A1  visitors of the console, the registry and the proxy get neither the node's key nor its login, and only those are
+//!     admitted whom a Kafka listener would admit
 //! A2  the ports of a JMX exporter agent and of Strimzi's reporter serve only the node's own metrics, and are closed if they are turned off
 //! A3  the default address never keeps a node from starting
 
@@ -21,6 +21,8 @@ mod identity;
 mod in_sync;
 #[cfg_attr(not(feature = "schemas"), path = "admin/no_registry.rs")]
 mod registry;
+#[cfg_attr(not(feature = "rest"), path = "admin/no_rest.rs")]
+mod rest;
 mod routes;
 mod sockets;
 mod strimzi;
@@ -107,6 +109,7 @@ pub(crate) struct Shared {
     node: OnceLock<Weak<Node>>,
     phase: Mutex<Phase>,
     schemas: registry::Schemas,
+    rest: OnceLock<rest::Metrics>,
 }
 
 impl Shared {
@@ -126,6 +129,8 @@ pub(crate) struct AdminListener {
     pub(crate) shared: Arc<Shared>,
     url: Option<String>,
     registry_url: Option<String>,
+    /// The thread and the URL of the REST proxy.
+    rest: Option<(ServiceThread, String)>,
     running: Option<ServiceThread>,
 }
 
@@ -138,17 +143,20 @@ impl AdminListener {
         let agent = sockets::bind_agent(config, defaults, &sockets::listen)?;
         let admin = sockets::bind_admin(config, defaults, &sockets::listen)?;
         let registry = registry::bind(config, defaults, Some(&parts.sasl), &sockets::listen)?;
+        let rest = rest::bind(config, Some(&parts.sasl), &sockets::listen)?;
         let shared = Arc::new_cyclic(|shared| Shared {
             schemas: registry::Schemas::new(config, shared, registry.is_some()),
             config: config.clone(),
             parts,
             node: OnceLock::new(),
+            rest: OnceLock::new(),
             phase: Mutex::new(Phase::Starting),
         });
         let mut listener = Self {
             shared: Arc::clone(&shared),
             url: None,
             registry_url: None,
+            rest: rest.map(|port| rest::start(&shared, port)).transpose()?,
             running: None,
         };
         let mut sites = Vec::new();
@@ -237,6 +245,7 @@ impl AdminListener {
             styles.flatten(),
             console,
             registry,
+            rest::bind(config, sasl, probe).err(),
         ];
         errors.into_iter().flatten().collect()
     }
@@ -248,6 +257,10 @@ impl AdminListener {
 
     pub(crate) fn registry_url(&self) -> Option<&str> {
         self.registry_url.as_deref()
+    }
+
+    pub(crate) fn rest_proxy_url(&self) -> Option<&str> {
+        self.rest.as_ref().map(|(_, url)| &**url)
     }
 
     /// The node's copy of the schema registry, which exists also without the registry's port.

@@ -266,6 +266,12 @@ impl Broker {
         self.admin.registry_url()
     }
 
+    /// The URL of the REST proxy, such as `http://127.0.0.1:8082`, if the node serves one.
+    #[must_use]
+    pub fn rest_proxy_url(&self) -> Option<&str> {
+        self.admin.rest_proxy_url()
+    }
+
     /// The current configuration, with its dynamic settings.
     #[doc(hidden)]
     #[must_use]

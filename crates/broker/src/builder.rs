@@ -111,6 +111,13 @@ impl Builder {
         self
     }
 
+    /// Serves the REST proxy on a free port of each node. See [`Broker::rest_proxy_url`].
+    #[cfg(feature = "rest")]
+    pub const fn rest_proxy(mut self) -> Self {
+        self.settings.has_rest_proxy = true;
+        self
+    }
+
     /// Serves the console and the metrics on a free port of each node. See [`Broker::admin_url`].
     #[cfg(feature = "console")]
     pub const fn console(mut self) -> Self {

@@ -1,5 +1,5 @@
-//! Replaces `admin.rs` without the feature `console`: a configuration with an admin listener, a schema registry or
-//! automatic balancing is refused.
+//! Replaces `admin.rs` without the feature `console`: a configuration with an admin listener, a schema registry, a
+//! REST proxy or automatic balancing is refused.
 
 use std::sync::Arc;
 
@@ -49,6 +49,7 @@ impl AdminListener {
             {
                 "The default address of the schema registry"
             }
+            _ if config.serves_rest_proxy() => "ottla.rest.proxy.listener",
             _ if defaults.java_options.contains("-javaagent:") => "The port of a Java agent",
             _ if config
                 .text("ottla.balance.mode")
@@ -78,6 +79,10 @@ impl AdminListener {
     }
 
     pub(crate) const fn registry_url(&self) -> Option<&str> {
+        None
+    }
+
+    pub(crate) const fn rest_proxy_url(&self) -> Option<&str> {
         None
     }
 

@@ -16,6 +16,13 @@ const PER_DIRECTORY: usize = 4;
 /// The threads for the object store, its replies and the backup.
 const TIERING: usize = 7;
 
+/// The number of threads that serve the requests of the REST proxy.
+pub(crate) fn rest_proxy_threads() -> usize {
+    thread::available_parallelism()
+        .map_or(1, usize::from)
+        .clamp(2, 8)
+}
+
 /// The number of threads that a node needs to serve clients. Under load it starts more.
 pub(crate) fn needed(config: &BrokerConfig) -> usize {
     let logs = &config.logs;
@@ -29,6 +36,7 @@ pub(crate) fn needed(config: &BrokerConfig) -> usize {
         + FIXED
         + configured
         + tiering
+        + (rest_proxy_threads() + 1) * usize::from(config.serves_rest_proxy())
         + PER_DIRECTORY * Layout::of(config).all().count()
 }
 

@@ -19,6 +19,7 @@ pub mod quorum;
 pub mod quotas;
 pub mod replicas;
 pub mod requests;
+pub mod rest;
 pub mod scrub;
 #[cfg(test)]
 mod tests;
@@ -39,6 +40,7 @@ pub static SECTIONS: &[&Section] = &[
     &tiering::SECTION,
     &backup::SECTION,
     &linking::SECTION,
+    &rest::SECTION,
     &coordinators::SECTION,
     &dead_letters::SECTION,
     &quotas::SECTION,

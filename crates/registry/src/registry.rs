@@ -61,15 +61,24 @@ impl Registry {
         path_and_query: &str,
         body: Option<&str>,
     ) -> (u16, String) {
+        let sender = "a visitor of the console";
+        self.call_as(caller, sender, method, path_and_query, body)
+            .await
+    }
+
+    /// Like [`Self::call`]. `sender` describes the caller in the log of changes.
+    #[doc(hidden)]
+    pub async fn call_as(
+        &self,
+        caller: &Admin,
+        sender: &str,
+        method: &str,
+        path_and_query: &str,
+        body: Option<&str>,
+    ) -> (u16, String) {
         let body = body.unwrap_or_default().as_bytes();
         let answer = self
-            .answer(
-                Some(caller.clone()),
-                "a visitor of the console",
-                method,
-                path_and_query,
-                body,
-            )
+            .answer(Some(caller.clone()), sender, method, path_and_query, body)
             .await;
         (answer.status, answer.body)
     }

@@ -156,6 +156,7 @@ extensions! {
         BACKUP: &str = "ottla-backup", "The backup.";
         BALANCER: &str = "ottla-balance", "Automatic balancing.";
         CONSOLE: &str = "ottla-console", "The web console.";
+        REST_PROXY: &str = "ottla-rest-proxy", "The REST proxy. It has the rights and the quotas of its callers.";
         EXPORTER: &str = "ottla-exporter", "The collector of `/metrics/cluster`.";
     }
 

@@ -7,7 +7,8 @@ use ottla_cli::{TOOLS, Tool, closest};
 
 use crate::{
     commands::{
-        bundle, check, cluster, completion, console, links, manual, mirror, registry, test_broker,
+        bundle, check, cluster, completion, console, links, manual, mirror, registry, rest_proxy,
+        test_broker,
     },
     server::stop,
 };
@@ -49,6 +50,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("Server", bundle::Arguments::command()),
         ("Server", console::Arguments::command()),
         ("Server", registry::Arguments::command()),
+        ("Server", rest_proxy::Arguments::command()),
         ("Server", test_broker::Options::command()),
         ("Mirroring", mirror::Arguments::command()),
         ("Mirroring", mirror::legacy::Arguments::command()),
@@ -83,6 +85,7 @@ pub(crate) fn client_command(name: &str) -> Option<Command> {
     match name {
         "console" => Some(console::Arguments::command()),
         "schema-registry" => Some(registry::Arguments::command()),
+        "rest-proxy" => Some(rest_proxy::Arguments::command()),
         _ => TOOLS.iter().find(|it| it.name == name).map(Tool::command),
     }
 }

@@ -8,6 +8,7 @@ mod create;
 mod local;
 mod options;
 mod registry;
+mod rest_proxy;
 mod secure;
 mod status;
 mod tiered;
@@ -244,6 +245,13 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
             options.directory.display()
         ));
     }
+    let proxies = rest_proxy::urls(&nodes, client_properties.is_some());
+    if options.has_rest_proxy() && proxies.is_empty() {
+        return Err(format!(
+            "The cluster in {} was not created with --rest-proxy. Run `ottla rest-proxy` beside it, or use another --dir.",
+            options.directory.display()
+        ));
+    }
     report_ignored_options(options, &nodes, io);
     let stopped: Vec<&Node> = nodes.iter().filter(|it| it.process().is_none()).collect();
     let registries = registry::urls(&nodes, client_properties.is_some(), io);
@@ -276,6 +284,10 @@ fn up(options: &Options, io: &Io) -> Result<(), String> {
     if !registries.is_empty() {
         io.out
             .line(format_args!("Schema registry: {}", registries.join(",")));
+    }
+    if !proxies.is_empty() {
+        io.out
+            .line(format_args!("REST proxy: {}", proxies.join(" ")));
     }
     if let Some(bucket) = bucket {
         io.out.line(format_args!(

@@ -1,7 +1,7 @@
 //! `ottla console`: the web console for any Kafka cluster, as a process of its own.
 
 mod access;
-mod registry;
+pub(super) mod registry;
 
 use std::{
     net::SocketAddr,

@@ -4,14 +4,15 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use ottla_cli::Io;
-use ottla_client::{ClientConfig, Connector, sasl::Mechanism};
+use ottla_client::sasl::Mechanism;
 use ottla_config::Properties;
 use ottla_registry::{Access, Catalog, Compatibility, Registry, Settings};
-use ottla_types::text::Quoted;
-use tokio::net::TcpListener;
 use tracing::warn;
 
-use super::console::{mechanism, properties, tls_context};
+use super::{
+    console::{mechanism, properties, tls_context},
+    http_service,
+};
 use crate::{environment::Environment, log, signals::Signals};
 
 /// The name under which this module logs.
@@ -65,7 +66,7 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let environment = Environment::read();
     log::start(&environment);
     let file = properties(arguments.command_config.as_deref(), environment)?;
-    let own = connector(arguments, file.iter())?;
+    let own = http_service::connector(&arguments.bootstrap_server, file.iter())?;
     let (access, has_login) = access(arguments, &file)?;
     let mut options = ottla_http::Options::default();
     let certificate = arguments.tls_certificate.as_deref();
@@ -79,17 +80,8 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let catalog = Catalog::new(settings, move || Ok(own.clone()));
 
     let signals = Signals::catch().map_err(|error| format!("signals cannot be caught: {error}"))?;
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .max_blocking_threads(super::BLOCKING_THREADS)
-        .worker_threads(2)
-        .enable_all()
-        .build();
-    let runtime = runtime.map_err(|error| format!("threads cannot be started: {error}"))?;
-    runtime.block_on(async {
-        let unusable = |error| format!("cannot listen on {}: {error}. Choose another address with --listen", arguments.listen);
-        ottla_broker::refuse_shadowing(&arguments.listen).map_err(unusable)?;
-        let listener = TcpListener::bind(&arguments.listen).await.map_err(unusable)?;
-        let address = listener.local_addr().map_err(unusable)?;
+    http_service::runtime(2)?.block_on(async {
+        let (listener, address) = http_service::listen(&arguments.listen).await?;
         if !address.ip().to_canonical().is_loopback() {
             if arguments.use_file_credentials {
                 return Err(format!("--use-file-credentials needs a loopback address, and {address} is not one"));
@@ -108,60 +100,19 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     })
 }
 
-fn connector<'a>(
-    arguments: &Arguments,
-    properties: impl Iterator<Item = (&'a str, &'a str)>,
-) -> Result<Connector, String> {
-    let connector = ClientConfig::new(&arguments.bootstrap_server).map(Connector::from);
-    connector
-        .and_then(|it| it.with_properties(properties))
-        .map_err(|error| error.to_string())
-}
-
-/// The access of HTTP clients, who get neither the login nor the key in `file`, and whether they log in.
+/// The access of HTTP clients, and whether they log in.
 fn access(arguments: &Arguments, file: &Properties) -> Result<(Access, bool), String> {
     if arguments.use_file_credentials {
         return Ok((Access::open(), false));
     }
-    let protocol = file
-        .get("security.protocol")
-        .unwrap_or("PLAINTEXT")
-        .to_ascii_uppercase();
-    let transport = protocol.strip_prefix("SASL_");
-    let has_key = ["ssl.keystore.location", "ssl.keystore.key"]
-        .iter()
-        .any(|key| file.get(key).is_some_and(|it| !it.is_empty()));
-    let mechanisms = match (transport, &arguments.login[..]) {
-        (None, [_, ..]) => {
-            return Err(
-                "--login needs a security.protocol with SASL in --command-config".to_owned(),
-            );
-        }
-        (None, []) if has_key && protocol == "SSL" => {
-            return Err("the client key in --command-config cannot stand for the registry's clients. Use a listener with SASL, or \
-                        --use-file-credentials for a registry that only this machine can reach".to_owned());
-        }
-        (Some(_), []) => {
-            let name = file.get("sasl.mechanism").unwrap_or("GSSAPI");
-            let unusable = |choices| {
-                format!(
-                    "sasl.mechanism is {}, but {choices}. Choose one with --login",
-                    Quoted(&name)
-                )
-            };
-            vec![mechanism(name).map_err(unusable)?]
-        }
-        (_, named) => named.to_vec(),
-    };
-    let is_public = |key: &str| {
-        key.starts_with("ssl.") && !key.starts_with("ssl.key") || key.starts_with("ottla.ssl.")
-    };
-    let public = file.iter().filter(|(key, _)| is_public(key));
-    let template = connector(
-        arguments,
-        public.chain([("security.protocol", transport.unwrap_or(&protocol))]),
+    let (template, mechanisms) = http_service::for_clients(
+        "registry",
+        &arguments.bootstrap_server,
+        &arguments.login,
+        file,
     )?;
-    Ok((Access::kafka(template, mechanisms), transport.is_some()))
+    let has_login = !mechanisms.is_empty();
+    Ok((Access::kafka(template, mechanisms), has_login))
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ mod page;
 mod profiles;
 mod records;
 mod replicas;
+mod rest_proxy;
 mod restore;
 mod schemas;
 mod search;

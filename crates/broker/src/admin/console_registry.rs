@@ -1,4 +1,4 @@
-//! The schema registry that the console of a node uses: another server, or the node's own.
+//! The schema registry that the console of a node uses: another server, or the node's own. The REST proxy uses only the latter.
 
 use std::{fs::File, io};
 
@@ -72,8 +72,17 @@ pub(super) fn attach(
 }
 
 #[cfg(not(feature = "schemas"))]
-mod own {
+pub(super) mod own {
     use super::{Console, Shared};
+
+    #[cfg(feature = "rest")]
+    pub(in crate::admin) const fn client(
+        _: &Shared,
+        _: &ottla_client::Admin,
+        _: Option<&str>,
+    ) -> Option<ottla_operations::schemas::RegistryClient> {
+        None
+    }
 
     pub(super) const fn attach(console: Console, _: &Shared) -> Console {
         console
@@ -81,7 +90,7 @@ mod own {
 }
 
 #[cfg(feature = "schemas")]
-mod own {
+pub(super) mod own {
     use ottla_client::Admin;
     use ottla_operations::schemas::{Request, Response, ResponseFuture, Transport};
     use ottla_registry::Registry;
@@ -93,13 +102,21 @@ mod own {
     struct AsVisitor {
         registry: Registry,
         visitor: Admin,
+        /// The visitor's description in the log of changes.
+        sender: String,
     }
 
     impl Transport for AsVisitor {
         fn send(&self, request: Request) -> ResponseFuture<'_> {
             Box::pin(async move {
                 let (method, body) = (request.method.name(), request.body.as_deref());
-                let call = (self.registry).call(&self.visitor, method, &request.path, body);
+                let call = (self.registry).call_as(
+                    &self.visitor,
+                    &self.sender,
+                    method,
+                    &request.path,
+                    body,
+                );
                 let (status, body) = call.await;
                 Ok(Response::new(status, body.into_bytes()))
             })
@@ -113,6 +130,21 @@ mod own {
         console.schema_registry_per_visitor(move |visitor| AsVisitor {
             registry: registry.clone(),
             visitor: visitor.clone(),
+            sender: "a visitor of the console".to_owned(),
         })
+    }
+
+    /// The node's registry for a caller of the REST proxy.
+    #[cfg(feature = "rest")]
+    pub(in crate::admin) fn client(
+        shared: &Shared,
+        caller: &Admin,
+        user: Option<&str>,
+    ) -> Option<ottla_operations::schemas::RegistryClient> {
+        Some(ottla_operations::schemas::RegistryClient::new(AsVisitor {
+            registry: shared.schemas.registry.clone()?,
+            visitor: caller.clone(),
+            sender: format!("{} through the REST proxy", user.unwrap_or("a client")),
+        }))
     }
 }

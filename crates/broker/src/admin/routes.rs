@@ -194,6 +194,9 @@ async fn of_node(
         let _permit = permit;
         metrics.shared.parts.metrics.collect(&mut scrape);
         certificates::collect(&metrics.shared.parts.tls, &mut scrape);
+        if let Some(rest) = metrics.shared.rest.get() {
+            rest.collect(&mut scrape);
+        }
         metrics.process.collect(&mut scrape);
         match allowlist {
             Some(it) => it.filter(&scrape.finish()),

@@ -22,6 +22,7 @@ pub(super) struct Ports {
     /// The same as `plaintext` if clients have no listener of their own.
     pub(super) clients: SocketAddr,
     pub(super) registry: Option<SocketAddr>,
+    pub(super) rest_proxy: Option<SocketAddr>,
     pub(super) console: Option<SocketAddr>,
     _reservations: Vec<Socket>,
 }
@@ -50,6 +51,7 @@ impl Ports {
             },
             clients,
             registry: settings.has_registry.then(|| next(0)).transpose()?,
+            rest_proxy: settings.has_rest_proxy.then(|| next(0)).transpose()?,
             console: settings.has_console.then(|| next(0)).transpose()?,
             _reservations: reservations,
         })

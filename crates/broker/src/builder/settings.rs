@@ -56,6 +56,7 @@ pub(super) struct Settings {
     pub(super) nodes: i32,
     pub(super) protocol: SecurityProtocol,
     pub(super) has_registry: bool,
+    pub(super) has_rest_proxy: bool,
     pub(super) has_console: bool,
     pub(super) has_faults: bool,
     /// The ports for clients; empty for free ones.
@@ -70,6 +71,7 @@ impl Default for Settings {
             nodes: 1,
             protocol: SecurityProtocol::Plaintext,
             has_registry: false,
+            has_rest_proxy: false,
             has_console: false,
             has_faults: false,
             ports: Vec::new(),
@@ -85,6 +87,7 @@ impl fmt::Debug for Settings {
             .field("nodes", &self.nodes)
             .field("protocol", &self.protocol)
             .field("has_registry", &self.has_registry)
+            .field("has_rest_proxy", &self.has_rest_proxy)
             .field("has_console", &self.has_console)
             .field("has_faults", &self.has_faults)
             .field("ports", &self.ports)
@@ -147,6 +150,7 @@ impl Settings {
             own.registry
                 .map(|it| ("ottla.schema.registry.listener", it.to_string())),
         );
+        all.extend((own.rest_proxy).map(|it| ("ottla.rest.proxy.listener", it.to_string())));
         all.extend((own.console).map(|it| ("ottla.admin.listener", it.to_string())));
         for ((node, key), value) in &self.given {
             if node.is_none_or(|node| node == id) {

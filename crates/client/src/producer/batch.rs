@@ -137,7 +137,8 @@ impl PendingBatch {
 
     /// Like [`Self::settle`], for a batch that was written at `offset`.
     pub(super) fn settle_written(&self, offset: i64, append_time: Option<i64>) {
-        self.outcome.settle_at(self.first_index, self.count, Ok(offset), append_time);
+        self.outcome
+            .settle_at(self.first_index, self.count, Ok(offset), append_time);
     }
 
     /// Passes `error` to the [`Delivery`]s of the records, and to the function that the

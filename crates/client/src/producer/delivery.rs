@@ -97,7 +97,13 @@ impl Outcome {
         self.settle_at(from, count, result, None);
     }
 
-    pub(super) fn settle_at(&self, from: usize, count: usize, result: Result<i64, ClientError>, append_time: Option<i64>) {
+    pub(super) fn settle_at(
+        &self,
+        from: usize,
+        count: usize,
+        result: Result<i64, ClientError>,
+        append_time: Option<i64>,
+    ) {
         self.parts
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -112,9 +118,7 @@ impl Outcome {
 
     fn of(&self, index: usize) -> Option<Result<RecordMetadata, ClientError>> {
         let parts = self.parts.lock().unwrap_or_else(PoisonError::into_inner);
-        let part = parts
-            .iter()
-            .find(|part| part.contains(index))?;
+        let part = parts.iter().find(|part| part.contains(index))?;
         let delta = i64::try_from(index - part.from).ok()?;
         Some(part.result.clone().map(|base| RecordMetadata {
             topic: Arc::clone(&self.topic),

@@ -347,7 +347,12 @@ fn settle(
 
 /// The timestamp that the leader has given a batch, in a topic with `LogAppendTime`.
 fn append_time(response: &ProduceResponse<'_>, drained: &Drained) -> Option<i64> {
-    let partition = answer_for(response, &drained.topic, drained.topic_id, drained.partition)?;
+    let partition = answer_for(
+        response,
+        &drained.topic,
+        drained.topic_id,
+        drained.partition,
+    )?;
     Some(partition.log_append_time_ms).filter(|it| *it >= 0)
 }
 

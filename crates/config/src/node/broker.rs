@@ -253,6 +253,16 @@ impl BrokerConfig {
         topic == self.admin.registry_topic && listener.is_some_and(|it| !it.is_empty())
     }
 
+    /// Whether this node's settings turn on the REST proxy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn serves_rest_proxy(&self) -> bool {
+        self.admin
+            .rest_listener
+            .as_ref()
+            .is_some_and(|it| !it.is_empty())
+    }
+
     /// Whether the node has a listener of that name only through its dynamic configuration.
     #[must_use]
     pub fn is_added_listener(&self, name: &str) -> bool {

@@ -40,7 +40,7 @@ macro_rules! sections {
 }
 
 sections! {
-    /// The admin listener, its console and its metrics, and the schema registry.
+    /// The admin listener, its console and its metrics, the schema registry and the REST proxy.
     Admin {
         listener: Option<String> = "ottla.admin.listener",
         tls: bool = "ottla.admin.tls",
@@ -54,6 +54,12 @@ sections! {
         registry_topic: String = "ottla.schema.registry.topic",
         registry_other_group: Option<String> = "ottla.schema.registry.other.group.id",
         registry_compatibility: String = "ottla.schema.registry.compatibility",
+        rest_listener: Option<String> = "ottla.rest.proxy.listener",
+        rest_kafka_listener: Option<String> = "ottla.rest.proxy.listener.name",
+        rest_advertised_url: Option<String> = "ottla.rest.proxy.advertised.url",
+        rest_hosts: Vec<String> = "ottla.rest.proxy.allowed.hosts",
+        rest_origins: Vec<String> = "ottla.rest.proxy.allowed.origins",
+        rest_max_body_bytes: i32 = "ottla.rest.proxy.max.body.bytes",
         reporter_listener: String = "prometheus.metrics.reporter.listener",
         reporter_is_enabled: bool = "prometheus.metrics.reporter.listener.enable",
         reporter_allowlist: Vec<String> = "prometheus.metrics.reporter.allowlist",

@@ -13,12 +13,14 @@ use super::{
 };
 
 /// The settings of the first node that no other node can share.
-const NOT_INHERITED: [&str; 5] = [
+const NOT_INHERITED: [&str; 7] = [
     "advertised.listeners",
     "broker.id",
     "log.dir",
     "metadata.log.dir",
     super::registry::SETTING,
+    super::rest_proxy::SETTING,
+    "ottla.rest.proxy.advertised.url",
 ];
 
 pub(super) fn add(options: &Options, io: &Io) -> Result<(), String> {

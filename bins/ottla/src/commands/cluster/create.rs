@@ -10,7 +10,7 @@ use ottla_cli::{Io, tool_for};
 use ottla_types::text::counted;
 
 use super::{
-    Node, Options, registry,
+    Node, Options, registry, rest_proxy,
     secure::{self, Credentials},
     tiered,
 };
@@ -92,6 +92,21 @@ pub(super) fn free_ports(first: u16, nodes: u16) -> Result<Ports, String> {
     (0..nodes).map(of_node).collect()
 }
 
+/// A loopback address for `service`. It has any free port without a `usual` one, or with a warning if that is taken.
+pub(super) fn choose_port(usual: Option<u16>, service: &str, io: &Io) -> io::Result<String> {
+    if let Some(usual) = usual {
+        match listen((Ipv4Addr::LOCALHOST, usual)) {
+            Ok(_) => return Ok(format!("127.0.0.1:{usual}")),
+            Err(error) => io.err.line(format_args!(
+                "Warning: port {usual} cannot be used: {error}. The {service} gets another one."
+            )),
+        }
+    }
+    let listener = listen((Ipv4Addr::LOCALHOST, 0))?;
+    reserve(&listener)?;
+    Ok(listener.local_addr()?.to_string())
+}
+
 /// Listens on `address`, unless another program serves it.
 pub(super) fn listen(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
     ottla_broker::refuse_shadowing(&address)?;
@@ -152,6 +167,10 @@ fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> i
             ),
             false => ("broker", String::new()),
         };
+        let proxy = options
+            .has_rest_proxy()
+            .then(|| rest_proxy::setting(id, options.port == Some(0), io));
+        let proxy = proxy.transpose()?.unwrap_or_default();
         let text = format!(
             "\
 process.roles={roles}
@@ -162,7 +181,7 @@ listeners={listener}://localhost:{broker}{controller_listener}
 ottla.admin.listener=localhost:{admin}
 ottla.schema.registry.listener={registry}
 ottla.schema.registry.required=false
-log.dirs={path}/data-{id}
+{proxy}log.dirs={path}/data-{id}
 default.replication.factor={replicas}
 offsets.topic.replication.factor={replicas}
 transaction.state.log.replication.factor={replicas}

@@ -56,6 +56,9 @@ pub(super) enum Command {
         /// Turn on tiered storage, with a directory as the bucket and delays of seconds
         #[arg(long)]
         tiered: bool,
+        /// Serve the REST proxy on each node, from port 8181 on
+        #[arg(long)]
+        rest_proxy: bool,
         /// The number of nodes of a new cluster that are also controllers [default: all, up to 3]
         #[arg(long, value_parser = value_parser!(u16).range(1..=i64::from(MAX_NODES)))]
         voters: Option<u16>,
@@ -89,6 +92,16 @@ impl Options {
 
     pub(super) const fn is_tiered(&self) -> bool {
         matches!(self.command, Command::Up { tiered: true, .. })
+    }
+
+    pub(super) const fn has_rest_proxy(&self) -> bool {
+        matches!(
+            self.command,
+            Command::Up {
+                rest_proxy: true,
+                ..
+            }
+        )
     }
 
     pub(super) const fn voters(&self) -> Option<u16> {

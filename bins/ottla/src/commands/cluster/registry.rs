@@ -1,12 +1,12 @@
 //! The schema registry ports of a local cluster.
 
-use std::{io, net::Ipv4Addr};
+use std::io;
 
 use ottla_cli::Io;
 
 use super::{
     Node,
-    create::{listen, reserve},
+    create::{choose_port, listen},
 };
 
 pub(super) const SETTING: &str = "ottla.schema.registry.listener";
@@ -15,16 +15,8 @@ const FIRST_PORT: u16 = 8081;
 
 /// The address for node `id`. It has any free port if `is_any`, or with a warning if the usual one is taken.
 pub(super) fn choose_address(id: u16, is_any: bool, io: &Io) -> io::Result<String> {
-    let usual = FIRST_PORT + id - 1;
-    if !is_any {
-        match listen((Ipv4Addr::LOCALHOST, usual)) {
-            Ok(_) => return Ok(format!("127.0.0.1:{usual}")),
-            Err(error) => io.err.line(format_args!("Warning: port {usual} cannot be used: {error}. The schema registry of node {id} gets another one.")),
-        }
-    }
-    let listener = listen((Ipv4Addr::LOCALHOST, 0))?;
-    reserve(&listener)?;
-    Ok(listener.local_addr()?.to_string())
+    let usual = (!is_any).then_some(FIRST_PORT + id - 1);
+    choose_port(usual, &format!("schema registry of node {id}"), io)
 }
 
 /// The address of the node's registry, if it has one.

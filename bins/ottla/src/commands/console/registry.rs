@@ -64,7 +64,8 @@ pub(super) fn transport(
     transport.map(Some).map_err(|error| error.to_string())
 }
 
-fn is_credential(key: &str) -> bool {
+/// Whether a client property holds credentials for a registry.
+pub(in crate::commands) fn is_credential(key: &str) -> bool {
     let name = key.strip_prefix("schema.registry.").unwrap_or(key);
     name.starts_with("basic.auth.")
         || name.starts_with("bearer.auth.")

@@ -47,6 +47,10 @@ pub(crate) struct Options {
     #[arg(long)]
     schema_registry: bool,
 
+    /// Serve the REST proxy on a free port
+    #[arg(long)]
+    rest_proxy: bool,
+
     /// Serve the console on a free port
     #[arg(long)]
     console: bool,
@@ -104,6 +108,9 @@ impl Options {
         }
         if self.schema_registry {
             builder = builder.schema_registry();
+        }
+        if self.rest_proxy {
+            builder = builder.rest_proxy();
         }
         if self.console {
             builder = builder.console();

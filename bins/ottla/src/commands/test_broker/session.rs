@@ -63,6 +63,7 @@ impl Session {
                 "id": id,
                 "address": address,
                 "schema_registry_url": cluster.node(id).and_then(Broker::schema_registry_url),
+                "rest_proxy_url": cluster.node(id).and_then(Broker::rest_proxy_url),
                 "console_url": cluster.node(id).and_then(Broker::admin_url),
             })
         });
@@ -74,6 +75,7 @@ impl Session {
             "cluster_id": cluster.cluster_id(),
             "nodes": Vec::from_iter(nodes),
             "schema_registry_url": cluster.schema_registry_url(),
+            "rest_proxy_url": cluster.node(1).and_then(Broker::rest_proxy_url),
             "console_url": cluster.node(1).and_then(Broker::admin_url),
             "java": {"bootstrap.servers": servers},
             "librdkafka": {"bootstrap.servers": servers},

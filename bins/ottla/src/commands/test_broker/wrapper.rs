@@ -75,6 +75,11 @@ fn run_command(words: &[OsString], description: &Value) -> Result<u8, String> {
         command.env_remove(variable);
         command.envs(description[field].as_str().map(|it| (variable, it)));
     }
+    command.envs(
+        description["rest_proxy_url"]
+            .as_str()
+            .map(|it| ("REST_PROXY_URL", it)),
+    );
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();

@@ -61,6 +61,13 @@ fn the_admin_listener_needs_console() {
 }
 
 #[test]
+#[cfg(feature = "console")]
+fn the_rest_proxy_needs_rest() {
+    let builder = Broker::builder().set("ottla.rest.proxy.listener", "no port");
+    check(builder, "rest", cfg!(feature = "rest"));
+}
+
+#[test]
 fn tiered_storage_needs_tiering() {
     let builder = Broker::builder().set("remote.log.storage.system.enable", true);
     check(builder, "tiering", cfg!(feature = "tiering"));

@@ -65,6 +65,18 @@ rows! {
         "The group of another registry on the same topic. Nothing is written while it has members. By default this is `schema-registry` and, after a record from another writer, every group with the protocol type `sr`.";
     String "ottla.schema.registry.compatibility" = "BACKWARD", OneOf(&["NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"]), Low ReadOnly hidden,
         "The compatibility level of subjects for which the registry has none, like `schema.compatibility.level` of Confluent's server. Should be the same on all brokers.";
+    String "ottla.rest.proxy.listener" = null, Unchecked, High ReadOnly hidden,
+        "`HOST:PORT` of the REST proxy, which produces and consumes over HTTP. It is off unless this is set. It uses HTTPS if its Kafka listener uses TLS.";
+    String "ottla.rest.proxy.listener.name" = null, NonEmpty, Low ReadOnly hidden,
+        "The Kafka listener whose login and TLS settings the REST proxy uses. By default it is chosen as for `ottla.console.listener.name`.";
+    String "ottla.rest.proxy.advertised.url" = null, NonEmpty, Low ReadOnly hidden,
+        "The URL at which clients reach the REST proxy of this node, for the `base_uri` of consumer instances. By default it has the node's advertised host.";
+    List "ottla.rest.proxy.allowed.hosts" = "", Unchecked, Low ReadOnly hidden,
+        "Further host names under which clients may reach the REST proxy, or `*`. `localhost`, IP addresses and the node's advertised hosts are always allowed.";
+    List "ottla.rest.proxy.allowed.origins" = "", Unchecked, Medium ReadOnly hidden,
+        "The origins of the web pages that may use the REST proxy, such as `https://app.example.com`, or `*`.";
+    Int "ottla.rest.proxy.max.body.bytes" = "8388608", Between(1024, 268_435_456), Low ReadOnly hidden,
+        "The largest request body that the REST proxy accepts, and the largest object in a stream of records.";
     String "ottla.metrics.access" = "auto", OneOf(&["auto", "any", "none"]), Medium ReadOnly hidden,
         "Who may read the metrics on the admin listener, which name topics, groups and users. `auto` means anyone, but on a node with authentication or ACLs only local clients and those with a trusted certificate.";
     List "ottla.metrics.styles" = "jmx,confluent,reporter,bitnami,legacy,extra", AnyOf(&["jmx", "confluent", "reporter", "bitnami", "legacy", "extra"]), Low ReadOnly hidden,

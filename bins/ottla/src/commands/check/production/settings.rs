@@ -82,6 +82,51 @@ pub(super) fn listeners(review: &mut Review<'_>) {
             review.risk(message, remedy);
         }
     }
+    rest_proxy(review, is_remote(&admin.rest_listener));
+}
+
+/// The items on the REST proxy. It has the TLS and the login of a Kafka listener, whose faults have their own items.
+fn rest_proxy(review: &mut Review<'_>, is_remote: bool) {
+    let (config, admin) = (review.config, &review.config.admin);
+    if !config.serves_rest_proxy() {
+        return;
+    }
+    let named = admin.rest_kafka_listener.as_deref();
+    let mut listeners = Vec::from_iter(config.listeners.broker_listeners());
+    match named {
+        Some(name) => listeners.retain(|it| it.listener.eq_ignore_ascii_case(name)),
+        None if listeners.len() > 1 => {
+            listeners.retain(|it| it.listener != config.listeners.inter_broker)
+        }
+        None => {}
+    }
+    // The proxy takes the first listener with a login, if there is one.
+    let chosen = listeners
+        .iter()
+        .find(|it| it.protocol.uses_sasl())
+        .or_else(|| listeners.first());
+    let allows_all = |list: &[String]| list.iter().any(|it| it == "*");
+    for (applies, message, remedy) in [
+        (
+            is_remote && chosen.is_some_and(|it| !it.protocol.uses_sasl()),
+            "The REST proxy is served to other machines without a login.",
+            "Give it a SASL_SSL listener with ottla.rest.proxy.listener.name; see guide/http.md.",
+        ),
+        (
+            is_remote && chosen.is_some_and(|it| !it.protocol.uses_tls()),
+            "The REST proxy is served to other machines without TLS.",
+            "Give it a SASL_SSL listener with ottla.rest.proxy.listener.name, or bind it to the loopback address behind a proxy with TLS.",
+        ),
+        (
+            allows_all(&admin.rest_origins) || allows_all(&admin.rest_hosts),
+            "Any web page can reach the REST proxy through its visitor's browser.",
+            "Replace * in ottla.rest.proxy.allowed.origins and ottla.rest.proxy.allowed.hosts with a list.",
+        ),
+    ] {
+        if applies {
+            review.risk(message, remedy);
+        }
+    }
 }
 
 fn accepts_unsigned_tokens(config: &BrokerConfig, listener: &str) -> bool {

@@ -1,0 +1,195 @@
+//! Reading by offset, by events and with instances, also when responses are lost.
+
+use std::io::Read as _;
+
+use ottla_test_wait as wait;
+use serde_json::{Value, json};
+
+use super::{
+    http::{Reply, Site, each},
+    start,
+};
+
+/// Produces the JSON values 0 to 2, then something that is not JSON, then 4.
+fn fill(site: &Site, topic: &str) {
+    let values = ["MA==", "MQ==", "Mg==", "eA==", "NA=="].map(|it| json!({"value": it}));
+    site.format("binary").ok(
+        &format!("POST /topics/{topic}"),
+        &json!({"records": values}).to_string(),
+    );
+}
+
+/// The offsets in the next response of an instance. It waits for a record.
+fn read(site: &Site, instance: &str, parameters: &str) -> Value {
+    each(
+        &site.ok(
+            &format!("GET {instance}/records?timeout=60000{parameters}"),
+            "",
+        ),
+        "offset",
+    )
+}
+
+fn create(site: &Site, group: &str, name: &str, settings: &str) -> String {
+    let body = format!(r#"{{"name":"{name}","auto.offset.reset":"earliest"{settings}}}"#);
+    site.ok(&format!("POST /consumers/{group}"), &body);
+    format!("/consumers/{group}/instances/{name}")
+}
+
+fn committed(site: &Site, instance: &str) -> Value {
+    let found = site.ok(
+        &format!("GET {instance}/offsets"),
+        r#"{"partitions":[{"topic":"t","partition":0}]}"#,
+    );
+    found["offsets"][0]["offset"].clone()
+}
+
+#[test]
+fn no_reader_skips_a_record() {
+    let (_server, site) = start(&[]);
+    fill(&site, "t");
+    check_ranges(&site);
+    check_events(&site);
+    check_undecodable_record(&site);
+    check_lost_response(&site, "explicit", r#","auto.commit.enable":"false""#);
+    check_lost_response(&site.with("Connection: close"), "automatic", "");
+    check_rebalance(&site);
+}
+
+fn check_ranges(site: &Site) {
+    let range = |parameters: &str| {
+        let reply = site.open(
+            &format!("GET /topics/t/partitions/0/records?{parameters}"),
+            "",
+        );
+        let next = reply.header("ottla-next-offset").unwrap().to_owned();
+        format!("{} {next}", each(&reply.text().parse().unwrap(), "offset"))
+    };
+    assert_eq!(range("offset=1&count=2"), "[1,2] 3");
+    assert_eq!(range("max_bytes=1"), "[0] 1");
+    assert_eq!(range("format=json"), "[0,1,2] 3");
+    assert_eq!(range("offset=5&timeout=0"), "[] 5");
+    assert_eq!(
+        site.fails(
+            42203,
+            "GET /topics/t/partitions/0/records?offset=3&format=json",
+            ""
+        )["offset"],
+        3
+    );
+    site.fails(41601, "GET /topics/t/partitions/0/records?offset=6", "");
+    site.fails(400, "GET /topics/t/partitions/0/records?ofset=1", "");
+}
+
+fn check_events(site: &Site) {
+    let field = |event: &str, name: &str| {
+        event
+            .lines()
+            .find_map(|it| it.strip_prefix(name))
+            .unwrap_or_default()
+            .to_owned()
+    };
+    // Events without data only carry the position.
+    let next = |events: &mut Reply| {
+        std::iter::from_fn(|| events.until("\n\n")).find(|it| it.contains("data: "))
+    };
+    let request = "GET /topics/t/events?format=json&from=earliest";
+    let first = next(&mut site.open(request, "")).unwrap();
+    let mut resumed = site
+        .with(&format!("Last-Event-ID: {}", field(&first, "id: ")))
+        .open(request, "");
+    let rest = std::iter::from_fn(|| next(&mut resumed)).map(|it| {
+        let data: Value = field(&it, "data: ").parse().unwrap();
+        format!("{}{}", field(&it, "event: "), data["offset"])
+    });
+    assert_eq!(Vec::from_iter(rest), ["1", "2", "failure3"]);
+
+    fill(site, "other");
+    let start = site
+        .open("GET /topics/other/events", "")
+        .until("\n\n")
+        .unwrap();
+    let resuming = site.with(&format!("Last-Event-ID: {}", field(&start, "id: ")));
+    fill(site, "other");
+    assert!(
+        next(&mut resuming.open("GET /topics/other/events", ""))
+            .unwrap()
+            .contains(r#""offset":5"#)
+    );
+    resuming.fails(40903, request, "");
+}
+
+fn check_undecodable_record(site: &Site) {
+    let instance = create(site, "json", "a", r#","format":"json""#);
+    site.fails(40903, &format!("GET {instance}/records"), "");
+    site.ok(
+        &format!("POST {instance}/assignments"),
+        r#"{"partitions":[{"topic":"t","partition":0}]}"#,
+    );
+    assert_eq!(read(site, &instance, ""), json!([0, 1, 2]));
+    for _ in 0..2 {
+        assert_eq!(
+            site.fails(42203, &format!("GET {instance}/records"), "")["offset"],
+            3
+        );
+    }
+    site.ok(&format!("POST {instance}/offsets"), "");
+    assert_eq!(committed(site, &instance), 3);
+    site.ok(
+        &format!("POST {instance}/positions"),
+        r#"{"offsets":[{"topic":"t","partition":0,"offset":4}]}"#,
+    );
+    assert_eq!(read(site, &instance, ""), json!([4]));
+}
+
+fn check_lost_response(site: &Site, group: &str, settings: &str) {
+    let instance = create(site, group, "a", settings);
+    site.ok(
+        &format!("POST {instance}/subscription"),
+        r#"{"topics":["t"]}"#,
+    );
+    assert_eq!(read(site, &instance, "&max_bytes=2"), json!([0, 1]));
+    // Closing a socket with unread bytes resets the connection. The proxy may learn of it after a quick next request, so this
+    // repeats the loss until it does.
+    wait::until("a lost response is repeated", || {
+        site.ok(
+            &format!("POST {instance}/positions"),
+            r#"{"offsets":[{"topic":"t","partition":0,"offset":2}]}"#,
+        );
+        site.send(
+            &format!("GET {instance}/records?timeout=60000&max_bytes=1"),
+            "",
+        )
+        .read_exact(&mut [0])
+        .unwrap();
+        read(site, &instance, "&max_bytes=1") == json!([2])
+    });
+    site.ok(&format!("DELETE {instance}"), "");
+    site.fails(40403, &format!("GET {instance}/records"), "");
+    let expected = if settings.is_empty() {
+        json!(3)
+    } else {
+        Value::Null
+    };
+    assert_eq!(committed(site, &create(site, group, "a", "")), expected);
+}
+
+fn check_rebalance(site: &Site) {
+    let instances = [
+        ("a", r#"{"topics":["t"]}"#),
+        ("b", r#"{"topic_pattern":"oth.*"}"#),
+    ]
+    .map(|(name, subscription)| {
+        let instance = create(site, "shared", name, "");
+        site.ok(&format!("POST {instance}/subscription"), subscription);
+        instance
+    });
+    // The second member gets its partition although nobody reads from the first.
+    assert_eq!(read(site, &instances[1], "&max_bytes=1"), json!([0]));
+    assert_eq!(
+        site.ok(&format!("GET {}/subscription", instances[1]), ""),
+        json!({"topics": ["other"]})
+    );
+    site.fails(40902, "POST /consumers/shared", r#"{"name":"a"}"#);
+    site.fails(42204, "POST /consumers/shared", r#"{"max.poll.records":1}"#);
+}

@@ -1,0 +1,238 @@
+//! Finds and registers the schemas that requests name.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use ottla_operations::schemas::{
+    Codec, Definition, Format, IdPlace, LoadedSchema, Notation, Part, RegistryClient,
+    RegistryError, SchemaId, Version,
+};
+use ottla_types::text::Quoted;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use sha2::{Digest, Sha256};
+use tokio::time::Instant;
+
+use crate::error::{Refusal, Result, code};
+
+/// The time for which the registry's answer is reused. A new latest version is noticed after it.
+const MAX_AGE: Duration = Duration::from_secs(5);
+const MAX_CACHED: usize = 100;
+
+/// The rule by which a schema gets its subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+#[expect(clippy::enum_variant_names, reason = "the names of the API")]
+pub(super) enum Strategy {
+    TopicName,
+    RecordName,
+    TopicRecordName,
+}
+
+/// The way in which a request names a schema.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Source<'a> {
+    /// The schema is registered, unless its subject has it.
+    Text(Format, &'a str),
+    Id(i32),
+    Version(Version),
+}
+
+/// The schema for the keys or the values of a topic.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Selector<'a> {
+    pub(super) topic: &'a str,
+    pub(super) part: Part,
+    pub(super) source: Source<'a>,
+    pub(super) subject: Option<&'a str>,
+    pub(super) strategy: Option<Strategy>,
+}
+
+/// A schema in the registry.
+#[derive(Debug)]
+pub(super) struct Selected {
+    pub(super) schema: Arc<LoadedSchema>,
+    pub(super) id: i32,
+    /// The subject and the version. A schema that is named only by its id may be in any subject.
+    pub(super) place: Option<(String, i32)>,
+}
+
+/// The schema registry, with the rights of one caller.
+#[derive(Debug)]
+pub(crate) struct Schemas {
+    codec: Option<Codec>,
+    /// By the hash of the selector.
+    cached: Mutex<BTreeMap<[u8; 32], Cached>>,
+}
+
+/// A schema, and the time of the registry's answer.
+type Cached = (Arc<Selected>, Instant);
+
+impl Schemas {
+    pub(crate) fn new(registry: Option<RegistryClient>) -> Self {
+        Self {
+            codec: registry.map(Codec::new),
+            cached: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn codec(&self) -> Result<&Codec> {
+        let text = "The proxy has no schema registry. Set ottla.schema.registry.listener on its node, or use --schema-registry";
+        self.codec
+            .as_ref()
+            .ok_or_else(|| Refusal::new(code::BAD_SCHEMA, text))
+    }
+
+    pub(super) async fn select(&self, selector: Selector<'_>) -> Result<Arc<Selected>> {
+        let key = selector.hash();
+        if let Some((selected, at)) = self.cached.lock().get(&key)
+            && at.elapsed() < MAX_AGE
+        {
+            return Ok(Arc::clone(selected));
+        }
+        let selected = Box::pin(selector.resolve(self.codec()?)).await;
+        let selected = selected
+            .map_err(|it| it.during(format_args!("The {} schema", selector.part.name())))?;
+        let (selected, mut cached) = (Arc::new(selected), self.cached.lock());
+        cached.retain(|_, (_, at)| at.elapsed() < MAX_AGE);
+        if cached.len() < MAX_CACHED {
+            cached.insert(key, (Arc::clone(&selected), Instant::now()));
+        }
+        Ok(selected)
+    }
+}
+
+impl Selector<'_> {
+    fn hash(&self) -> [u8; 32] {
+        let (kind, text, number) = match self.source {
+            Source::Text(format, text) => (format.name(), text, 0),
+            Source::Id(id) => ("id", "", id),
+            Source::Version(Version::Number(number)) => ("version", "", number),
+            Source::Version(_) => ("latest", "", 0),
+        };
+        let mut hash = Sha256::new().chain_update(number.to_be_bytes());
+        hash.update([
+            self.strategy.map_or(u8::MAX, |it| it as u8),
+            self.subject.is_some().into(),
+        ]);
+        for text in [
+            kind,
+            text,
+            self.topic,
+            self.part.name(),
+            self.subject.unwrap_or_default(),
+        ] {
+            hash.update(text.len().to_be_bytes());
+            hash.update(text);
+        }
+        hash.finalize().into()
+    }
+
+    async fn resolve(&self, codec: &Codec) -> Result<Selected> {
+        let (client, usual) = (codec.client(), self.part.subject(self.topic));
+        let context = self.subject.unwrap_or(&usual);
+        let (id, subject) = match self.source {
+            Source::Version(version) => {
+                let entry = client.version(&self.subject(None)?, version).await?;
+                let schema = codec
+                    .schema(SchemaId::Number(entry.id), Some(&entry.subject))
+                    .await?;
+                let place = Some((entry.subject, entry.version));
+                return Ok(Selected {
+                    schema,
+                    id: entry.id,
+                    place,
+                });
+            }
+            Source::Text(format, text) => {
+                let definition = Definition::new(format, text, Vec::new());
+                let name = match self.strategy {
+                    None | Some(Strategy::TopicName) => None,
+                    Some(_) => client.parse(&definition, context).await?.name(&[]),
+                };
+                let subject = self.subject(name)?;
+                (
+                    client.register(&subject, &definition, false).await?,
+                    subject,
+                )
+            }
+            Source::Id(id) => {
+                let schema = codec.schema(SchemaId::Number(id), Some(context)).await?;
+                if self.subject.is_none() && self.strategy.is_none() {
+                    return Ok(Selected {
+                        schema,
+                        id,
+                        place: None,
+                    });
+                }
+                (id, self.subject(schema.schema().name(&[]))?)
+            }
+        };
+        let mut versions = client.versions_of(id, Some(&subject)).await?.into_iter();
+        let Some(found) = versions.find(|it| it.subject == subject) else {
+            let text = format_args!(
+                "The subject {} has no schema with the id {id}",
+                Quoted(&subject)
+            );
+            return Err(Refusal::new(code::BAD_SCHEMA, text));
+        };
+        let schema = codec.schema(SchemaId::Number(id), Some(&subject)).await?;
+        Ok(Selected {
+            schema,
+            id,
+            place: Some((subject, found.version)),
+        })
+    }
+
+    /// The subject for a schema whose record has the name `name`.
+    fn subject(&self, name: Option<String>) -> Result<String> {
+        match (self.subject, self.strategy, name) {
+            (Some(subject), ..) => Ok(subject.to_owned()),
+            (_, None | Some(Strategy::TopicName), _) => Ok(self.part.subject(self.topic)),
+            (_, Some(Strategy::RecordName), Some(name)) => Ok(name),
+            (_, Some(Strategy::TopicRecordName), Some(name)) => {
+                Ok(format!("{}-{name}", self.topic))
+            }
+            (_, Some(_), None) => Err(Refusal::new(
+                code::BAD_SCHEMA,
+                "This subject_name_strategy needs the schema or schema_id of a record with a name",
+            )),
+        }
+    }
+}
+
+impl Selected {
+    /// Converts the format's standard JSON to a key or value with the schema's id.
+    pub(super) fn encode(&self, part: Part, raw: &RawValue) -> Result<Vec<u8>> {
+        let json = super::json_text(part, raw);
+        match self
+            .schema
+            .encode_from(&json, &Notation::standard(), None, IdPlace::Prefix)
+        {
+            Ok(encoded) => Ok(encoded.data),
+            Err(error) => Err(Refusal::new(
+                code::UNFIT_DATA,
+                format_args!("The {} is invalid. {error}", part.name()),
+            )),
+        }
+    }
+}
+
+impl From<RegistryError> for Refusal {
+    fn from(error: RegistryError) -> Self {
+        match error.status() {
+            _ if error.is_unreachable() => Self::new(code::UNAVAILABLE, error),
+            Some(429 | 500..) => Self::new(code::UNAVAILABLE, error),
+            Some(401) => Self::new(
+                code::RIGHTS,
+                "The schema registry has refused the credentials",
+            ),
+            Some(403) => Self::new(code::RIGHTS, error),
+            Some(409) => Self::new(
+                code::INCOMPATIBLE_SCHEMA,
+                format_args!("Error when registering schema: {error}"),
+            ),
+            _ => Self::new(code::BAD_SCHEMA, error),
+        }
+    }
+}

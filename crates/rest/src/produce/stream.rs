@@ -1,0 +1,157 @@
+//! Producing a stream of records with version 3 of the API. The reports come in order, while the request is open.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use futures_util::stream;
+use tokio::sync::mpsc;
+
+use super::{
+    splitter::{SplitError, Splitter},
+    v3::{self, Record, Sent},
+};
+use crate::{
+    call::Call,
+    caller::Caller,
+    error::{Refusal, Result, code},
+    limits::Claim,
+    media,
+    proxy::Shared,
+    response,
+    upload::Upload,
+};
+
+/// The number of reports that a client may leave unread. Then no more of its records are read.
+const MAX_PENDING: usize = 32_768;
+/// The memory of a report that waits to be written, apart from an error message.
+const REPORT_BYTES: usize = 512;
+
+/// The objects in a request's body.
+struct Objects {
+    upload: Upload,
+    splitter: Splitter,
+    limit: usize,
+    claim: Claim,
+}
+
+/// A record whose report has not been written, with the claim for that report.
+type Pending = (Result<Sent>, Option<Claim>);
+
+/// A body with exactly one object gets the status of its report. Any other gets 200, and errors are among its reports.
+pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> Result<Response> {
+    let mut objects = Objects::new(call, upload).await?;
+    let first = objects.next().await?;
+    let first = first.ok_or_else(|| Refusal::new(code::BAD_REQUEST, "The body has no record"))?;
+    let (shared, caller) = (Arc::clone(call.shared), Arc::clone(&call.caller));
+    let cluster = caller.topics.cluster_id().await?;
+    if objects.upload.has_ended() && objects.splitter.is_blank() {
+        let sent = Record::parse(&first)?.send(&caller, &topic).await;
+        return Ok(response::json(
+            &v3::report(sent, cluster, &shared.metrics).await?,
+        ));
+    }
+    let state = (
+        Arc::clone(&shared),
+        cluster.to_owned(),
+        call.stream_claim()?,
+    );
+    caller.topics.for_producer(&topic, None).await?;
+    let (sender, pending) = mpsc::channel(MAX_PENDING);
+    tokio::spawn(async move {
+        let target = Target {
+            shared,
+            caller,
+            topic,
+            sender,
+        };
+        if let Err(refusal) = target.send_all(first, objects).await {
+            let refusal = refusal.during("The rest of the body was not read");
+            // Without a receiver, the client is gone.
+            drop(target.sender.send((Err(refusal), None)).await);
+        }
+    });
+    let reports = stream::unfold((pending, state), async |(mut pending, state)| {
+        let (sent, _claim) = pending.recv().await?;
+        let report = v3::report(sent, &state.1, &state.0.metrics).await;
+        let report = report.unwrap_or_else(|refusal| refusal.to_json());
+        Some((format!("{report}\r\n"), (pending, state)))
+    });
+    Ok(response::stream(media::JSON, reports))
+}
+
+/// The destination of a stream's records, and of their reports.
+struct Target {
+    shared: Arc<Shared>,
+    caller: Arc<Caller>,
+    topic: String,
+    sender: mpsc::Sender<Pending>,
+}
+
+impl Target {
+    /// Returns at the end of the body, or when the client is gone. An invalid record fails alone.
+    async fn send_all(&self, first: Vec<u8>, mut objects: Objects) -> Result<()> {
+        let (mut next, reports) = (Some(first), &self.shared.limits.response_bytes);
+        while let Some(object) = next {
+            let Ok(place) = self.sender.reserve().await else {
+                break;
+            };
+            let mut claim = reports.claim(&self.caller.account, REPORT_BYTES)?;
+            let sent = async {
+                Record::parse(&object)?
+                    .send(&self.caller, &self.topic)
+                    .await
+            }
+            .await;
+            if let Err(refusal) = &sent {
+                claim.grow(refusal.message.len())?;
+            }
+            place.send((sent, Some(claim)));
+            drop(object);
+            next = objects.next().await?;
+        }
+        Ok(())
+    }
+}
+
+impl Objects {
+    /// Reads a body of known length at once if it fits, since its client may read no report before it has sent everything.
+    async fn new(call: &Call<'_>, mut upload: Upload) -> Result<Self> {
+        let (limit, mut claim) = (call.shared.settings.max_body_bytes, call.request_claim()?);
+        let mut splitter = Splitter::default();
+        if upload.fits(limit) {
+            let body = upload.bytes(limit, &mut claim).await?;
+            splitter.push(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body));
+        }
+        Ok(Self {
+            upload,
+            splitter,
+            limit,
+            claim,
+        })
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<u8>>> {
+        let malformed = |text| Err(Refusal::new(code::BAD_REQUEST, text));
+        loop {
+            match self.splitter.next(self.limit) {
+                Ok(Some(object)) => return Ok(Some(object)),
+                Ok(None) => {}
+                Err(SplitError::NoObject) => {
+                    return malformed(
+                        "The body must be JSON objects, with only white space between them",
+                    );
+                }
+                Err(SplitError::TooLarge) => {
+                    let text = format_args!("A record exceeds the limit of {} bytes", self.limit);
+                    return Err(Refusal::new(code::TOO_LARGE, text));
+                }
+            }
+            match self.upload.chunk().await? {
+                Some(chunk) => self.splitter.push(&chunk),
+                None if self.splitter.is_blank() => return Ok(None),
+                None => return malformed("The body ends within a record"),
+            }
+            self.claim.resize(self.splitter.buffered())?;
+        }
+    }
+}

@@ -1,0 +1,359 @@
+//! Producing with version 2 of the API. A request is checked and encoded as a whole before its first record is sent.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{http::StatusCode, response::Response};
+use ottla_client::{ClientError, Delivery, ErrorCode, ProduceRecord};
+use ottla_operations::schemas::Part;
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use tokio::time::Instant;
+
+use super::{
+    Data,
+    schemas::{Selected, Selector, Source},
+};
+use crate::{
+    call::Call,
+    error::{Refusal, Result, code},
+    json::{self, Lenient, List, push_number, push_string},
+    limits::Claim,
+    media::{self, Format},
+    response,
+    topics::Topic,
+    upload::Upload,
+};
+
+const MAX_RECORDS: usize = 100_000;
+/// The memory of a record apart from its key and value, with its part of the response.
+const RECORD_BYTES: usize = 256;
+/// The time within which the records of a request must be encoded with their schemas.
+const ENCODING_TIME: Duration = Duration::from_secs(10);
+/// The size of a response from which repeated error messages are left out.
+const MAX_ERROR_BYTES: usize = 1 << 20;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `records`")]
+struct Request<'a> {
+    #[serde(borrow)]
+    records: List<Record<'a>, MAX_RECORDS>,
+    key_schema: Option<String>,
+    key_schema_id: Option<Lenient<i32>>,
+    value_schema: Option<String>,
+    value_schema_id: Option<Lenient<i32>>,
+}
+
+#[derive(Deserialize)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "an object with `key`, `value` or `partition`"
+)]
+struct Record<'a> {
+    #[serde(borrow)]
+    key: Option<&'a RawValue>,
+    #[serde(borrow)]
+    value: Option<&'a RawValue>,
+    partition: Option<Lenient<i32>>,
+}
+
+/// The outline of a request, which tells a malformed body from one with wrong members.
+#[derive(Deserialize)]
+struct Outline {
+    #[serde(default)]
+    records: Vec<AnyObject>,
+}
+
+#[derive(Deserialize)]
+struct AnyObject {}
+
+/// A record that is ready to be sent.
+struct Encoded<'a> {
+    key: Data<'a>,
+    value: Data<'a>,
+    partition: Option<i32>,
+}
+
+/// The schemas of the keys and of the values.
+type Selection = [Option<Arc<Selected>>; 2];
+
+pub(crate) async fn produce(
+    call: &Call<'_>,
+    name: &str,
+    partition: Option<i32>,
+    mut upload: Upload,
+) -> Result<Response> {
+    let (format, mut claim) = (
+        Format::of_request(&call.head.headers)?,
+        call.request_claim()?,
+    );
+    let body = upload
+        .bytes(call.shared.settings.max_body_bytes, &mut claim)
+        .await?;
+    let request = parse(&body)?;
+    claim.grow(request.records.0.len() * RECORD_BYTES)?;
+    let [key, value] = [Part::Key, Part::Value].map(|part| request.source(part, format));
+    let sources = [(Part::Key, key?), (Part::Value, value?)];
+    let mut schemas = Selection::default();
+    let topics = &call.caller.topics;
+    let records = if format.language().is_none() {
+        request.encode(format, &schemas, partition, &mut claim)?
+    } else {
+        // A schema is registered only for a topic that exists.
+        topics.for_producer(name, None).await?;
+        for ((part, source), schema) in sources.into_iter().zip(&mut schemas) {
+            if let Some(source) = source {
+                let selector = Selector {
+                    topic: name,
+                    part,
+                    source,
+                    subject: None,
+                    strategy: None,
+                };
+                *schema = Some(call.caller.schemas.select(selector).await?);
+            }
+        }
+        super::compute(|| request.encode(format, &schemas, partition, &mut claim))?
+    };
+    let named = || records.iter().filter_map(|it| it.partition);
+    let topic = topics.for_producer(name, named().max()).await?;
+    named().try_for_each(|index| topic.partition(index).map(drop))?;
+    let deliveries = send(call, &topic, records).await;
+    let (status, text) = report(call, deliveries, &schemas).await;
+    Ok(response::with_status(
+        status,
+        response::text(media::V2, text, Some(claim)),
+    ))
+}
+
+fn parse(body: &[u8]) -> Result<Request<'_>> {
+    let request: Request<'_> = json::parse(body, code::BAD_REQUEST).map_err(|mut refusal| {
+        match json::parse::<Outline>(body, code::BAD_REQUEST) {
+            Ok(outline) if outline.records.len() > MAX_RECORDS => refusal.code = code::TOO_LARGE,
+            Ok(_) => refusal.code = code::INVALID,
+            Err(_) => {}
+        }
+        refusal
+    })?;
+    match request.records.0.is_empty() {
+        true => Err(Refusal::new(code::INVALID, "The request has no records")),
+        false => Ok(request),
+    }
+}
+
+impl<'a> Request<'a> {
+    /// The schema that the request names for `part`. An id takes precedence over a text.
+    fn source(&self, part: Part, format: Format) -> Result<Option<Source<'_>>> {
+        let mut records = self.records.0.iter();
+        let (id, text, missing, is_needed) = match part {
+            Part::Key => (
+                self.key_schema_id,
+                &self.key_schema,
+                code::NO_KEY_SCHEMA,
+                records.any(|it| it.key.is_some()),
+            ),
+            _ => (
+                self.value_schema_id,
+                &self.value_schema,
+                code::NO_VALUE_SCHEMA,
+                records.any(|it| it.value.is_some()),
+            ),
+        };
+        let name = part.name();
+        match (format.language(), id, text) {
+            (Some(_), Some(id), _) => Ok(Some(Source::Id(id.0))),
+            (Some(language), None, Some(text)) => Ok(Some(Source::Text(language, text))),
+            (Some(_), None, None) if is_needed => Err(Refusal::new(
+                missing,
+                format_args!("Records with a {name} need {name}_schema or {name}_schema_id"),
+            )),
+            (_, None, None) => Ok(None),
+            (None, ..) => {
+                let text = format_args!(
+                    "The format {} takes no schema. Name the schema's format in Content-Type",
+                    format.name()
+                );
+                Err(Refusal::new(code::INVALID, text))
+            }
+        }
+    }
+
+    /// `partition` is that in the path.
+    fn encode(
+        &self,
+        format: Format,
+        schemas: &Selection,
+        partition: Option<i32>,
+        claim: &mut Claim,
+    ) -> Result<Vec<Encoded<'a>>> {
+        let deadline = format.language().map(|_| Instant::now() + ENCODING_TIME);
+        let mut encoded = Vec::with_capacity(self.records.0.len());
+        let mut unclaimed = 0;
+        for (index, record) in self.records.0.iter().enumerate() {
+            if deadline.is_some_and(|it| it < Instant::now()) {
+                return Err(Refusal::new(
+                    code::TOO_LARGE,
+                    "The records take too long to encode. Send fewer at once",
+                ));
+            }
+            let record = record.encode(format, schemas, partition);
+            let record = record.map_err(|it| it.during(format_args!("Record {index}")))?;
+            unclaimed += [&record.key, &record.value]
+                .into_iter()
+                .flatten()
+                .map(|it| it.len())
+                .sum::<usize>();
+            // Defaults in a schema can make a record much larger than its JSON.
+            if unclaimed > RECORD_BYTES * 256 {
+                claim.grow(std::mem::take(&mut unclaimed))?;
+            }
+            encoded.push(record);
+        }
+        Ok(encoded)
+    }
+}
+
+impl<'a> Record<'a> {
+    fn encode(
+        &self,
+        format: Format,
+        schemas: &Selection,
+        of_path: Option<i32>,
+    ) -> Result<Encoded<'a>> {
+        let partition = self.partition.map(|it| it.0);
+        if partition
+            .zip(of_path)
+            .is_some_and(|(own, of_path)| own != of_path)
+        {
+            return Err(Refusal::new(
+                code::INVALID,
+                "Its partition differs from that in the path",
+            ));
+        }
+        let encode =
+            |part: Part, raw: Option<&'a RawValue>, schema: &Option<Arc<Selected>>| {
+                match (
+            raw, schema,
+        ) {
+            (None, _) => Ok(None),
+            (Some(raw), Some(schema)) => schema.encode(part, raw).map(|it| Some(it.into())),
+            (Some(raw), None) if format == Format::Json => {
+                Ok(Some(super::into_bytes(super::json_text(part, raw))))
+            }
+            (Some(raw), None) => super::binary(part.name(), raw)
+                .map(|it| Some(it.into()))
+                .map_err(|mut refusal| {
+                    refusal.message +=
+                        ". To send JSON, set Content-Type to application/vnd.kafka.json.v2+json";
+                    refusal
+                }),
+        }
+            };
+        Ok(Encoded {
+            key: encode(Part::Key, self.key, &schemas[0])?,
+            value: encode(Part::Value, self.value, &schemas[1])?,
+            partition: partition.or(of_path),
+        })
+    }
+}
+
+async fn send(
+    call: &Call<'_>,
+    topic: &Topic,
+    records: Vec<Encoded<'_>>,
+) -> Vec<std::result::Result<Delivery, ClientError>> {
+    let (now, mut deliveries) = (super::now_ms(), Vec::with_capacity(records.len()));
+    let mut stop: Option<ClientError> = None;
+    for record in records {
+        let key = record.key.as_deref();
+        let record = ProduceRecord {
+            topic: &topic.name,
+            partition: record
+                .partition
+                .or_else(|| Some(super::choose_partition(topic, key, now))),
+            timestamp: Some(now),
+            key,
+            value: record.value.as_deref(),
+            headers: &[],
+        };
+        let sent = match &stop {
+            Some(error) => Err(error.clone()),
+            None => call.caller.producer.send(&record).await,
+        };
+        // Each further record would wait as long for the same error.
+        if let Err(error) = &sent
+            && error.code() != Some(ErrorCode::MESSAGE_TOO_LARGE)
+        {
+            stop = Some(error.clone());
+        }
+        deliveries.push(sent);
+    }
+    deliveries
+}
+
+/// Waits for the records, and returns the status and the body of the response.
+async fn report(
+    call: &Call<'_>,
+    deliveries: Vec<std::result::Result<Delivery, ClientError>>,
+    schemas: &Selection,
+) -> (StatusCode, String) {
+    let (count, mut failed, mut status) = (deliveries.len(), 0, StatusCode::OK);
+    let mut text = String::with_capacity(64 * (count + 1));
+    text.push_str(r#"{"offsets":["#);
+    for delivery in deliveries {
+        match async { delivery?.wait().await }.await {
+            Ok(written) => {
+                push_number(&mut text, r#"{"partition":"#, written.partition);
+                push_number(&mut text, r#","offset":"#, written.offset);
+                text.push_str(r#","error_code":null,"error":null},"#);
+            }
+            Err(error) => {
+                let refusal = of_record(error);
+                if matches!(refusal.code, code::LOGIN | code::RIGHTS) {
+                    status = refusal.status();
+                }
+                let is_brief = failed > 0 && text.len() > MAX_ERROR_BYTES;
+                push_number(
+                    &mut text,
+                    r#"{"partition":null,"offset":null,"error_code":"#,
+                    refusal.code,
+                );
+                text.push_str(r#","error":"#);
+                push_string(
+                    &mut text,
+                    if is_brief {
+                        "The record has failed"
+                    } else {
+                        &refusal.message
+                    },
+                );
+                text.push_str("},");
+                failed += 1;
+            }
+        }
+    }
+    text.pop();
+    for (name, schema) in [r#"],"key_schema_id":"#, r#","value_schema_id":"#]
+        .into_iter()
+        .zip(schemas)
+    {
+        match schema {
+            Some(schema) => push_number(&mut text, name, schema.id),
+            None => text.extend([name, "null"]),
+        }
+    }
+    call.shared.metrics.written.add(count - failed);
+    call.shared.metrics.failed.add(failed);
+    (status, text + "}")
+}
+
+/// The error of one record. Its code says only whether another attempt may succeed, unless the caller lacks a right.
+fn of_record(error: ClientError) -> Refusal {
+    let is_transient = error.is_transient();
+    let mut refusal = Refusal::from(error);
+    refusal.code = match refusal.code {
+        code::LOGIN | code::RIGHTS => refusal.code,
+        _ if is_transient => code::KAFKA_RETRIABLE,
+        _ => code::KAFKA,
+    };
+    refusal
+}

@@ -1,0 +1,365 @@
+//! Producing with version 3 of the API: one record with its report, and `records:batch`.
+
+use std::sync::Arc;
+
+use axum::{http::StatusCode, response::Response};
+use ottla_client::{Delivery, Header, ProduceRecord};
+use ottla_operations::schemas::{Format, Part, Version};
+use ottla_types::text::utc;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json, value::RawValue};
+
+use super::{
+    Data,
+    schemas::{Selected, Selector, Source, Strategy},
+};
+use crate::{
+    call::Call,
+    caller::Caller,
+    error::{Refusal, Result, code},
+    json::{self, Lenient, List, Time},
+    media,
+    metrics::Metrics,
+    response,
+    topics::answers::check_cluster,
+    upload::Upload,
+};
+
+const MAX_ENTRIES: usize = 10;
+const MAX_HEADERS: usize = 10_000;
+const MAX_ID_BYTES: usize = 80;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `entries`")]
+struct Batch<'a> {
+    #[serde(borrow)]
+    entries: List<Record<'a>, MAX_ENTRIES>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a record")]
+pub(super) struct Record<'a> {
+    /// Only in a batch.
+    #[serde(borrow)]
+    id: Option<&'a RawValue>,
+    partition_id: Option<Lenient<i32>>,
+    #[serde(borrow)]
+    headers: Option<List<RecordHeader<'a>, MAX_HEADERS>>,
+    #[serde(borrow)]
+    key: Option<Field<'a>>,
+    #[serde(borrow)]
+    value: Option<Field<'a>>,
+    timestamp: Option<Time>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `name` and `value`")]
+struct RecordHeader<'a> {
+    name: String,
+    #[serde(borrow)]
+    value: Option<&'a RawValue>,
+}
+
+/// A key or a value.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with `type` and `data`")]
+struct Field<'a> {
+    #[serde(rename = "type")]
+    kind: Option<Kind>,
+    #[serde(borrow)]
+    data: Option<&'a RawValue>,
+    subject: Option<String>,
+    subject_name_strategy: Option<Strategy>,
+    schema: Option<String>,
+    schema_id: Option<Lenient<i32>>,
+    schema_version: Option<Lenient<i32>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "UPPERCASE")]
+enum Kind {
+    Binary,
+    Json,
+    String,
+    Avro,
+    JsonSchema,
+    Protobuf,
+}
+
+impl Kind {
+    const WITH_SCHEMAS: [(Self, Format); 3] = [
+        (Self::Avro, Format::Avro),
+        (Self::JsonSchema, Format::Json),
+        (Self::Protobuf, Format::Protobuf),
+    ];
+
+    fn language(self) -> Option<Format> {
+        Self::WITH_SCHEMAS
+            .into_iter()
+            .find(|it| it.0 == self)
+            .map(|it| it.1)
+    }
+
+    fn of_language(language: Format) -> Option<Self> {
+        Self::WITH_SCHEMAS
+            .into_iter()
+            .find(|it| it.1 == language)
+            .map(|it| it.0)
+    }
+}
+
+/// What a report says about a key or a value.
+struct Summary {
+    kind: Option<Kind>,
+    size: usize,
+    schema: Option<Arc<Selected>>,
+}
+
+/// A record that the producer has accepted.
+pub(super) struct Sent {
+    delivery: Delivery,
+    timestamp: i64,
+    parts: [Option<Summary>; 2],
+}
+
+/// Checks the cluster id in the path, and the media type.
+pub(crate) async fn check(call: &Call<'_>, cluster: &str) -> Result<()> {
+    if media::content_type(&call.head.headers)
+        .is_some_and(|it| !matches!(&*it, media::JSON | "application/x-ndjson"))
+    {
+        return Err(Refusal::new(
+            code::MEDIA_TYPE,
+            "Set Content-Type to application/json",
+        ));
+    }
+    check_cluster(call, cluster).await
+}
+
+pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> Result<Response> {
+    let mut claim = call.request_claim()?;
+    let body = upload
+        .bytes(call.shared.settings.max_body_bytes, &mut claim)
+        .await?;
+    let entries = json::parse::<Batch<'_>>(&body, code::BAD_REQUEST)?
+        .entries
+        .0;
+    let ids = ids(&entries)?;
+    call.caller.topics.for_producer(topic, None).await?;
+    let mut sent = Vec::new();
+    for entry in &entries {
+        sent.push(entry.send(&call.caller, topic).await);
+    }
+    let (mut successes, mut failures) = (Vec::new(), Vec::new());
+    let cluster = call.caller.topics.cluster_id().await?;
+    for (id, sent) in ids.into_iter().zip(sent) {
+        let (list, mut entry) = match report(sent, cluster, &call.shared.metrics).await {
+            Ok(report) => (&mut successes, report),
+            Err(refusal) => (&mut failures, refusal.to_json()),
+        };
+        entry["id"] = id;
+        list.push(entry);
+    }
+    let body = json!({"successes": successes, "failures": failures});
+    Ok(response::with_status(
+        StatusCode::MULTI_STATUS,
+        response::json(&body),
+    ))
+}
+
+fn ids(entries: &[Record<'_>]) -> Result<Vec<Value>> {
+    let mut ids = Vec::new();
+    for entry in entries {
+        let text = entry.id.and_then(super::string);
+        let id = text
+            .filter(|it| (1..=MAX_ID_BYTES).contains(&it.len()))
+            .map(Value::from);
+        ids.extend(id.filter(|it| !ids.contains(it)));
+    }
+    if entries.is_empty() || ids.len() < entries.len() {
+        let text = format_args!(
+            "A batch has 1 to {MAX_ENTRIES} entries, whose ids are different strings of up to {MAX_ID_BYTES} bytes"
+        );
+        return Err(Refusal::new(code::BAD_REQUEST, text));
+    }
+    Ok(ids)
+}
+
+impl<'a> Record<'a> {
+    /// Parses a record that is not in a batch.
+    pub(super) fn parse(object: &'a [u8]) -> Result<Self> {
+        let record: Self = json::parse(object, code::BAD_REQUEST)?;
+        match record.id {
+            Some(_) => Err(Refusal::new(
+                code::BAD_REQUEST,
+                "Only the entries of records:batch have an id",
+            )),
+            None => Ok(record),
+        }
+    }
+
+    pub(super) async fn send(&self, caller: &Caller, name: &str) -> Result<Sent> {
+        let given = self.headers.as_ref().map_or(&[][..], |it| &it.0);
+        let values = given.iter().map(|it| {
+            it.value
+                .map(|raw| super::binary("value of a header", raw))
+                .transpose()
+        });
+        let values = values.collect::<Result<Vec<_>>>()?;
+        let headers = given.iter().zip(&values).map(|(header, value)| Header {
+            key: header.name.as_bytes(),
+            value: value.as_deref(),
+        });
+        let headers = Vec::from_iter(headers);
+        let partition = self.partition_id.map(|it| it.0);
+        let topic = caller.topics.for_producer(name, partition).await?;
+        partition.map(|it| topic.partition(it)).transpose()?;
+        let (key, key_summary) = Field::encode(self.key.as_ref(), Part::Key, caller, name).await?;
+        let (value, value_summary) =
+            Field::encode(self.value.as_ref(), Part::Value, caller, name).await?;
+        let now = super::now_ms();
+        let timestamp = self.timestamp.map_or(now, |it| it.0);
+        let record = ProduceRecord {
+            topic: name,
+            partition: partition
+                .or_else(|| Some(super::choose_partition(&topic, key.as_deref(), now))),
+            timestamp: Some(timestamp),
+            key: key.as_deref(),
+            value: value.as_deref(),
+            headers: &headers,
+        };
+        Ok(Sent {
+            delivery: caller.producer.send(&record).await?,
+            timestamp,
+            parts: [key_summary, value_summary],
+        })
+    }
+}
+
+impl<'a> Field<'a> {
+    async fn encode(
+        field: Option<&Self>,
+        part: Part,
+        caller: &Caller,
+        topic: &str,
+    ) -> Result<(Data<'a>, Option<Summary>)> {
+        let Some(field) = field else {
+            return Ok((None, None));
+        };
+        let schema = match field.selector(part, topic)? {
+            Some(selector) => Some(caller.schemas.select(selector).await?),
+            None => None,
+        };
+        let of_schema = schema
+            .as_ref()
+            .and_then(|it| Kind::of_language(it.schema.schema().format()));
+        if of_schema
+            .zip(field.kind)
+            .is_some_and(|(found, named)| found != named)
+        {
+            return Err(Refusal::new(
+                code::BAD_SCHEMA,
+                format_args!("The schema of the {} has another type", part.name()),
+            ));
+        }
+        let data = match (field.data, &schema, field.kind) {
+            (None, ..) => None,
+            (Some(raw), Some(schema), _) => {
+                Some(super::compute(|| schema.encode(part, raw))?.into())
+            }
+            (Some(raw), None, Some(Kind::Binary)) => Some(super::binary(part.name(), raw)?.into()),
+            (Some(raw), None, Some(Kind::String)) => {
+                let unfit = || {
+                    Refusal::new(
+                        code::BAD_REQUEST,
+                        format_args!("The {} must be a string", part.name()),
+                    )
+                };
+                Some(super::into_bytes(super::string(raw).ok_or_else(unfit)?))
+            }
+            (Some(raw), None, _) => Some(super::into_bytes(super::json_text(part, raw))),
+        };
+        let size = data.as_ref().map_or(0, |it| it.len());
+        Ok((
+            data,
+            Some(Summary {
+                kind: of_schema.or(field.kind),
+                size,
+                schema,
+            }),
+        ))
+    }
+
+    /// The schema, if the data needs one. Data without a type gets the latest schema of its subject.
+    fn selector<'s>(&'s self, part: Part, topic: &'s str) -> Result<Option<Selector<'s>>> {
+        let invalid = |reason| {
+            Err(Refusal::new(
+                code::BAD_REQUEST,
+                format_args!("The {} is invalid: {reason}", part.name()),
+            ))
+        };
+        let (subject, strategy) = (self.subject.as_deref(), self.subject_name_strategy);
+        let language = self.kind.and_then(Kind::language);
+        let source = match (&self.schema, self.schema_id, self.schema_version, language) {
+            (None, None, None, _) => None,
+            (Some(text), None, None, Some(language)) => Some(Source::Text(language, text)),
+            (Some(_), None, None, None) => {
+                return invalid("schema needs the type AVRO, JSONSCHEMA or PROTOBUF");
+            }
+            (None, Some(id), None, _) => Some(Source::Id(id.0)),
+            (None, None, Some(version), _) => Some(Source::Version(Version::Number(version.0))),
+            _ => return invalid("schema, schema_id and schema_version exclude each other"),
+        };
+        let names_schema = source.is_some() || subject.is_some() || strategy.is_some();
+        let is_plain = self.kind.is_some() && language.is_none();
+        if subject.is_some() && strategy.is_some() {
+            return invalid("subject and subject_name_strategy exclude each other");
+        } else if is_plain && names_schema {
+            return invalid("the types BINARY, JSON and STRING have no schema");
+        } else if is_plain || (self.data.is_none() && !names_schema) {
+            return Ok(None);
+        }
+        let source = source.unwrap_or(Source::Version(Version::Latest));
+        Ok(Some(Selector {
+            topic,
+            part,
+            source,
+            subject,
+            strategy,
+        }))
+    }
+}
+
+/// Waits until a record is written, and returns its report.
+pub(super) async fn report(sent: Result<Sent>, cluster: &str, metrics: &Metrics) -> Result<Value> {
+    let Sent {
+        delivery,
+        timestamp,
+        parts,
+    } = sent?;
+    let written = delivery.wait_with_append_time().await;
+    let (written, append_time) = written.inspect_err(|_| metrics.failed.add(1))?;
+    metrics.written.add(1);
+    let mut report = json!({
+        "error_code": 200,
+        "cluster_id": cluster,
+        "topic_name": &*written.topic,
+        "partition_id": written.partition,
+        "offset": written.offset,
+        "timestamp": utc(append_time.unwrap_or(timestamp)),
+    });
+    for (name, summary) in ["key", "value"].into_iter().zip(parts) {
+        let Some(Summary { kind, size, schema }) = summary else {
+            continue;
+        };
+        let mut part = json!({"type": kind, "size": size});
+        if let Some(schema) = schema {
+            part["schema_id"] = schema.id.into();
+            if let Some((subject, version)) = &schema.place {
+                (part["subject"], part["schema_version"]) =
+                    (subject.as_str().into(), (*version).into());
+            }
+        }
+        report[name] = part;
+    }
+    Ok(report)
+}

@@ -1,0 +1,214 @@
+//! Reads a range of a partition by offset. The proxy keeps no position, so any proxy can answer, and a request can be repeated.
+
+use std::{num::NonZeroUsize, sync::Arc, time::Duration};
+
+use axum::response::Response;
+use ottla_client::{
+    ClientError, ConsumerConfig, ErrorCode, Isolation, TopicPartition,
+    admin::OffsetQuery,
+    relay::{BatchFetcher, FetchOutcome, FetchPosition},
+};
+use parking_lot::Mutex;
+use serde::Deserialize;
+use tokio::time::{Instant, sleep};
+
+use super::{DEFAULT_TIMEOUT, FETCH_BYTES, Feed, IsolationLevel, NEXT_OFFSET, Page, Renderer};
+use crate::{
+    backend::CALL_TIMEOUT,
+    call::Call,
+    caller::Caller,
+    error::{Refusal, Result, code},
+    media::Format,
+    topics::BACKOFF,
+};
+
+/// The number of unused fetchers that a login keeps, with their connections.
+const MAX_IDLE_FETCHERS: usize = 16;
+/// The longest wait of one Fetch request. A leader that has been replaced is noticed after it.
+const MAX_FETCH_WAIT: Duration = Duration::from_secs(2);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Parameters {
+    offset: Option<i64>,
+    count: Option<NonZeroUsize>,
+    max_bytes: Option<i64>,
+    timeout: Option<i64>,
+    format: Option<Format>,
+    #[serde(default)]
+    headers: bool,
+    #[serde(default)]
+    isolation_level: IsolationLevel,
+}
+
+/// The unused fetchers of one login. Each read has one of its own, since a waiting Fetch request blocks its connection.
+#[derive(Debug, Default)]
+pub(crate) struct Fetchers(Mutex<Vec<(Isolation, BatchFetcher)>>);
+
+impl Fetchers {
+    fn take(caller: &Caller, config: ConsumerConfig) -> BatchFetcher {
+        let mut idle = caller.fetchers.0.lock();
+        match idle.iter().rposition(|it| it.0 == config.isolation) {
+            Some(place) => idle.remove(place).1,
+            None => BatchFetcher::new(caller.connector(), config),
+        }
+    }
+
+    fn put(&self, isolation: Isolation, fetcher: BatchFetcher) {
+        let mut idle = self.0.lock();
+        if idle.len() == MAX_IDLE_FETCHERS {
+            idle.remove(0);
+        }
+        idle.push((isolation, fetcher));
+    }
+}
+
+pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Response> {
+    let (parameters, caller) = (call.query::<Parameters>()?, &call.caller);
+    let format = parameters
+        .format
+        .or_else(|| call.accept.formats().next())
+        .unwrap_or_default();
+    call.accept.check_format(format)?;
+    let (_claim, config) = (
+        call.stream_claim()?,
+        super::consumer_config(parameters.isolation_level),
+    );
+    let (topic, isolation) = (caller.topics.describe(name).await?, config.isolation);
+    let partition = topic.key(topic.partition(index)?.index);
+    let offset = match parameters.offset {
+        Some(offset) => offset,
+        None => {
+            caller
+                .topics
+                .offset(&partition, OffsetQuery::Earliest, isolation)
+                .await?
+        }
+    };
+    let mut page = Page::new(
+        call,
+        parameters.max_bytes,
+        parameters.count.map(NonZeroUsize::get),
+    )?;
+    let mut reader = Reader {
+        renderer: Renderer::new(caller, format, parameters.headers)?,
+        fetcher: Fetchers::take(caller, config),
+        deadline: Instant::now() + super::timeout(parameters.timeout, DEFAULT_TIMEOUT),
+        partition,
+        offset,
+    };
+    let filled = reader.fill(&mut page).await;
+    caller.fetchers.put(isolation, reader.fetcher);
+    filled?;
+    let mut response = page.into_response(format, &call.shared.metrics);
+    response
+        .headers_mut()
+        .insert(NEXT_OFFSET, reader.offset.into());
+    Ok(response)
+}
+
+struct Reader {
+    fetcher: BatchFetcher,
+    renderer: Renderer,
+    partition: TopicPartition,
+    /// The first offset that the page does not cover.
+    offset: i64,
+    /// The end of the wait for the first record.
+    deadline: Instant,
+}
+
+impl Reader {
+    /// Reads until the page is full or the partition ends. At the end of the partition, an empty page waits for a record.
+    async fn fill(&mut self, page: &mut Page) -> Result<()> {
+        loop {
+            let outcome = match self.fetch(page.is_empty()).await {
+                Ok(outcome) => outcome,
+                Err(refusal) => return page.end_with(refusal),
+            };
+            let (start, mut feed) = (self.offset, Feed::default());
+            // Markers and aborted transactions move the offset without a record.
+            let end = outcome.batches.as_ref().and_then(|it| it.next_offset());
+            feed.extend(outcome.batches);
+            page.fill(&mut feed, &mut self.renderer).await?;
+            let unread = feed.first_offsets().next().map(|(_, offset)| offset);
+            self.offset = unread.or(end).unwrap_or(start).max(start);
+            let has_more = self.offset > start && outcome.end.is_some_and(|end| self.offset < end);
+            let is_late = Instant::now()
+                >= self.deadline
+                    + if has_more {
+                        MAX_FETCH_WAIT
+                    } else {
+                        Duration::ZERO
+                    };
+            if page.is_full || is_late || (!page.is_empty() && !has_more) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// One fetch. The first of a response is repeated after transient errors, such as a change of the leader.
+    async fn fetch(&self, is_first: bool) -> Result<FetchOutcome> {
+        let start = Instant::now();
+        loop {
+            let left = self.deadline.saturating_duration_since(Instant::now());
+            let wait = if is_first {
+                left.min(MAX_FETCH_WAIT)
+            } else {
+                Duration::ZERO
+            };
+            match self.fetch_once(wait).await {
+                Ok(outcome) => return Ok(outcome),
+                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                    let text =
+                        "The offset is outside the partition. Its path /offsets has the range";
+                    return Err(
+                        Refusal::new(code::OUT_OF_RANGE, text).at(&self.partition, self.offset)
+                    );
+                }
+                Err(error) if is_first && may_pass(&error) && start.elapsed() < CALL_TIMEOUT => {
+                    sleep(BACKOFF).await
+                }
+                Err(error) => return Err(Refusal::from(error).at(&self.partition, self.offset)),
+            }
+        }
+    }
+
+    async fn fetch_once(&self, wait: Duration) -> std::result::Result<FetchOutcome, ClientError> {
+        if self.offset < 0 {
+            return Err(ClientError::api(ErrorCode::OFFSET_OUT_OF_RANGE));
+        }
+        let TopicPartition { topic, partition } = &self.partition;
+        let metadata = self.fetcher.metadata(&[Arc::clone(topic)]).await?;
+        ClientError::check(
+            metadata
+                .topics
+                .get(topic)
+                .map_or(ErrorCode::NONE, |it| it.error),
+            None,
+        )?;
+        let leader = metadata
+            .partition(topic, partition.0)
+            .map(|it| it.leader)
+            .filter(|it| *it >= 0);
+        let leader = leader.ok_or(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE))?;
+        let wanted = [FetchPosition::new(
+            self.partition.clone(),
+            self.offset,
+            None,
+        )];
+        let fetcher = self.fetcher.with_max_wait(wait);
+        let mut outcomes = fetcher
+            .fetch(&metadata, leader, &wanted, FETCH_BYTES)
+            .await?;
+        outcomes.pop().unwrap_or(Err(ClientError::Disconnected))
+    }
+}
+
+fn may_pass(error: &ClientError) -> bool {
+    match error.code() {
+        Some(ErrorCode::FENCED_LEADER_EPOCH) => true,
+        // The code is retriable for a producer, but a damaged log stays damaged.
+        Some(ErrorCode::CORRUPT_MESSAGE) => false,
+        _ => error.is_transient(),
+    }
+}

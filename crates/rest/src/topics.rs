@@ -1,0 +1,268 @@
+//! The topics of the cluster, as one caller sees them.
+
+pub(crate) mod answers;
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use ottla_client::{
+    Admin, ClientError, ErrorCode, Isolation, TopicPartition, Uuid,
+    admin::OffsetQuery,
+    protocol::messages::{
+        MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
+        metadata_response::MetadataResponseTopic,
+    },
+};
+use ottla_types::text::Quoted;
+use parking_lot::Mutex;
+use tokio::{
+    sync::OnceCell,
+    time::{Instant, sleep},
+};
+
+use crate::{
+    backend::CALL_TIMEOUT,
+    error::{Refusal, Result, code},
+};
+
+/// The time for which producers use a topic's partitions before they are requested again.
+const MAX_AGE: Duration = Duration::from_secs(1);
+/// The number of cached topics from which the outdated ones are removed.
+const CACHED_TOPICS: usize = 1000;
+/// The time that brokers get to create a topic. Their answer is the same whether they have begun to, or never will.
+const CREATION_TIME: Duration = Duration::from_secs(3);
+/// The pause before a call to the cluster is repeated.
+pub(crate) const BACKOFF: Duration = Duration::from_millis(50);
+const MAX_NAME_BYTES: usize = 249;
+
+/// A topic with its partitions.
+#[derive(Debug)]
+pub(crate) struct Topic {
+    pub(crate) name: Arc<str>,
+    pub(crate) id: Uuid,
+    /// Ordered by index, from 0.
+    pub(crate) partitions: Vec<Partition>,
+    /// The indexes of the partitions that have a leader.
+    pub(crate) available: Vec<i32>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Partition {
+    pub(crate) index: i32,
+    leader: i32,
+    replicas: Vec<i32>,
+    in_sync: Vec<i32>,
+}
+
+impl Topic {
+    fn of(name: &str, described: MetadataResponseTopic<'_>) -> Self {
+        let partitions = described.partitions.into_iter().map(|it| Partition {
+            index: it.partition_index,
+            leader: it.leader_id,
+            replicas: it.replica_nodes,
+            in_sync: it.isr_nodes,
+        });
+        let mut partitions = Vec::from_iter(partitions);
+        partitions.sort_by_key(|it| it.index);
+        Self {
+            name: name.into(),
+            id: described.topic_id,
+            available: partitions
+                .iter()
+                .filter(|it| it.leader >= 0)
+                .map(|it| it.index)
+                .collect(),
+            partitions,
+        }
+    }
+
+    pub(crate) fn partition(&self, index: i32) -> Result<&Partition> {
+        let found = usize::try_from(index)
+            .ok()
+            .and_then(|it| self.partitions.get(it));
+        found.ok_or_else(|| {
+            let text = format_args!("Partition {index} of topic {} not found", self.name);
+            Refusal::new(code::NO_PARTITION, text)
+        })
+    }
+
+    pub(crate) fn key(&self, index: i32) -> TopicPartition {
+        TopicPartition::new(Arc::clone(&self.name), index)
+    }
+}
+
+/// What happens if a topic does not exist.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Missing {
+    Refuse,
+    /// Brokers create it, if `auto.create.topics.enable` and the caller's rights allow that.
+    Create,
+}
+
+/// Looks up topics and offsets with the rights of one caller.
+#[derive(Debug)]
+pub(crate) struct Topics {
+    admin: Admin,
+    cached: Mutex<BTreeMap<Arc<str>, Cached>>,
+    cluster_id: OnceCell<String>,
+}
+
+/// A topic, and the time of the broker's answer.
+type Cached = (Arc<Topic>, Instant);
+
+impl Topics {
+    pub(crate) fn new(admin: Admin) -> Self {
+        Self {
+            admin,
+            cached: Mutex::default(),
+            cluster_id: OnceCell::new(),
+        }
+    }
+
+    pub(crate) async fn cluster_id(&self) -> Result<&str> {
+        let ask = async || {
+            Ok::<_, Refusal>(
+                self.admin
+                    .describe_cluster(false)
+                    .await?
+                    .id
+                    .unwrap_or_default(),
+            )
+        };
+        Ok(self.cluster_id.get_or_try_init(ask).await?)
+    }
+
+    /// The current state of a topic.
+    pub(crate) async fn describe(&self, name: &str) -> Result<Topic> {
+        self.request(name, Missing::Refuse).await
+    }
+
+    /// The recent state of a topic to produce to. It is current if the cached one lacks `partition`.
+    pub(crate) async fn for_producer(
+        &self,
+        name: &str,
+        partition: Option<i32>,
+    ) -> Result<Arc<Topic>> {
+        if let Some((topic, checked)) = self.cached.lock().get_mut(name)
+            && partition.is_none_or(|it| topic.partition(it).is_ok())
+            && checked.elapsed() < MAX_AGE
+        {
+            return Ok(Arc::clone(topic));
+        }
+        let topic = Arc::new(Box::pin(self.request(name, Missing::Create)).await?);
+        let mut cached = self.cached.lock();
+        if cached.len() >= CACHED_TOPICS {
+            cached.retain(|_, (_, checked)| checked.elapsed() < MAX_AGE);
+        }
+        cached.insert(
+            Arc::clone(&topic.name),
+            (Arc::clone(&topic), Instant::now()),
+        );
+        Ok(topic)
+    }
+
+    async fn request(&self, name: &str, missing: Missing) -> Result<Topic> {
+        check_name(name)?;
+        let start = Instant::now();
+        loop {
+            let error = match self.request_once(name, missing, start + CALL_TIMEOUT).await {
+                Ok(topic) => return Ok(topic),
+                Err(error) => error,
+            };
+            let is_unknown = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+            if is_unknown && (missing == Missing::Refuse || start.elapsed() >= CREATION_TIME) {
+                return Err(Refusal::new(
+                    code::NO_TOPIC,
+                    format_args!("Topic {name} not found"),
+                ));
+            }
+            if !error.is_transient() || start.elapsed() >= CALL_TIMEOUT {
+                return Err(Refusal::from(error).during(format_args!("Topic {name}")));
+            }
+            sleep(BACKOFF).await;
+        }
+    }
+
+    async fn request_once(
+        &self,
+        name: &str,
+        missing: Missing,
+        deadline: Instant,
+    ) -> std::result::Result<Topic, ClientError> {
+        let request = MetadataRequest {
+            topics: Some(vec![MetadataRequestTopic {
+                name: Some(name.into()),
+                ..MetadataRequestTopic::default()
+            }]),
+            allow_auto_topic_creation: missing == Missing::Create,
+            ..MetadataRequest::default()
+        };
+        let connection = self.admin.cluster().any(deadline, "metadata").await?;
+        let reply = connection.call(&request).await?;
+        let described = reply.decode(MetadataResponse::decode)?.topics.pop();
+        let described = described.ok_or(ClientError::Disconnected)?;
+        ClientError::check(described.error_code, None)?;
+        Ok(Topic::of(name, described))
+    }
+
+    /// Looks up one offset in each partition. A time after the last record stands for the end.
+    pub(crate) async fn offsets(
+        &self,
+        queries: Vec<(TopicPartition, OffsetQuery)>,
+        isolation: Isolation,
+    ) -> Result<BTreeMap<TopicPartition, i64>> {
+        let mut offsets = BTreeMap::new();
+        // The ends come first, so that a record which arrives between the two calls is not skipped.
+        let by_time = queries
+            .iter()
+            .filter(|it| matches!(it.1, OffsetQuery::Timestamp(_)));
+        let ends = Vec::from_iter(by_time.map(|it| (it.0.clone(), OffsetQuery::Latest)));
+        for queries in [ends, queries] {
+            if queries.is_empty() {
+                continue;
+            }
+            for (partition, found) in self.admin.partition_offsets(&queries, isolation).await {
+                let found = found.map_err(|error| Refusal::from(error).during(&partition))?;
+                if let Some(found) = found {
+                    offsets.insert(partition, found.offset);
+                } else if !offsets.contains_key(&partition) {
+                    return Err(Refusal::new(
+                        code::UNAVAILABLE,
+                        format_args!("{partition} has no offset yet"),
+                    ));
+                }
+            }
+        }
+        Ok(offsets)
+    }
+
+    /// Like [`Self::offsets`], for one partition.
+    pub(crate) async fn offset(
+        &self,
+        partition: &TopicPartition,
+        query: OffsetQuery,
+        isolation: Isolation,
+    ) -> Result<i64> {
+        let mut found = self
+            .offsets(vec![(partition.clone(), query)], isolation)
+            .await?;
+        found
+            .remove(partition)
+            .ok_or_else(|| ClientError::Disconnected.into())
+    }
+}
+
+/// Fails for a name that no topic can have. Other names need no escapes in JSON, URLs and messages.
+pub(crate) fn check_name(name: &str) -> Result<()> {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    if !matches!(name, "" | "." | "..")
+        && name.len() <= MAX_NAME_BYTES
+        && name.bytes().all(is_legal)
+    {
+        return Ok(());
+    }
+    let text = format_args!(
+        "A topic's name has up to {MAX_NAME_BYTES} ASCII letters, digits, '.', '_' and '-', so there is no topic {}",
+        Quoted(name)
+    );
+    Err(Refusal::new(code::NO_TOPIC, text))
+}
