@@ -123,14 +123,16 @@ async fn handle(
             _ if origin.is_some() && head.method == Method::OPTIONS => {
                 return Ok(Origin::preflight());
             }
-            // Health checks have no credentials.
-            Ok(Route::Root) => return Ok(response::json(&json!({}))),
             Ok(Route::OpenApi) => {
                 return Ok(response::text("application/yaml", OPENAPI.to_owned(), None));
             }
             route => route?,
         };
         let logins = shared.backend.admit(&peer).await?;
+        // Health checks have no credentials.
+        if route == Route::Root {
+            return Ok(response::json(&json!({})));
+        }
         let authorization = head.headers.get(header::AUTHORIZATION);
         let session = logins
             .session(authorization.map(HeaderValue::as_bytes))

@@ -71,7 +71,15 @@ impl Route {
 
     fn find(method: &str, path: &str) -> Option<Self> {
         let path = path.strip_suffix('/').unwrap_or(path);
-        let segments = path.split('/').skip(1).map(|it| {
+        // Clients that append a path to one with a final slash get two slashes. After an instance's name, that is not ambiguous.
+        let is_doubled =
+            |place: usize, it: &str| it.is_empty() && place > 4 && path.starts_with("/consumers/");
+        let segments = path
+            .split('/')
+            .enumerate()
+            .skip(1)
+            .filter(|(place, it)| !is_doubled(*place, it));
+        let segments = segments.map(|(_, it)| {
             let decoded = percent_decode_str(it).decode_utf8().ok();
             decoded.filter(|it| !it.is_empty())
         });

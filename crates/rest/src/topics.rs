@@ -201,6 +201,9 @@ impl Topics {
         let described = reply.decode(MetadataResponse::decode)?.topics.pop();
         let described = described.ok_or(ClientError::Disconnected)?;
         ClientError::check(described.error_code, None)?;
+        if described.partitions.is_empty() {
+            return Err(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE));
+        }
         Ok(Topic::of(name, described))
     }
 

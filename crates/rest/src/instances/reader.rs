@@ -50,6 +50,7 @@ pub(super) enum Commits {
 pub(super) enum Source {
     Topics(Vec<Arc<str>>),
     Pattern(Regex),
+    /// The partitions, in order.
     Assigned(Vec<TopicPartition>),
 }
 
@@ -124,7 +125,7 @@ impl Reader {
                 let removed = self
                     .consumer
                     .assignment()
-                    .filter(|it| !partitions.contains(it));
+                    .filter(|it| partitions.binary_search(it).is_err());
                 self.give_up(&Vec::from_iter(removed.cloned())).await;
                 self.consumer.assign(partitions);
             }

@@ -6,7 +6,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use ottla_client::TopicPartition;
 use ottla_operations::{
     records::Content,
-    schemas::{Codec, Decoder, Notation, Part, Reading},
+    schemas::{Codec, Decoder, Notation, Part, Reading, SchemaId},
 };
 use serde_json::value::RawValue;
 
@@ -78,7 +78,11 @@ impl Renderer {
         content.key.as_deref().is_some_and(|key| match self.format {
             Format::Binary => false,
             Format::Json => serde_json::from_slice::<&RawValue>(key).is_err(),
-            _ => self.decoder(topic).schema_id(Part::Key, content).is_none(),
+            // Registries count from 1, and a small integer of 8 bytes looks like the id 0.
+            _ => matches!(
+                self.decoder(topic).schema_id(Part::Key, content),
+                None | Some(SchemaId::Number(..=0))
+            ),
         })
     }
 
