@@ -128,7 +128,7 @@ def protobuf_format(client: Any, folder: Path) -> Format:
     order = importlib.import_module("order_pb2").Order
 
     def generate() -> Any:
-        optional = chance.choice([{}, {"number": abs(integer(64))}, {"word": text(), "note": text()}])
+        optional: Any = chance.choice([{}, {"number": abs(integer(64))}, {"word": text(), "note": text()}])
         numbers = {"id": integer(64), "big_count": integer(64) % (1 << 64), "small": integer(32), "ratio": real("d"), "single": real("f")}
         items = [order.Item(on=chance.random() < 0.5) for _ in range(chance.randrange(3))]
         return order(text=text(), raw=chance.randbytes(chance.randrange(9)), state=chance.randrange(2), items=items, **numbers, **optional)

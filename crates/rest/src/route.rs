@@ -218,6 +218,7 @@ mod tests {
     fn segments_are_decoded_and_odd_paths_are_not_found() {
         let route = Route::of(&Method::POST, "/consumers/a%2Fb%20c/").unwrap();
         assert_eq!(route, Route::CreateInstance("a/b c".into()));
+        assert!(Route::of(&Method::POST, "/consumers/g/instances/i/positions//end").is_ok());
         for path in [
             "/topics//partitions",
             "/topics/%ff",

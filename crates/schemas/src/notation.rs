@@ -13,6 +13,9 @@ pub struct Notation {
     /// The names that a query uses. A branch that is among them is never left out, and a Protobuf field has its declared name if
     /// only that is among them.
     pub names: Vec<String>,
+    /// Whether a Protobuf field that the schema lacks is an error. Otherwise it is left out.
+    #[doc(hidden)]
+    pub refuses_unknown_fields: bool,
 }
 
 /// The form of Avro's decimals and Protobuf's 64-bit integers.

@@ -36,7 +36,7 @@ def run(ottla: Path | None, cache: Path, work: Path, seed: int, table: Table) ->
         client.call("POST", "/consumers/readers", {"name": "one", "format": "json", "auto.offset.reset": "earliest"})
         config = work / "known.toml"
         config.write_text(CONFIG.format(cluster=client.call("GET", "/v3/clusters")["data"][0]["cluster_id"]))
-        common = ["run", f"http://{address}/openapi.yaml", "--checks", CHECKS, "--seed", seed, "--max-examples", EXAMPLES, "--workers", 4]
+        common = ["run", f"http://{address}/openapi.yaml", "--checks", CHECKS, "--seed", seed, "--max-examples", EXAMPLES]
         common += ["--phases", "examples,coverage,fuzzing", "--no-color", "--suppress-health-check", "all", "--generation-database", "none"]
         rounds = {
             "known names": [*program, "--config-file", config, *common, "--exclude-path-regex", r"(/events|\{instance\})$"],

@@ -132,7 +132,9 @@ impl Renderer {
         let (_, decoder) = self.decoder.get_or_insert_with(|| {
             let decoder = Decoder::new(&**topic, self.codec.clone())
                 .reading(Reading::Schema, Reading::Schema);
-            (Arc::clone(topic), decoder.notation(Notation::standard()))
+            let mut notation = Notation::standard();
+            notation.refuses_unknown_fields = true;
+            (Arc::clone(topic), decoder.notation(notation))
         });
         decoder
     }

@@ -97,6 +97,15 @@ impl Converter<'_> {
     }
 
     fn members(&mut self, message: &DynamicMessage, depth: usize) -> Result<Map<String, Value>> {
+        if self.notation.refuses_unknown_fields
+            && let Some(field) = message.unknown_fields().next()
+        {
+            let (name, number) = (message.descriptor(), field.number());
+            return Err(failed(format!(
+                "{} has no field {number}",
+                name.full_name()
+            )));
+        }
         let mut members = Map::new();
         for field in message.descriptor().fields() {
             let is_extension = field.name().starts_with('[');

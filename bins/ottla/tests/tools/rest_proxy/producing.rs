@@ -88,6 +88,19 @@ fn check_schemas(site: &Site) {
         );
         assert_eq!(each(&read, "value"), json!([value]));
     }
+    // The third schema, with its field 1 and an unknown field 2.
+    let unknown_field = r#"{"records":[{"value":"AAAAAAMACAEQBQ=="}]}"#;
+    site.format("binary")
+        .ok("POST /topics/protobuf", unknown_field);
+    let error = site.fails(
+        42203,
+        "GET /topics/protobuf/partitions/0/records?format=protobuf&offset=1",
+        "",
+    );
+    assert!(
+        error["message"].to_string().contains("has no field 2"),
+        "{error}"
+    );
     site.format("avro").fails(
         40801,
         "POST /topics/avro",
