@@ -66,7 +66,8 @@ pub struct Remote {
 }
 
 impl Remote {
-    /// The cluster of `template`, without a schema registry. See [`logins`] for the arguments.
+    /// The cluster of `template`, without a schema registry. Callers log in with one of `mechanisms`. Without any, they all get the
+    /// rights of `template` itself.
     #[must_use]
     pub fn new(template: Connector, mechanisms: impl IntoIterator<Item = Mechanism>) -> Self {
         Self {

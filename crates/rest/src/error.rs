@@ -54,6 +54,14 @@ pub(crate) struct Refusal {
     place: Option<(TopicPartition, i64)>,
 }
 
+/// A [`Refusal`] from the name of a [`code`], and the arguments of `format!`.
+macro_rules! refusal {
+    ($code:ident, $($message:tt)+) => {
+        $crate::error::Refusal::new($crate::error::code::$code, format_args!($($message)+))
+    };
+}
+pub(crate) use refusal;
+
 pub(crate) type Result<T> = std::result::Result<T, Refusal>;
 
 impl Refusal {

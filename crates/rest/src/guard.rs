@@ -13,7 +13,7 @@ use ottla_types::text::Quoted;
 
 use crate::{
     Settings,
-    error::{Refusal, Result, code},
+    error::{Result, refusal},
     read::NEXT_OFFSET,
 };
 
@@ -31,9 +31,9 @@ pub(crate) fn check_origin(settings: &Settings, headers: &HeaderMap) -> Result<O
         // An image or a link has no Origin header, but its GET request would move a consumer instance.
         let site = headers.get("sec-fetch-site");
         return match site.is_some_and(|it| it == "cross-site" || it == "same-site") {
-            true => Err(Refusal::new(
-                code::RIGHTS,
-                "A web page may use the proxy only with CORS",
+            true => Err(refusal!(
+                RIGHTS,
+                "A web page may use the proxy only with CORS"
             )),
             false => Ok(None),
         };
@@ -46,11 +46,11 @@ pub(crate) fn check_origin(settings: &Settings, headers: &HeaderMap) -> Result<O
         .iter()
         .any(|it| it != "*" && it.eq_ignore_ascii_case(&text));
     if !is_named && !allowed.iter().any(|it| it == "*") {
-        let text = format_args!(
+        return Err(refusal!(
+            RIGHTS,
             "The origin {} is not allowed. List it in ottla.rest.proxy.allowed.origins, or with --allowed-origin",
             Quoted(&text)
-        );
-        return Err(Refusal::new(code::RIGHTS, text));
+        ));
     }
     let value = value.clone();
     Ok(Some(Origin { value, is_named }))
@@ -80,11 +80,11 @@ pub(crate) fn check_host(
         return Ok(());
     }
     let value = String::from_utf8_lossy(value.as_bytes());
-    let text = format_args!(
+    Err(refusal!(
+        RIGHTS,
         "The host {} is not allowed. List its name in ottla.rest.proxy.allowed.hosts, or with --allowed-host",
         Quoted(&value)
-    );
-    Err(Refusal::new(code::RIGHTS, text))
+    ))
 }
 
 /// The Host header, if it is valid.

@@ -34,7 +34,7 @@ use self::reader::{Commits, Reader};
 use crate::{
     call::Call,
     caller::{Caller, Identity},
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     json::Lenient,
     limits::Claim,
     media::Format,
@@ -118,10 +118,10 @@ pub(crate) async fn create(call: &Call<'_>, group: String, upload: Upload) -> Re
             || name.len() > MAX_NAME_BYTES
             || name.contains(char::is_control)
         {
-            let text = format_args!(
+            return Err(refusal!(
+                CONSUMER_SETTING,
                 "The name of a group or an instance has 1 to {MAX_NAME_BYTES} bytes, no control character, and is not . or .."
-            );
-            return Err(Refusal::new(code::CONSUMER_SETTING, text));
+            ));
         }
     }
     let [group_segment, name_segment] = [&group, &name].map(|it| utf8_percent_encode(it, RESERVED));
@@ -133,9 +133,9 @@ pub(crate) async fn create(call: &Call<'_>, group: String, upload: Upload) -> Re
     let instance = Arc::new(settings.instance(call, (call.caller.identity, group, name))?);
     let mut instances = call.shared.instances.0.lock();
     if instances.contains_key(&instance.key) {
-        return Err(Refusal::new(
-            code::NAME_TAKEN,
-            "The group already has a consumer instance with this name",
+        return Err(refusal!(
+            NAME_TAKEN,
+            "The group already has a consumer instance with this name"
         ));
     }
     let claim = call
@@ -165,8 +165,10 @@ impl Settings {
             self.timeout_ms.map(|it| it.0),
         );
         if min_bytes < -1 || timeout_ms.is_some_and(|it| it < -1) {
-            let text = "fetch.min.bytes and consumer.request.timeout.ms must be at least -1";
-            return Err(Refusal::new(code::CONSUMER_SETTING, text));
+            return Err(refusal!(
+                CONSUMER_SETTING,
+                "fetch.min.bytes and consumer.request.timeout.ms must be at least -1"
+            ));
         }
         let config = ConsumerConfig {
             group_id: Some(key.1.clone()),
@@ -265,9 +267,9 @@ impl Instance {
 }
 
 fn not_found() -> Refusal {
-    Refusal::new(
-        code::NO_INSTANCE,
-        "Consumer instance not found. It may have been idle for too long, or belong to another proxy or login",
+    refusal!(
+        NO_INSTANCE,
+        "Consumer instance not found. It may have been idle for too long, or belong to another proxy or login"
     )
 }
 

@@ -11,25 +11,17 @@ use serde::{
 };
 use serde_json::Value;
 
-use crate::error::{Refusal, Result, code};
+use crate::error::{Refusal, Result, refusal};
 
 /// Parses a body. JSON that does not fit `T` gets the error code `unfit`.
 pub(crate) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8], unfit: u32) -> Result<T> {
     let text = str::from_utf8(body);
-    let text = text.map_err(|error| {
-        Refusal::new(
-            code::BAD_REQUEST,
-            format_args!("The body is not UTF-8: {error}"),
-        )
-    })?;
+    let text = text.map_err(|error| refusal!(BAD_REQUEST, "The body is not UTF-8: {error}"))?;
     // Windows writes a byte order mark into files.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     serde_json::from_str(text).map_err(|error| match error.is_data() {
         true => Refusal::new(unfit, format_args!("The body is invalid: {error}")),
-        false => Refusal::new(
-            code::BAD_REQUEST,
-            format_args!("The body is not JSON: {error}"),
-        ),
+        false => refusal!(BAD_REQUEST, "The body is not JSON: {error}"),
     })
 }
 

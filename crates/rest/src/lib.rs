@@ -1,7 +1,7 @@
 //! A REST proxy: producing and consuming over HTTP, for Ottla or Apache Kafka.
 //!
 //! A [`Proxy`] serves version 2 of the API of Confluent's REST Proxy, version 3 for producing, reads by offset, and server-sent
-//! events. It is only a client of the cluster, which it reaches through a [`Backend`]. `openapi.yaml` describes the API.
+//! events. It is only a client of the cluster, which a [`Remote`] describes. `openapi.yaml` describes the API.
 //!
 //! ```no_run
 //! use ottla_client::{ClientConfig, Connector};
@@ -41,6 +41,8 @@ mod settings;
 mod topics;
 mod upload;
 
-pub use backend::{Admission, Backend, Denial, Remote, logins};
+pub use backend::Remote;
+#[doc(hidden)]
+pub use backend::{Admission, Backend, Denial, logins};
 pub use proxy::Proxy;
 pub use settings::{InvalidSetting, Settings};

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use crate::{
     Settings,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, refusal},
 };
 
 /// The most instances, and the most streams. Each has connections to brokers, and holds about one fetch from each.
@@ -83,8 +83,11 @@ impl Pool {
     }
 
     fn exhausted(&self, owner: &str, limit: usize) -> Refusal {
-        let text = format_args!("{owner} has reached its limit of {limit} {}", self.unit);
-        Refusal::new(code::TOO_MANY, text)
+        refusal!(
+            TOO_MANY,
+            "{owner} has reached its limit of {limit} {}",
+            self.unit
+        )
     }
 }
 
@@ -149,6 +152,7 @@ impl Drop for Claim {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::code;
 
     #[test]
     fn a_login_gets_only_its_share_and_claims_are_returned() {

@@ -4,7 +4,7 @@ use axum::http::{HeaderMap, header};
 use ottla_operations::schemas;
 use serde::Deserialize;
 
-use crate::error::{Refusal, Result, code};
+use crate::error::{Result, refusal};
 
 pub(crate) const V2: &str = "application/vnd.kafka.v2+json";
 pub(crate) const JSON: &str = "application/json";
@@ -74,9 +74,9 @@ impl Format {
         match vendor_format(&media_type) {
             Some(format) => Ok(format.unwrap_or_default()),
             None if matches!(&*media_type, JSON | "application/octet-stream") => Ok(Self::Binary),
-            None => Err(Refusal::new(
-                code::MEDIA_TYPE,
-                "Set Content-Type to application/vnd.kafka.FORMAT.v2+json, where FORMAT is json, binary, avro, jsonschema or protobuf",
+            None => Err(refusal!(
+                MEDIA_TYPE,
+                "Set Content-Type to application/vnd.kafka.FORMAT.v2+json, where FORMAT is json, binary, avro, jsonschema or protobuf"
             )),
         }
     }
@@ -135,10 +135,7 @@ impl Accept {
         };
         match self.0.is_empty() || self.0.iter().any(allows) {
             true => Ok(()),
-            false => Err(Refusal::new(
-                code::NOT_ACCEPTABLE,
-                format_args!("Accept must allow {V2} or {JSON}"),
-            )),
+            false => Err(refusal!(NOT_ACCEPTABLE, "Accept must allow {V2} or {JSON}")),
         }
     }
 
@@ -157,11 +154,11 @@ impl Accept {
         if self.formats().next().is_none() || self.formats().any(|it| it == format) {
             return Ok(());
         }
-        let text = format_args!(
+        Err(refusal!(
+            OTHER_FORMAT,
             "The format is {}, so Accept must allow {}",
             format.name(),
             format.media_type()
-        );
-        Err(Refusal::new(code::OTHER_FORMAT, text))
+        ))
     }
 }

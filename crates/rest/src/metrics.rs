@@ -18,10 +18,6 @@ impl Counter {
     pub(crate) fn add(&self, count: usize) {
         self.0.fetch_add(count, Relaxed);
     }
-
-    fn get(&self) -> usize {
-        self.0.load(Relaxed)
-    }
 }
 
 #[derive(Debug, Default)]
@@ -42,10 +38,10 @@ impl Metrics {
         for ((operation, status), count) in &*self.requests.lock() {
             scrape.add(&rest::REQUESTS, &[operation, status.as_str()], *count);
         }
-        scrape.add(&rest::PRODUCED, &["written"], self.written.get());
-        scrape.add(&rest::PRODUCED, &["failed"], self.failed.get());
-        scrape.set(&rest::CONSUMED, self.consumed.get());
-        scrape.set(&rest::REWINDS, self.rewinds.get());
+        scrape.add(&rest::PRODUCED, &["written"], self.written.0.load(Relaxed));
+        scrape.add(&rest::PRODUCED, &["failed"], self.failed.0.load(Relaxed));
+        scrape.set(&rest::CONSUMED, self.consumed.0.load(Relaxed));
+        scrape.set(&rest::REWINDS, self.rewinds.0.load(Relaxed));
         for (resource, pool) in [
             ("instances", &limits.instances),
             ("streams", &limits.streams),

@@ -20,7 +20,7 @@ use serde_json::value::RawValue;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::{
-    error::{Refusal, Result, code},
+    error::{Result, refusal},
     json,
     topics::Topic,
 };
@@ -47,12 +47,7 @@ fn binary(name: &str, raw: &RawValue) -> Result<Vec<u8>> {
         _ => BASE64_STANDARD_NO_PAD.decode(&*text).ok(),
     };
     let bytes = string(raw).and_then(decode);
-    bytes.ok_or_else(|| {
-        Refusal::new(
-            code::BAD_REQUEST,
-            format_args!("The {name} must be a string in base64"),
-        )
-    })
+    bytes.ok_or_else(|| refusal!(BAD_REQUEST, "The {name} must be a string in base64"))
 }
 
 /// The text of a key or a value in JSON. Numbers keep all their digits.

@@ -18,7 +18,7 @@ use crate::{
     Backend, InvalidSetting, Settings,
     call::Call,
     caller::Callers,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     guard::{self, Origin},
     instances::{self, Instances},
     limits::Limits,
@@ -55,7 +55,7 @@ impl fmt::Debug for Proxy {
 }
 
 impl Proxy {
-    /// A proxy for a listener that is bound to `address`. It connects to the cluster at the first request.
+    /// A proxy for a listener that is bound to `address`. It connects to `backend`, a [`Remote`](crate::Remote), at the first request.
     ///
     /// # Errors
     /// The errors of [`Settings::check`].
@@ -164,10 +164,7 @@ async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Respo
         call.accept.check_json()?;
     }
     if !route.takes_query() && call.head.uri.query().is_some_and(|it| !it.is_empty()) {
-        return Err(Refusal::new(
-            code::BAD_REQUEST,
-            "This path takes no parameters",
-        ));
+        return Err(refusal!(BAD_REQUEST, "This path takes no parameters"));
     }
     // The rarer handlers are boxed, so that their state does not enlarge that of every request.
     match route {
@@ -204,9 +201,7 @@ async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Respo
             let instance = call.shared.instances.find(&call.caller, group, name)?;
             Box::pin(instances::requests::answer(call, &instance, action, upload)).await
         }
-        Route::Root | Route::OpenApi => {
-            Err(Refusal::new(code::INTERNAL, "The path needs no login"))
-        }
+        Route::Root | Route::OpenApi => Err(refusal!(INTERNAL, "The path needs no login")),
     }
 }
 

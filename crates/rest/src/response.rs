@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use axum::{
     body::Body,
     http::{HeaderValue, StatusCode, header},
-    response::{IntoResponse, Response},
+    response::Response,
 };
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
@@ -78,10 +78,6 @@ pub(crate) fn stream(
 
 pub(crate) fn json(body: &Value) -> Response {
     text(media::V2, body.to_string(), None)
-}
-
-pub(crate) fn no_content() -> Response {
-    StatusCode::NO_CONTENT.into_response()
 }
 
 pub(crate) fn with_status(status: StatusCode, mut response: Response) -> Response {

@@ -3,7 +3,7 @@
 use axum::http::Method;
 use percent_encoding::percent_decode_str;
 
-use crate::error::{Refusal, Result, code};
+use crate::error::{Result, refusal};
 
 /// The meaning of a request's method and path.
 #[derive(Debug, PartialEq, Eq)]
@@ -61,11 +61,11 @@ impl Route {
     /// The route of a request. A final slash makes no difference.
     pub(crate) fn of(method: &Method, path: &str) -> Result<Self> {
         Self::find(method.as_str(), path).ok_or_else(|| match allowed_methods(path) {
-            allowed if allowed.is_empty() => Refusal::new(
-                code::NOT_FOUND,
-                "There is no such path. /openapi.yaml lists the paths",
+            allowed if allowed.is_empty() => refusal!(
+                NOT_FOUND,
+                "There is no such path. /openapi.yaml lists the paths"
             ),
-            allowed => Refusal::new(code::METHOD, format_args!("The path takes only {allowed}")),
+            allowed => refusal!(METHOD, "The path takes only {allowed}"),
         })
     }
 
@@ -196,6 +196,7 @@ pub(crate) fn allowed_methods(path: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::code;
 
     #[test]
     fn the_openapi_file_has_the_methods_of_each_of_its_paths() {

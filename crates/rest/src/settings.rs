@@ -7,10 +7,10 @@ use ottla_types::text::Quoted;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The URL at which clients reach this proxy, for the `base_uri` of consumer instances. By default it has the first of the
-    /// backend's host names, or the address that the client has reached.
+    /// The URL at which clients reach this proxy, for the `base_uri` of consumer instances. By default it has the machine's
+    /// host name, if that is known, or the address that the client has reached.
     pub advertised_url: Option<String>,
-    /// The names that the Host header may have, or `*`. The backend's names, `localhost` and IP addresses are always allowed.
+    /// The names that the Host header may have, or `*`. The machine's name, `localhost` and IP addresses are always allowed.
     pub allowed_hosts: Vec<String>,
     /// The origins of the web pages that may use the proxy, such as `https://app.example.com`, or `*`. Default: none.
     pub allowed_origins: Vec<String>,

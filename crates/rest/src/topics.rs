@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     backend::CALL_TIMEOUT,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, refusal},
 };
 
 /// The time for which producers use a topic's partitions before they are requested again.
@@ -80,8 +80,11 @@ impl Topic {
             .ok()
             .and_then(|it| self.partitions.get(it));
         found.ok_or_else(|| {
-            let text = format_args!("Partition {index} of topic {} not found", self.name);
-            Refusal::new(code::NO_PARTITION, text)
+            refusal!(
+                NO_PARTITION,
+                "Partition {index} of topic {} not found",
+                self.name
+            )
         })
     }
 
@@ -170,10 +173,7 @@ impl Topics {
             };
             let is_unknown = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             if is_unknown && (missing == Missing::Refuse || start.elapsed() >= CREATION_TIME) {
-                return Err(Refusal::new(
-                    code::NO_TOPIC,
-                    format_args!("Topic {name} not found"),
-                ));
+                return Err(refusal!(NO_TOPIC, "Topic {name} not found"));
             }
             if !error.is_transient() || start.elapsed() >= CALL_TIMEOUT {
                 return Err(Refusal::from(error).during(format_args!("Topic {name}")));
@@ -228,10 +228,7 @@ impl Topics {
                 if let Some(found) = found {
                     offsets.insert(partition, found.offset);
                 } else if !offsets.contains_key(&partition) {
-                    return Err(Refusal::new(
-                        code::UNAVAILABLE,
-                        format_args!("{partition} has no offset yet"),
-                    ));
+                    return Err(refusal!(UNAVAILABLE, "{partition} has no offset yet"));
                 }
             }
         }
@@ -263,9 +260,9 @@ pub(crate) fn check_name(name: &str) -> Result<()> {
     {
         return Ok(());
     }
-    let text = format_args!(
+    Err(refusal!(
+        NO_TOPIC,
         "A topic's name has up to {MAX_NAME_BYTES} ASCII letters, digits, '.', '_' and '-', so there is no topic {}",
         Quoted(name)
-    );
-    Err(Refusal::new(code::NO_TOPIC, text))
+    ))
 }

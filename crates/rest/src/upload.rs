@@ -11,7 +11,7 @@ use futures_util::StreamExt;
 use tokio::time::timeout;
 
 use crate::{
-    error::{Refusal, Result, code},
+    error::{Result, refusal},
     limits::Claim,
 };
 
@@ -58,22 +58,12 @@ impl Upload {
         if !matches!(chunk, Ok(Some(_))) {
             self.chunks = None;
         }
-        chunk.map_err(|error| {
-            Refusal::new(
-                code::BAD_REQUEST,
-                format_args!("The body is incomplete: {error}"),
-            )
-        })
+        chunk.map_err(|error| refusal!(BAD_REQUEST, "The body is incomplete: {error}"))
     }
 
     /// The whole body. `claim` grows as the bytes arrive, so a slow client holds only what it has sent.
     pub(crate) async fn bytes(&mut self, limit: usize, claim: &mut Claim) -> Result<Vec<u8>> {
-        let too_large = || {
-            Refusal::new(
-                code::TOO_LARGE,
-                format_args!("The body exceeds the limit of {limit} bytes"),
-            )
-        };
+        let too_large = || refusal!(TOO_LARGE, "The body exceeds the limit of {limit} bytes");
         if self.length.is_some() && !self.fits(limit) {
             return Err(too_large());
         }
@@ -89,11 +79,11 @@ impl Upload {
             Ok(body)
         };
         timeout(TIMEOUT, read).await.unwrap_or_else(|_| {
-            let text = format_args!(
+            Err(refusal!(
+                SLOW_BODY,
                 "The body has not arrived within {} seconds",
                 TIMEOUT.as_secs()
-            );
-            Err(Refusal::new(code::SLOW_BODY, text))
+            ))
         })
     }
 }

@@ -20,7 +20,7 @@ use tracing::{debug, warn};
 use super::delivery::{Habit, Path, Unconfirmed, has_failed};
 use crate::{
     backend::CALL_TIMEOUT,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     read::{Feed, Page, Renderer},
     topics::BACKOFF,
 };
@@ -310,9 +310,9 @@ impl Reader {
         wait: Wait<impl Fn() -> bool + Send>,
     ) -> Result<Option<Receipt>> {
         if self.source.is_none() {
-            return Err(Refusal::new(
-                code::ILLEGAL_STATE,
-                "The instance has neither a subscription nor an assignment",
+            return Err(refusal!(
+                ILLEGAL_STATE,
+                "The instance has neither a subscription nor an assignment"
             ));
         }
         let mut is_late = false;
@@ -353,9 +353,9 @@ impl Reader {
     ) -> Result<()> {
         let assigned = Vec::from_iter(self.consumer.assignment());
         match partitions.find(|it| assigned.binary_search(it).is_err()) {
-            Some(other) => Err(Refusal::new(
-                code::ILLEGAL_STATE,
-                format_args!("No current assignment for partition {other}"),
+            Some(other) => Err(refusal!(
+                ILLEGAL_STATE,
+                "No current assignment for partition {other}"
             )),
             None => Ok(()),
         }

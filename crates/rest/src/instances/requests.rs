@@ -5,7 +5,10 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
 };
 
-use axum::response::Response;
+use axum::{
+    http::StatusCode,
+    response::{IntoResponse, Response},
+};
 use ottla_client::{OffsetAndMetadata, TopicPartition, admin::OffsetQuery};
 use regex::{Regex, RegexBuilder};
 use serde::Deserialize;
@@ -19,7 +22,7 @@ use super::{
 };
 use crate::{
     call::Call,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     json::{Lenient, List, Time},
     read::{self, Page},
     response,
@@ -167,7 +170,7 @@ pub(crate) async fn answer(
             seek(call, instance, BTreeMap::new(), queries, for_all).await?;
         }
     }
-    Ok(response::no_content())
+    Ok(StatusCode::NO_CONTENT.into_response())
 }
 
 async fn records(call: &Call<'_>, instance: &Arc<Instance>) -> Result<Response> {
@@ -305,9 +308,9 @@ fn key(topic: &str, partition: Lenient<i32>) -> Result<TopicPartition> {
     check_name(topic)?;
     match partition.0 {
         index @ 0.. => Ok(TopicPartition::new(topic, index)),
-        index => Err(Refusal::new(
-            code::NO_PARTITION,
-            format_args!("Partition {index} of topic {topic} not found"),
+        index => Err(refusal!(
+            NO_PARTITION,
+            "Partition {index} of topic {topic} not found"
         )),
     }
 }
@@ -323,9 +326,9 @@ impl Subscription {
             }
             (None, Some(pattern)) => Ok(Some(Source::Pattern(whole_names(&pattern)?))),
             (Some(_), Some(_)) => Err(mixed_sources()),
-            (None, None) => Err(Refusal::new(
-                code::INVALID,
-                "A subscription needs topics or topic_pattern",
+            (None, None) => Err(refusal!(
+                INVALID,
+                "A subscription needs topics or topic_pattern"
             )),
         }
     }
@@ -334,20 +337,15 @@ impl Subscription {
 /// An expression that matches the names which `pattern` matches as a whole.
 fn whole_names(pattern: &str) -> Result<Regex> {
     if pattern.len() > MAX_PATTERN_BYTES {
-        return Err(Refusal::new(
-            code::INVALID,
-            format_args!("topic_pattern exceeds {MAX_PATTERN_BYTES} bytes"),
+        return Err(refusal!(
+            INVALID,
+            "topic_pattern exceeds {MAX_PATTERN_BYTES} bytes"
         ));
     }
     let build = |text: &str| RegexBuilder::new(text).size_limit(MAX_REGEX_BYTES).build();
     // The pattern must be valid alone, or its parentheses could close the group around it.
     let regex = build(pattern).and_then(|_| build(&format!("^(?:{pattern})$")));
-    regex.map_err(|error| {
-        Refusal::new(
-            code::INVALID,
-            format_args!("topic_pattern is invalid: {error}"),
-        )
-    })
+    regex.map_err(|error| refusal!(INVALID, "topic_pattern is invalid: {error}"))
 }
 
 impl Commit {
@@ -374,13 +372,10 @@ type Targets = (
 impl Seek {
     fn targets(self) -> Result<Targets> {
         if self.offsets.is_none() && self.timestamps.is_none() {
-            return Err(Refusal::new(
-                code::INVALID,
-                "A seek needs offsets or timestamps",
-            ));
+            return Err(refusal!(INVALID, "A seek needs offsets or timestamps"));
         }
         let check = |metadata: Option<String>| match metadata.is_some_and(|it| !it.is_empty()) {
-            true => Err(Refusal::new(code::INVALID, "Only a commit stores metadata")),
+            true => Err(refusal!(INVALID, "Only a commit stores metadata")),
             false => Ok(()),
         };
         let mut targets = Targets::default();
@@ -403,8 +398,5 @@ impl Seek {
 }
 
 fn invalid_offset(offset: i64) -> Refusal {
-    Refusal::new(
-        code::INVALID,
-        format_args!("No record can have the offset {offset}"),
-    )
+    refusal!(INVALID, "No record can have the offset {offset}")
 }

@@ -13,7 +13,7 @@ use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
-use crate::error::{Refusal, Result, code};
+use crate::error::{Refusal, Result, code, refusal};
 
 /// The time for which the registry's answer is reused. A new latest version is noticed after it.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -77,10 +77,9 @@ impl Schemas {
     }
 
     pub(crate) fn codec(&self) -> Result<&Codec> {
-        let text = "The proxy has no schema registry. Set ottla.schema.registry.listener on its node, or use --schema-registry";
         self.codec
             .as_ref()
-            .ok_or_else(|| Refusal::new(code::BAD_SCHEMA, text))
+            .ok_or_else(|| refusal!(BAD_SCHEMA, "The proxy has no schema registry. Set ottla.schema.registry.listener on its node, or use --schema-registry"))
     }
 
     pub(super) async fn select(&self, selector: Selector<'_>) -> Result<Arc<Selected>> {
@@ -170,11 +169,11 @@ impl Selector<'_> {
         };
         let mut versions = client.versions_of(id, Some(&subject)).await?.into_iter();
         let Some(found) = versions.find(|it| it.subject == subject) else {
-            let text = format_args!(
+            return Err(refusal!(
+                BAD_SCHEMA,
                 "The subject {} has no schema with the id {id}",
                 Quoted(&subject)
-            );
-            return Err(Refusal::new(code::BAD_SCHEMA, text));
+            ));
         };
         let schema = codec.schema(SchemaId::Number(id), Some(&subject)).await?;
         Ok(Selected {
@@ -193,9 +192,9 @@ impl Selector<'_> {
             (_, Some(Strategy::TopicRecordName), Some(name)) => {
                 Ok(format!("{}-{name}", self.topic))
             }
-            (_, Some(_), None) => Err(Refusal::new(
-                code::BAD_SCHEMA,
-                "This subject_name_strategy needs the schema or schema_id of a record with a name",
+            (_, Some(_), None) => Err(refusal!(
+                BAD_SCHEMA,
+                "This subject_name_strategy needs the schema or schema_id of a record with a name"
             )),
         }
     }
@@ -210,9 +209,10 @@ impl Selected {
             .encode_from(&json, &Notation::standard(), None, IdPlace::Prefix)
         {
             Ok(encoded) => Ok(encoded.data),
-            Err(error) => Err(Refusal::new(
-                code::UNFIT_DATA,
-                format_args!("The {} is invalid. {error}", part.name()),
+            Err(error) => Err(refusal!(
+                UNFIT_DATA,
+                "The {} is invalid. {error}",
+                part.name()
             )),
         }
     }

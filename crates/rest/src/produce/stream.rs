@@ -13,7 +13,7 @@ use super::{
 use crate::{
     call::Call,
     caller::Caller,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     limits::Claim,
     media,
     proxy::Shared,
@@ -41,7 +41,7 @@ type Pending = (Result<Sent>, Option<Claim>);
 pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> Result<Response> {
     let mut objects = Objects::new(call, upload).await?;
     let first = objects.next().await?;
-    let first = first.ok_or_else(|| Refusal::new(code::BAD_REQUEST, "The body has no record"))?;
+    let first = first.ok_or_else(|| refusal!(BAD_REQUEST, "The body has no record"))?;
     let (shared, caller) = (Arc::clone(call.shared), Arc::clone(&call.caller));
     let cluster = caller.topics.cluster_id().await?;
     if objects.upload.has_ended() && objects.splitter.is_blank() {
@@ -142,8 +142,11 @@ impl Objects {
                     );
                 }
                 Err(SplitError::TooLarge) => {
-                    let text = format_args!("A record exceeds the limit of {} bytes", self.limit);
-                    return Err(Refusal::new(code::TOO_LARGE, text));
+                    return Err(refusal!(
+                        TOO_LARGE,
+                        "A record exceeds the limit of {} bytes",
+                        self.limit
+                    ));
                 }
             }
             match self.upload.chunk().await? {

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     call::Call,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     json::{self, Lenient, List, push_number, push_string},
     limits::Claim,
     media::{self, Format},
@@ -135,7 +135,7 @@ fn parse(body: &[u8]) -> Result<Request<'_>> {
         refusal
     })?;
     match request.records.0.is_empty() {
-        true => Err(Refusal::new(code::INVALID, "The request has no records")),
+        true => Err(refusal!(INVALID, "The request has no records")),
         false => Ok(request),
     }
 }
@@ -167,13 +167,11 @@ impl<'a> Request<'a> {
                 format_args!("Records with a {name} need {name}_schema or {name}_schema_id"),
             )),
             (_, None, None) => Ok(None),
-            (None, ..) => {
-                let text = format_args!(
-                    "The format {} takes no schema. Name the schema's format in Content-Type",
-                    format.name()
-                );
-                Err(Refusal::new(code::INVALID, text))
-            }
+            (None, ..) => Err(refusal!(
+                INVALID,
+                "The format {} takes no schema. Name the schema's format in Content-Type",
+                format.name()
+            )),
         }
     }
 
@@ -190,9 +188,9 @@ impl<'a> Request<'a> {
         let mut unclaimed = 0;
         for (index, record) in self.records.0.iter().enumerate() {
             if deadline.is_some_and(|it| it < Instant::now()) {
-                return Err(Refusal::new(
-                    code::TOO_LARGE,
-                    "The records take too long to encode. Send fewer at once",
+                return Err(refusal!(
+                    TOO_LARGE,
+                    "The records take too long to encode. Send fewer at once"
                 ));
             }
             let record = record.encode(format, schemas, partition);
@@ -224,9 +222,9 @@ impl<'a> Record<'a> {
             .zip(of_path)
             .is_some_and(|(own, of_path)| own != of_path)
         {
-            return Err(Refusal::new(
-                code::INVALID,
-                "Its partition differs from that in the path",
+            return Err(refusal!(
+                INVALID,
+                "Its partition differs from that in the path"
             ));
         }
         let encode =

@@ -16,7 +16,7 @@ use super::{
 use crate::{
     call::Call,
     caller::Caller,
-    error::{Refusal, Result, code},
+    error::{Result, code, refusal},
     json::{self, Lenient, List, Time},
     media,
     metrics::Metrics,
@@ -127,10 +127,7 @@ pub(crate) async fn check(call: &Call<'_>, cluster: &str) -> Result<()> {
     if media::content_type(&call.head.headers)
         .is_some_and(|it| !matches!(&*it, media::JSON | "application/x-ndjson"))
     {
-        return Err(Refusal::new(
-            code::MEDIA_TYPE,
-            "Set Content-Type to application/json",
-        ));
+        return Err(refusal!(MEDIA_TYPE, "Set Content-Type to application/json"));
     }
     check_cluster(call, cluster).await
 }
@@ -176,10 +173,10 @@ fn ids(entries: &[Record<'_>]) -> Result<Vec<Value>> {
         ids.extend(id.filter(|it| !ids.contains(it)));
     }
     if entries.is_empty() || ids.len() < entries.len() {
-        let text = format_args!(
+        return Err(refusal!(
+            BAD_REQUEST,
             "A batch has 1 to {MAX_ENTRIES} entries, whose ids are different strings of up to {MAX_ID_BYTES} bytes"
-        );
-        return Err(Refusal::new(code::BAD_REQUEST, text));
+        ));
     }
     Ok(ids)
 }
@@ -189,9 +186,9 @@ impl<'a> Record<'a> {
     pub(super) fn parse(object: &'a [u8]) -> Result<Self> {
         let record: Self = json::parse(object, code::BAD_REQUEST)?;
         match record.id {
-            Some(_) => Err(Refusal::new(
-                code::BAD_REQUEST,
-                "Only the entries of records:batch have an id",
+            Some(_) => Err(refusal!(
+                BAD_REQUEST,
+                "Only the entries of records:batch have an id"
             )),
             None => Ok(record),
         }
@@ -256,9 +253,10 @@ impl<'a> Field<'a> {
             .zip(field.kind)
             .is_some_and(|(found, named)| found != named)
         {
-            return Err(Refusal::new(
-                code::BAD_SCHEMA,
-                format_args!("The schema of the {} has another type", part.name()),
+            return Err(refusal!(
+                BAD_SCHEMA,
+                "The schema of the {} has another type",
+                part.name()
             ));
         }
         let data = match (field.data, &schema, field.kind) {
@@ -268,12 +266,7 @@ impl<'a> Field<'a> {
             }
             (Some(raw), None, Some(Kind::Binary)) => Some(super::binary(part.name(), raw)?.into()),
             (Some(raw), None, Some(Kind::String)) => {
-                let unfit = || {
-                    Refusal::new(
-                        code::BAD_REQUEST,
-                        format_args!("The {} must be a string", part.name()),
-                    )
-                };
+                let unfit = || refusal!(BAD_REQUEST, "The {} must be a string", part.name());
                 Some(super::into_bytes(super::string(raw).ok_or_else(unfit)?))
             }
             (Some(raw), None, _) => Some(super::into_bytes(super::json_text(part, raw))),
@@ -292,9 +285,10 @@ impl<'a> Field<'a> {
     /// The schema, if the data needs one. Data without a type gets the latest schema of its subject.
     fn selector<'s>(&'s self, part: Part, topic: &'s str) -> Result<Option<Selector<'s>>> {
         let invalid = |reason| {
-            Err(Refusal::new(
-                code::BAD_REQUEST,
-                format_args!("The {} is invalid: {reason}", part.name()),
+            Err(refusal!(
+                BAD_REQUEST,
+                "The {} is invalid: {reason}",
+                part.name()
             ))
         };
         let (subject, strategy) = (self.subject.as_deref(), self.subject_name_strategy);

@@ -14,7 +14,7 @@ use super::{Feed, IsolationLevel, Renderer, event_id::EventId};
 use crate::{
     call::Call,
     caller::Caller,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, refusal},
     limits::Claim,
     media::{self, Format},
     proxy::Shared,
@@ -138,9 +138,10 @@ fn start(
         ("earliest", ..) => BTreeMap::new(),
         (_, Some(offset), _) => BTreeMap::from([offset]),
         (_, _, Some(id)) if id.topic != topic.id => {
-            let text =
-                "The event id is from another topic, or the topic was deleted and created again";
-            return Err(Refusal::new(code::ILLEGAL_STATE, text));
+            return Err(refusal!(
+                ILLEGAL_STATE,
+                "The event id is from another topic, or the topic was deleted and created again"
+            ));
         }
         (_, _, Some(mut id)) => {
             id.offsets
@@ -151,8 +152,10 @@ fn start(
             id.offsets
         }
         _ => {
-            let text = "A stream starts from earliest, latest or the id of an event. That of one partition also takes an offset";
-            return Err(Refusal::new(code::BAD_REQUEST, text));
+            return Err(refusal!(
+                BAD_REQUEST,
+                "A stream starts from earliest, latest or the id of an event. That of one partition also takes an offset"
+            ));
         }
     };
     Ok((offsets, OffsetQuery::Earliest))
@@ -165,10 +168,10 @@ impl Events {
         let indexes = indexes.filter(|index| self.partition.is_none_or(|it| it == *index));
         let partitions = Vec::from_iter(indexes.map(|it| self.topic.key(it)));
         if partitions.len() > MAX_PARTITIONS {
-            let text = format_args!(
+            return Err(refusal!(
+                INVALID,
                 "A stream has at most {MAX_PARTITIONS} partitions. Read the events of single partitions"
-            );
-            return Err(Refusal::new(code::INVALID, text));
+            ));
         }
         if partitions.len() <= self.consumer.assignment().count() {
             return Ok(());
@@ -218,9 +221,9 @@ impl Events {
     async fn check_topic(&mut self) -> Result<()> {
         let topic = self.caller.topics.describe(&self.topic.name).await?;
         if topic.id != self.topic.id {
-            return Err(Refusal::new(
-                code::ILLEGAL_STATE,
-                "The topic was deleted and created again",
+            return Err(refusal!(
+                ILLEGAL_STATE,
+                "The topic was deleted and created again"
             ));
         }
         (self.topic, self.checked) = (topic, Instant::now());

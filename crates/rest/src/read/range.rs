@@ -17,7 +17,7 @@ use crate::{
     backend::CALL_TIMEOUT,
     call::Call,
     caller::Caller,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, refusal},
     media::Format,
     topics::BACKOFF,
 };
@@ -159,11 +159,11 @@ impl Reader {
             match self.fetch_once(wait).await {
                 Ok(outcome) => return Ok(outcome),
                 Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
-                    let text =
-                        "The offset is outside the partition. Its path /offsets has the range";
-                    return Err(
-                        Refusal::new(code::OUT_OF_RANGE, text).at(&self.partition, self.offset)
-                    );
+                    return Err(refusal!(
+                        OUT_OF_RANGE,
+                        "The offset is outside the partition. Its path /offsets has the range"
+                    )
+                    .at(&self.partition, self.offset));
                 }
                 Err(error) if is_first && may_pass(&error) && start.elapsed() < CALL_TIMEOUT => {
                     sleep(BACKOFF).await

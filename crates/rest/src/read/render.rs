@@ -13,7 +13,7 @@ use serde_json::value::RawValue;
 use super::feed::Record;
 use crate::{
     caller::Caller,
-    error::{Refusal, Result, code},
+    error::{Refusal, Result, code, refusal},
     json::{self, push_number, push_string},
     media::Format,
 };
@@ -153,7 +153,7 @@ fn push_headers(out: &mut String, content: &Content) -> Result<()> {
     out.push_str(r#","headers":["#);
     for (index, (name, value)) in content.headers.iter().enumerate() {
         let name = str::from_utf8(name)
-            .map_err(|_| Refusal::new(code::UNFIT_DATA, "the name of a header is not UTF-8"))?;
+            .map_err(|_| refusal!(UNFIT_DATA, "the name of a header is not UTF-8"))?;
         out.push_str(if index == 0 {
             r#"{"name":"#
         } else {

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::{Partition, Topic};
 use crate::{
     call::Call,
-    error::{Refusal, Result, code},
+    error::{Result, refusal},
     response,
     route::Metadata,
 };
@@ -69,9 +69,10 @@ pub(crate) async fn answer(call: &Call<'_>, question: Metadata) -> Result<Respon
 pub(crate) async fn check_cluster(call: &Call<'_>, id: &str) -> Result<()> {
     match call.caller.topics.cluster_id().await? {
         own if own == id => Ok(()),
-        own => Err(Refusal::new(
-            code::NOT_FOUND,
-            format_args!("The id of the cluster is {own}, not {}", Quoted(id)),
+        own => Err(refusal!(
+            NOT_FOUND,
+            "The id of the cluster is {own}, not {}",
+            Quoted(id)
         )),
     }
 }
