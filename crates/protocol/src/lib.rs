@@ -209,6 +209,8 @@ pub mod share_waits;
 mod generated;
 pub mod hash;
 #[doc(hidden)]
+pub mod resignation;
+#[doc(hidden)]
 pub mod health_report;
 #[cfg(feature = "json")]
 pub mod json;

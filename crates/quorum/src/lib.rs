@@ -47,6 +47,7 @@ mod remote;
 mod removals;
 mod repair;
 mod reserve;
+mod resignation;
 mod settings;
 mod shutdown;
 mod status;

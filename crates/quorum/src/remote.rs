@@ -24,6 +24,7 @@ use ottla_protocol::{
         update_raft_voter_request,
     },
 };
+use ottla_protocol::resignation::Resignation;
 use ottla_types::{BrokerEpoch, ErrorCode, ProducerId, Uuid};
 
 use super::{
@@ -184,6 +185,13 @@ fn encode_voter_change(change: &VoterChange) -> OutgoingRequest {
             voter_directory_id: change.voter.directory,
             ..RemoveRaftVoterRequest::default()
         }),
+        VoterChangeKind::Resign => OutgoingRequest::new(
+            Resignation {
+                epoch: change.epoch,
+                successor: change.voter.id,
+            }
+            .to_request(),
+        ),
         VoterChangeKind::Update => {
             let listener =
                 |(name, host, port): &(String, String, u16)| update_raft_voter_request::Listener {
@@ -380,7 +388,7 @@ pub(crate) fn decode(
                     let response = AddRaftVoterResponse::decode(body, version).ok()?;
                     outcome(response.error_code, response.error_message.as_deref())
                 }
-                VoterChangeKind::Remove => {
+                VoterChangeKind::Remove | VoterChangeKind::Resign => {
                     let response = RemoveRaftVoterResponse::decode(body, version).ok()?;
                     outcome(response.error_code, response.error_message.as_deref())
                 }

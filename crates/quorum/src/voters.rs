@@ -45,6 +45,9 @@ pub enum VoterChangeKind {
     Remove,
     /// UpdateRaftVoter.
     Update,
+    /// The leader hands over to the voter, or to any voter if its id is negative. The voter set stays as it is.
+    #[doc(hidden)]
+    Resign,
 }
 
 /// The levels of `kraft.version` that this node supports.
@@ -189,6 +192,11 @@ impl Quorum {
         requester: Requester,
     ) -> Result<(), MetadataLogError> {
         let done = |outcome| Some(MetadataReply::Done(outcome));
+        if change.kind == VoterChangeKind::Resign {
+            let outcome = self.hand_over(now.mono, &change);
+            self.answer(now, requester, done(outcome));
+            return Ok(());
+        }
         let record = match self.changed_voters(&change) {
             Ok(Some(record)) => record,
             unchanged => {
@@ -301,7 +309,7 @@ impl Quorum {
         if id < BrokerId(0) || change.voter.directory == Uuid::ZERO {
             let what = match change.kind {
                 VoterChangeKind::Add => "Add",
-                VoterChangeKind::Remove => "Remove",
+                VoterChangeKind::Remove | VoterChangeKind::Resign => "Remove",
                 VoterChangeKind::Update => "Update",
             };
             let message = format!("{what} voter request didn't include a valid voter");
@@ -311,7 +319,7 @@ impl Quorum {
             // The voters are configured. The leader only keeps their reports.
             let what = match change.kind {
                 VoterChangeKind::Add => "adding",
-                VoterChangeKind::Remove => "removing",
+                VoterChangeKind::Remove | VoterChangeKind::Resign => "removing",
                 VoterChangeKind::Update => return self.keep_voter_report(change).map(|()| None),
             };
             let message = format!(
@@ -353,6 +361,7 @@ impl Quorum {
                 return refuse(ErrorCode::INVALID_REQUEST, message);
             }
             (VoterChangeKind::Remove, Some(place)) => drop(record.voters.remove(place)),
+            (VoterChangeKind::Resign, Some(_)) => return Ok(None),
             (VoterChangeKind::Update, Some(place)) => {
                 let updated = change.to_record();
                 let known = record.voters.get_mut(place);

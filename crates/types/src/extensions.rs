@@ -142,6 +142,8 @@ extensions! {
         SHARE_PROGRESS: u32 = 0x4f66, "ListOffsets: the time since share groups last finished a record. Needs Describe on the groups and the topic.";
         CLIENTS: u32 = 0x4f67, "DescribeLogDirs: the open connections of a broker. Needs Describe.";
         TOPIC_USE: u32 = 0x4f68, "DescribeLogDirs: when clients have last written and read each topic. Needs Describe.";
+        RESIGNATION: u32 = 0x4f69,
+            "RemoveRaftVoter of no voter: the active controller of an epoch hands over, optionally to a given voter. The response has no field. Needs Alter.";
         WRAPPED_RECORD: u32 = 0x6f74_746c, "`NoOpRecord`: carries a metadata record of Kafka 4.4 within a process. It is never stored or sent.";
     }
 

@@ -1,7 +1,8 @@
-//! `kafka-metadata-quorum`: describes the metadata quorum, and adds and removes its controllers.
+//! `kafka-metadata-quorum`: describes the metadata quorum, adds and removes its controllers, and moves its leader.
 
 mod describe;
 mod options;
+mod resign;
 mod voters;
 
 use std::{ffi::OsString, path::Path};
@@ -44,6 +45,7 @@ async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
     let admin = connect::admin(admin_tool::bootstrap(matches)?, &for_client, &io.err)?;
     match matches.command {
         "describe" => describe::run(&admin, matches, format, &io.out).await,
+        "resign" => resign::run(&admin, matches, &io.out).await,
         "remove-controller" => voters::remove(&admin, matches, &io.out).await,
         _ if file.is_none() => Err("You must supply the configuration file of the controller you are adding when using add-controller.".into()),
         _ => voters::add(&admin, matches, &properties, &io.out).await,

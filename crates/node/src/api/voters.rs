@@ -1,7 +1,7 @@
 //! AddRaftVoter (key 80), versions 0-1, RemoveRaftVoter (81) and UpdateRaftVoter (82): changes the voters of
 //! the metadata quorum. Its leader decides.
 //!
-//! KIP-853.
+//! KIP-853. With the tag `RESIGNATION`, RemoveRaftVoter removes no voter, and makes the leader hand over.
 
 use std::borrow::Cow;
 
@@ -9,6 +9,7 @@ use ottla_protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
     UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
+use ottla_protocol::resignation::Resignation;
 use ottla_quorum::{MetadataCommand, MetadataReply, VoterChange, VoterChangeKind};
 use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
@@ -69,7 +70,11 @@ pub(crate) fn remove(call: &mut Call<'_>, request: Admitted<RemoveRaftVoterReque
         return respond_remove(call, ErrorCode::INCONSISTENT_CLUSTER_ID, None);
     }
     let kind = VoterChangeKind::Remove;
-    let change = change(kind, request.voter_id, request.voter_directory_id);
+    let mut change = change(kind, request.voter_id, request.voter_directory_id);
+    if let Some(resignation) = Resignation::of(&request) {
+        change.kind = VoterChangeKind::Resign;
+        (change.voter.id, change.epoch) = (resignation.successor, resignation.epoch);
+    }
     call.forward(
         request.map(RemoveRaftVoterRequest::into_owned),
         MetadataCommand::ChangeVoters(change),

@@ -9,6 +9,7 @@ use ottla_metadata::{ConfigKind, ConfigOperation, Image};
 use ottla_protocol::{
     deleted_topics::{Action, Change, Message},
     messages as m,
+    resignation::Resignation,
 };
 use ottla_security::{
     acl::{Acl, AclOperation, PatternType, Permission, ResourceType},
@@ -264,7 +265,10 @@ impl Audited for m::AddRaftVoterRequest<'_> {
 
 impl Audited for m::RemoveRaftVoterRequest<'_> {
     fn changes(&self, _: &Image) -> Vec<String> {
-        vec![format!("remove voter {}", self.voter_id)]
+        vec![match Resignation::of(self) {
+            Some(it) => format!("make the active controller of epoch {} resign", it.epoch.0),
+            None => format!("remove voter {}", self.voter_id),
+        }]
     }
 }
 

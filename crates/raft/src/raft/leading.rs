@@ -304,6 +304,22 @@ impl Raft {
 
     /// Gives up the leadership of this epoch. The voters with the longest logs are the preferred successors.
     pub(super) fn resign(&mut self) {
+        self.resign_for(None);
+    }
+
+    /// Like [`Input::Resign`](crate::Input::Resign), but `successor` stands for election before the other voters. It
+    /// wins only if its log is as long as theirs, which [`Self::replicas`] shows.
+    pub fn hand_over(&mut self, now: Mono, successor: BrokerId) {
+        if self.halted || self.is_sole_voter() {
+            return;
+        }
+        self.now = self.now.max(now);
+        self.resign_for(Some(successor));
+        self.proceed();
+        self.check_invariants();
+    }
+
+    fn resign_for(&mut self, successor: Option<BrokerId>) {
         let Role::Leader(leader) = &self.role else {
             return;
         };
@@ -317,7 +333,7 @@ impl Raft {
                 (end, voter)
             })
             .collect();
-        preferred.sort_by_key(|(end, _)| std::cmp::Reverse(*end));
+        preferred.sort_by_key(|(end, voter)| std::cmp::Reverse((Some(voter.id) == successor, *end)));
         self.become_resigned(preferred.into_iter().map(|(_, voter)| voter).collect());
     }
 }

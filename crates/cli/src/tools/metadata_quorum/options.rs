@@ -19,6 +19,12 @@ pub(super) const PROGRAM: Program = Program::new(
         "Remove a controller from the KRaft controller cluster",
         REMOVE,
     ),
+    Command::new(
+        "resign",
+        "Make the active controller hand over to another voter, without a restart",
+        &[option("--to", "The id of the voter that is to take over. By default it is any voter that is caught up.").of(Type::Integer)],
+    )
+    .extension(),
 ]);
 
 const BOOTSTRAP: Group = Group::exclusive().required();

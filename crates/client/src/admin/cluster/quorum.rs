@@ -7,6 +7,7 @@ use ottla_protocol::messages::{
     RemoveRaftVoterRequest, RemoveRaftVoterResponse, add_raft_voter_request::Listener,
     describe_quorum_request, describe_quorum_response::ReplicaState,
 };
+use ottla_protocol::resignation::Resignation;
 use ottla_types::{ErrorCode, Uuid};
 
 use crate::{Admin, ClientError, Reply, clock, coordinator::millis};
@@ -176,6 +177,27 @@ impl Admin {
             voter_directory_id: directory_id,
             ..RemoveRaftVoterRequest::default()
         };
+        self.send_voter_removal(request).await
+    }
+
+    /// Asks the leader of `epoch` to hand over to `successor`, or to any voter that is caught up. The election follows.
+    #[doc(hidden)]
+    pub async fn resign_controller(
+        &self,
+        epoch: i32,
+        successor: Option<i32>,
+    ) -> Result<(), ClientError> {
+        let resignation = Resignation {
+            epoch: ottla_types::LeaderEpoch(epoch),
+            successor: ottla_types::BrokerId(successor.unwrap_or(-1)),
+        };
+        self.send_voter_removal(resignation.to_request()).await
+    }
+
+    async fn send_voter_removal(
+        &self,
+        request: RemoveRaftVoterRequest<'_>,
+    ) -> Result<(), ClientError> {
         self.ask_cluster("removeRaftVoter", request, |reply| {
             let response = reply.decode(RemoveRaftVoterResponse::decode)?;
             outcome(response.error_code, response.error_message.as_deref())
