@@ -101,7 +101,8 @@ final class SoakAgent {
             case "send" -> {
                 List<ProducerRecord<byte[], byte[]>> records = new ArrayList<>();
                 for (JsonNode row : request.get("records")) {
-                    records.add(new ProducerRecord<>(topic, row.get(0).asInt(), bytes(row.get(1)), bytes(row.get(2))));
+                    Integer partition = row.get(0).asInt() < 0 ? null : Integer.valueOf(row.get(0).asInt());
+                    records.add(new ProducerRecord<>(topic, partition, bytes(row.get(1)), bytes(row.get(2))));
                 }
                 return Clients.sendAll(producer, records).stream().map(RecordMetadata::offset).toList();
             }

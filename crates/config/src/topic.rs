@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_types::{
     BrokerId, PartitionIndex,
     cluster_mirror::{self, CopyOf, MirrorState},
+    repartition::{self, Partitioner, Role},
     system_topics::RESTORE_IN_PROGRESS,
 };
 
@@ -109,6 +110,9 @@ pub struct TopicConfig {
     pub(crate) remote_copy_lag_ms: i64,
     /// `remote.copy.lag.bytes`; -1 for the local retention
     pub(crate) remote_copy_lag_bytes: i64,
+    /// `ottla.partitioner`
+    #[doc(hidden)]
+    pub partitioner: Option<Partitioner>,
     access: TopicAccess,
     /// Whether the log start follows that of a link's source.
     follows_source: bool,
@@ -127,7 +131,9 @@ impl TopicConfig {
         let mirror_state = MirrorState::named(&values.get::<String>(cluster_mirror::STATE));
         let copy_of = || CopyOf::parse(&values.get::<String>(cluster_mirror::LINK));
         let internal: Option<i32> = values.get("internal.segment.bytes");
-        Self {
+        let role: String = values.get(repartition::STATE);
+        let role = Role::parse(&role);
+        let mut config = Self {
             segment_bytes: internal.unwrap_or_else(|| values.get("segment.bytes")),
             segment_ms: values.get("segment.ms"),
             segment_jitter_ms: values.get("segment.jitter.ms"),
@@ -171,13 +177,20 @@ impl TopicConfig {
             schema_validation: SchemaValidation::of(values),
             remote_copy_lag_ms: values.get("remote.copy.lag.ms"),
             remote_copy_lag_bytes: values.get("remote.copy.lag.bytes"),
+            partitioner: Partitioner::named(&values.get::<String>("ottla.partitioner")),
             access: TopicAccess {
+                is_repartitioning: role.is_some(),
+                is_being_replaced: role == Some(Role::Sealed),
                 is_restoring: values.get(RESTORE_IN_PROGRESS),
                 is_undeleting: false,
                 link: mirror_state,
             },
             follows_source: mirror_state.is_copy() && copy_of().is_none_or(|it| it.follows_start),
+        };
+        if role.is_some() {
+            config.suspend_cleanup();
         }
+        config
     }
 }
 

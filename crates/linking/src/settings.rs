@@ -10,7 +10,7 @@ use ottla_config::{
 };
 use ottla_types::{
     extensions::client_ids::LINK_SOURCE,
-    system_topics::{DEFAULT_REGISTRY_TOPIC, SystemTopic},
+    system_topics::{DEFAULT_REGISTRY_TOPIC, is_of_users},
     text::Quoted,
 };
 
@@ -204,7 +204,7 @@ impl Settings {
                     || self.topics.include.matches(topic)
             }
         };
-        is_included && !self.topics.exclude.matches(topic) && SystemTopic::named(topic).is_none()
+        is_included && !self.topics.exclude.matches(topic) && is_of_users(topic)
     }
 
     /// A client of the source. `security` is [`Self::security`] without references. May read files.

@@ -42,6 +42,7 @@ mod producer_ids;
 mod protection;
 mod reassign;
 mod registration;
+mod repartition;
 mod restore;
 mod scram;
 mod sessions;

@@ -7,12 +7,19 @@ use ottla_protocol::{
 };
 use ottla_shares::SharePartitionKey;
 pub(crate) use ottla_types::system_topics::{SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
-use ottla_types::{BrokerId, PartitionIndex, system_topics::is_kafka_internal};
+use ottla_types::{
+    BrokerId, PartitionIndex, repartition::is_work_topic, system_topics::is_kafka_internal,
+};
 
 /// Whether `name` is an internal topic.
 #[must_use]
 pub fn is_internal_topic(name: &str) -> bool {
     is_kafka_internal(name)
+}
+
+/// Whether responses flag the topic as internal, so that subscriptions to patterns leave it out.
+pub(crate) fn is_listed_as_internal(name: &str) -> bool {
+    is_kafka_internal(name) || is_work_topic(name)
 }
 
 /// The partition of `__consumer_offsets` that a group belongs to; `None` if the topic does not exist yet.

@@ -17,8 +17,10 @@ mod run;
 use ottla_client::ClientError;
 
 pub use followers::wait_for_followers;
+pub(crate) use groups::SavedGroups;
 pub use listing::{DeletedTopic, Listing, Selector};
 pub use matching::{Match, plan_matching};
+pub(crate) use plan::was_deleted_as;
 pub use plan::{Options, Plan};
 pub use policy::DeletionPolicy;
 pub use purge::{backup_advice, purge, purge_all};

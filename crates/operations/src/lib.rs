@@ -7,6 +7,8 @@ pub mod clients;
 #[doc(hidden)]
 pub mod deleted;
 pub mod records;
+#[doc(hidden)]
+pub mod repartition;
 pub mod schemas;
 #[doc(hidden)]
 pub mod topic_use;

@@ -135,6 +135,9 @@ pub enum Action {
     NoteLoss,
     /// Changes nothing, and accepts any topic id.
     Describe,
+    /// Undeletes the copy of a repartition, and in the same step deletes the sealed topic with this id, whose name and
+    /// settings it gets. Also needs DELETE on that topic.
+    Replace(Undelete, TopicId),
 }
 
 /// The terms of an undelete.

@@ -1,7 +1,7 @@
 //! The hash functions on which clients and brokers must agree: they choose the partition of a key
 //! and the coordinator of a group.
 
-use ottla_types::{Saturate as _, Uuid, java};
+use ottla_types::{Saturate as _, Uuid, java, repartition::Partitioner};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The hash that Java's `String.hashCode` returns for `text`.
@@ -61,6 +61,27 @@ pub fn key_partition(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & i32::MAX)
         .checked_rem(partitions)
         .unwrap_or(0)
+}
+
+/// The number whose remainder by the count of partitions is the partition of `key`. `None` if producers with this
+/// partitioner may choose any partition for it.
+#[doc(hidden)]
+#[must_use]
+pub fn key_hash(partitioner: Partitioner, key: Option<&[u8]>) -> Option<u32> {
+    let key = key?;
+    match partitioner {
+        Partitioner::Murmur2 => Some((murmur2(key) & i32::MAX).unsigned_abs()),
+        Partitioner::Consistent => (!key.is_empty()).then(|| crc32fast::hash(key)),
+        Partitioner::Fnv1a => {
+            let step = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
+            Some(
+                key.iter()
+                    .fold(0x811c_9dc5, step)
+                    .cast_signed()
+                    .unsigned_abs(),
+            )
+        }
+    }
 }
 
 /// The metadata of a topic that [`topic_hash`] covers.

@@ -209,8 +209,6 @@ pub mod share_waits;
 mod generated;
 pub mod hash;
 #[doc(hidden)]
-pub mod resignation;
-#[doc(hidden)]
 pub mod health_report;
 #[cfg(feature = "json")]
 pub mod json;
@@ -219,6 +217,8 @@ mod prelude;
 pub mod quorum_state;
 mod recode;
 mod records;
+#[doc(hidden)]
+pub mod resignation;
 #[doc(hidden)]
 pub mod saved_offsets;
 #[cfg_attr(not(api_check), doc(hidden))]

@@ -10,6 +10,7 @@ use ottla_metadata::{
     AssignReplicasToDirs, CreateTopics, CreatedTopic, Endpoint, HeartbeatReply, LevelRange,
     NewTopic, ProducerIdBlock, Refusal, ReportLogs, TopicOutcome,
 };
+use ottla_protocol::resignation::Resignation;
 use ottla_protocol::{
     Reader,
     messages::{
@@ -24,7 +25,6 @@ use ottla_protocol::{
         update_raft_voter_request,
     },
 };
-use ottla_protocol::resignation::Resignation;
 use ottla_types::{BrokerEpoch, ErrorCode, ProducerId, Uuid};
 
 use super::{

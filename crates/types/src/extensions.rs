@@ -85,6 +85,8 @@ extensions! {
         SCHEMA_ID_FLOOR: &str = cluster_settings::SCHEMA_ID_FLOOR, AlterCluster, "A registry reads the cluster-wide setting of this name through its topic.";
         LINK_STATE: &str = "ottla.mirror.state", AlterCluster, "Whether the topic is open, a link's copy, or sealed by a promote.";
         LINK: &str = "ottla.mirror.link", AlterCluster, "The link and the source cluster of a copy, or the time at which a copy took over.";
+        REPARTITION: &str = "ottla.repartition", AlterCluster,
+            "Whether `ottla topics repartition` is copying the topic or has sealed it. On a work topic, the name of the topic that it is for.";
         OWNER: &str = "ottla.topic.owner", AlterTopicConfigs, "The feature whose state the topic holds. It protects the topic against deletion.";
         HIGHEST_SCHEMA_ID: &str = "ottla.schema.registry.highest.id", AlterTopicConfigs,
             "The highest id that the registry on the topic has given out. After a deletion, a cluster-wide setting with the suffix `.TOPIC` keeps it.";
@@ -133,7 +135,7 @@ extensions! {
         LAST_CHECKSUM: u32 = 0x4f57, "The record that starts an upload in `__remote_log_metadata`: the checksum of the segment's last batch.";
         RETENTION: u32 = 0x4f58, "The records of an upload in `__remote_log_metadata`: the retention of the topic. In an update, the leader epoch follows.";
         DELETED_TOPICS: u32 = 0x4f60,
-            "DescribeLogDirs, DeleteTopics, ListGroups and WriteTxnMarkers: lists, undeletes and purges deleted topics. Needs Describe to list, else Alter.";
+            "DescribeLogDirs, DeleteTopics, ListGroups and WriteTxnMarkers: lists, undeletes and purges deleted topics, and swaps in the copy of a repartition. Needs Describe to list, else Alter.";
         LINK_REPORT: u32 = 0x4f61, "DescribeLogDirs: the state of the links to other clusters. Needs Describe.";
         FORCED_RESET: u32 = 0x4f62, "OffsetCommit: resets the offsets of a group that has members, or asks which members have followed. Needs Delete on the group.";
         GROUP_STATUS: u32 = 0x4f63, "OffsetFetch and ListOffsets: the histories behind a group's status. Needs the usual rights of these requests.";
@@ -179,6 +181,7 @@ extensions! {
     mod names {
         LINKS_TOPIC: &str = "__ottla_mirrors", "The topic with the state of all links.";
         PROBE_TOPIC: &str = "__ottla_probe", "The disposable topic of `ottla health --probe`.";
+        WORK_TOPICS: &str = "__ottla_repartition_", "The prefix of the copy and the journal of a repartition. Any use of them needs Alter on the cluster.";
         RESTORE_PROBE_TOPIC: &str = "ottla-restore-probe", "The topic name with which `ottla restore` asks about new topics.";
         RECEIPT_PRINCIPAL: &str = "User:restored-", "The prefix of the principals in temporary DENY ACLs, which record the ACLs that a restore has created.";
         PROBE_TRANSACTION: &str = "__ottla_health_probe", "The transactional id with which tools test whether they may describe all transactions.";

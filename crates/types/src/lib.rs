@@ -37,6 +37,8 @@ pub mod loss;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
 pub mod properties;
+#[doc(hidden)]
+pub mod repartition;
 // Shared by the crates of this workspace, and not part of the public API.
 #[doc(hidden)]
 pub mod rollback;

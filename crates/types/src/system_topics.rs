@@ -10,7 +10,11 @@ pub use crate::extensions::{
     names::{PROBE_TOPIC, RESTORE_PROBE_TOPIC},
     topic_settings::{HIGHEST_SCHEMA_ID, OWNER, RESTORE_IN_PROGRESS, RESTORE_SOURCE},
 };
-use crate::{cluster_mirror, text::shell_word};
+use crate::{
+    cluster_mirror,
+    repartition::{self, Partitioner},
+    text::shell_word,
+};
 
 /// The state of groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -279,6 +283,12 @@ pub fn is_kafka_internal(topic: &str) -> bool {
     SystemTopic::named(topic).is_some_and(|it| it.protection == Protection::KafkaInternal)
 }
 
+/// Whether the topic is neither a system topic with a fixed name, nor a work topic of a repartition. Backups have no others.
+#[must_use]
+pub fn is_of_users(topic: &str) -> bool {
+    SystemTopic::named(topic).is_none() && !repartition::is_work_topic(topic)
+}
+
 /// The command that changes one setting of a topic.
 #[must_use]
 pub fn set_command(topic: &str, key: &str, value: &str) -> String {
@@ -346,7 +356,7 @@ pub enum OwnSetting {
     Ownership,
     /// The state of a restore of this very topic.
     Restore,
-    /// Schema validation, which depends on the topic's name and on its cluster's registry.
+    /// A check of records that depends on the topic's name and on its cluster's registry, or on its number of partitions.
     Validation,
     /// A choice that suits a copy of the topic too.
     Portable,
@@ -357,16 +367,19 @@ impl OwnSetting {
     #[must_use]
     pub fn of(key: &str) -> Option<Self> {
         match key {
-            OWNER | HIGHEST_SCHEMA_ID | cluster_mirror::STATE | cluster_mirror::LINK => {
-                Some(Self::Ownership)
-            }
+            OWNER
+            | HIGHEST_SCHEMA_ID
+            | cluster_mirror::STATE
+            | cluster_mirror::LINK
+            | repartition::STATE => Some(Self::Ownership),
             RESTORE_IN_PROGRESS | RESTORE_SOURCE | SCHEMA_ID_FLOOR => Some(Self::Restore),
             "confluent.key.schema.validation"
             | "confluent.value.schema.validation"
             | "confluent.key.subject.name.strategy"
             | "confluent.value.subject.name.strategy"
             | "ottla.key.schema.data.validation"
-            | "ottla.value.schema.data.validation" => Some(Self::Validation),
+            | "ottla.value.schema.data.validation"
+            | Partitioner::SETTING => Some(Self::Validation),
             "ottla.acks.all.sync" | "ottla.produce.validation" => Some(Self::Portable),
             _ => None,
         }

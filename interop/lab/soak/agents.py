@@ -1,7 +1,8 @@
 """Real clients in two long-lived processes: java/SoakAgent.java and python/confluent_kafka_soak.py.
 
 A request is a line of JSON with `id`, `client`, `call` and the call's arguments. Its response has the same `id`, and
-`result` or `error`. Requests run concurrently. Keys and values are Latin-1 text or null.
+`result` or `error`. Requests run concurrently. Keys and values are Latin-1 text or null, and the partition -1
+leaves the choice to the producer.
 
     all clients   open(kind, settings), close
     producer      send(topic, records), init, begin, send_offsets(topic, ends, consumer), commit, abort

@@ -5,6 +5,7 @@
 #![allow(dead_code, reason = "each test uses its part")]
 
 pub(crate) mod cluster;
+pub(crate) mod disk;
 pub(crate) mod process;
 pub(crate) mod separate;
 pub(crate) mod tool;

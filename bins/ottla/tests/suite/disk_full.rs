@@ -5,11 +5,9 @@
 //! tests say that they were skipped.
 
 use std::{
-    fs::{self, File},
-    io::{BufRead as _, BufReader, Read as _, Write as _},
+    fs,
+    io::{Read as _, Write as _},
     net::TcpStream,
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
     sync::mpsc::{RecvTimeoutError, channel},
     thread,
     time::Duration,
@@ -29,9 +27,8 @@ use ottla_records::{BatchBuilder, Decompressor, RecordDraft, batches};
 use ottla_types::ErrorCode;
 use ottla_wire::Reader;
 use rustix::process::Signal;
-use tempfile::TempDir;
 
-use crate::server::{Server, minimal_command, started_by};
+use crate::server::{Server, disk::Disk};
 
 const TOPIC: &str = "t";
 const OK: ErrorCode = ErrorCode::NONE;
@@ -39,93 +36,12 @@ const FULL: ErrorCode = ErrorCode::KAFKA_STORAGE_ERROR;
 const PATIENCE: Duration = Duration::from_secs(60);
 /// How often checkpoints are written.
 const CHECKPOINTS: Duration = Duration::from_millis(100);
-/// A third of it is held back for the metadata log and its small files.
-const DISK: &str = "size=32m";
 
-/// A tmpfs that lives as long as the process that holds its namespace.
-struct Disk {
-    holder: Child,
-    at: TempDir,
-}
-
-impl Disk {
-    /// `None` where none can be mounted, unless `OTTLA_TEST_NO_SKIPS` is set.
-    fn mount() -> Option<Self> {
-        let disk = Self::try_mount();
-        if ottla_test_wait::skip_without("a tmpfs from `unshare -rm`", disk.is_some()) {
-            return None;
-        }
-        disk
-    }
-
-    fn try_mount() -> Option<Self> {
-        let at = TempDir::new().unwrap();
-        let script = "mount -t tmpfs -o \"$2\" tmpfs \"$1\" && echo mounted && exec cat";
-        let mut holder = Command::new("unshare")
-            .args(["-rm", "sh", "-c", script, "sh"])
-            .arg(at.path())
-            .arg(DISK)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .ok()?;
-        let mut said = String::new();
-        let mut output = BufReader::new(holder.stdout.take()?);
-        output.read_line(&mut said).ok()?;
-        if said.trim() != "mounted" {
-            holder.wait().ok()?;
-            return None;
-        }
-        Some(Self { holder, at })
-    }
-
-    /// The same directory as the processes outside see it.
-    fn path(&self) -> PathBuf {
-        let root = format!("/proc/{}/root", self.holder.id());
-        Path::new(&root).join(self.at.path().strip_prefix("/").unwrap())
-    }
-
-    /// Takes some of the space, to be given back.
-    fn take(&self, bytes: usize) {
-        fs::write(self.path().join("filler"), vec![0x5a; bytes]).unwrap();
-    }
-
-    /// Takes every byte that is left.
-    fn fill(&self) {
-        let path = self.path().join("filler");
-        let mut file = File::options().append(true).open(path).unwrap();
-        for size in [1 << 20, 4096, 1] {
-            let bytes = vec![0x5a; size];
-            while file.write_all(&bytes).is_ok() {}
-        }
-    }
-
-    fn make_room(&self) {
-        fs::remove_file(self.path().join("filler")).unwrap();
-    }
-}
-
-impl Drop for Disk {
-    fn drop(&mut self) {
-        let _ended_already = self.holder.kill();
-        let _ended_already = self.holder.wait();
-    }
-}
-
-/// Starts a server in the namespace of `disk`, and skips the lines that it logs before it listens.
 fn start(disk: &Disk) -> Server {
-    let mut command = minimal_command(disk.at.path(), "127.0.0.1:0");
     let interval = CHECKPOINTS.as_millis();
     let setting = format!("log.flush.offset.checkpoint.interval.ms={interval}");
     // The records have an old timestamp, and would expire during a slow run.
-    command.args(["--override", &setting, "--override", "log.retention.ms=-1"]);
-    let holder = disk.holder.id();
-    let enter = format!("nsenter --user --mount --preserve-credentials --target {holder}");
-    let mut command = started_by(&Vec::from_iter(enter.split(' ')), &command);
-    let server = Server::launch(command.stdin(Stdio::null()));
-    server.address();
-    server
+    disk.start_server(&[&setting, "log.retention.ms=-1"])
 }
 
 struct Client(TcpStream);

@@ -9,7 +9,7 @@ use futures_util::future::try_join;
 use ottla_client::{ClusterMetadata, ErrorCode, TopicMetadata};
 use ottla_types::{
     Saturate, TopicId,
-    system_topics::{DEFAULT_REGISTRY_TOPIC, SystemTopic},
+    system_topics::{DEFAULT_REGISTRY_TOPIC, is_of_users},
 };
 
 use super::{ListedTopic, Options, Round};
@@ -68,8 +68,7 @@ impl Scope {
         let listed = BTreeSet::from_iter(self.topics.iter().map(|it| it.name.clone()));
         let existing = metadata.topics.iter().filter(|it| exists(it.1));
         self.seen.extend(existing.clone().map(|it| it.1.id));
-        let others = existing
-            .filter(|(name, _)| !listed.contains(&***name) && SystemTopic::named(name).is_none());
+        let others = existing.filter(|(name, _)| !listed.contains(&***name) && is_of_users(name));
         let names = others.clone().map(|it| Arc::clone(it.0));
         let excluded = self.excluded.get_or_insert_with(|| names.collect());
         for (name, found) in others.filter(|it| !excluded.contains(it.0)) {

@@ -19,7 +19,7 @@ use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{
     PartitionIndex, Saturate,
     extensions::client_ids,
-    system_topics::SystemTopic,
+    system_topics::is_of_users,
     text::{Escaped, joined},
 };
 use tokio::{
@@ -111,7 +111,7 @@ impl View {
 /// The topics of the users. Of the internal ones, the backup has only the offsets of groups.
 fn topics(shared: &Shared) -> Option<Vec<ListedTopic>> {
     let image = shared.node()?.image();
-    let is_of_users = |it: &&Arc<Topic>| SystemTopic::named(&it.name).is_none();
+    let is_of_users = |it: &&Arc<Topic>| is_of_users(&it.name);
     let listed = image.topics().iter().filter(is_of_users).map(|topic| {
         let first = topic.partition(PartitionIndex(0));
         // A reassignment adds replicas only for a while.

@@ -24,7 +24,7 @@ pub(crate) enum Syntax {
 }
 
 /// The flags that select what a tool does. The help lists them first.
-pub(crate) const ACTIONS: [&str; 24] = [
+pub(crate) const ACTIONS: [&str; 25] = [
     "add",
     "alter",
     "cancel",
@@ -49,6 +49,7 @@ pub(crate) const ACTIONS: [&str; 24] = [
     "purge",
     "set",
     "trim",
+    "repartition",
 ];
 
 /// The name of the option that selects a profile, and of the variable with its default.

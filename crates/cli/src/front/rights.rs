@@ -37,6 +37,10 @@ const RIGHTS: &[(&str, Actions)] = &[
         &[
             ("create", "Create on the topic or on the cluster"),
             ("alter", "Alter on the topic"),
+            (
+                "repartition",
+                "Alter and DescribeConfigs on the cluster; Read, Delete and AlterConfigs on the topic; Describe on all groups, and Read on the topic's groups",
+            ),
             ("set", "AlterConfigs and DescribeConfigs on the topic"),
             ("delete", DELETE_TOPIC),
             ("trim", DELETE_TOPIC),

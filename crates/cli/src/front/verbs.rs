@@ -53,6 +53,11 @@ const OF_TOPICS: &[Verb] = &[
     verb("create", Operand::Absent, "Create a topic"),
     verb("describe", Operand::Existing, "Show a topic's partitions"),
     verb("alter", Operand::Existing, "Add partitions to a topic"),
+    verb(
+        "repartition",
+        Operand::Existing,
+        "Change the partition count, in key order",
+    ),
     verb("set", Operand::Existing, "Change a topic's settings"),
     verb("trim", Operand::Existing, "Delete a topic's old records"),
     verb("delete", Operand::Existing, "Delete a topic"),

@@ -1,7 +1,7 @@
 //! The part that `delete-records` and `topics trim` share.
 
-use ottla_client::{Admin, ClientError, TopicPartition};
-use ottla_types::ErrorCode;
+use ottla_client::{Admin, ClientError, ConfigResource, TopicPartition};
+use ottla_types::{ErrorCode, repartition};
 
 use crate::io::Sink;
 
@@ -21,10 +21,23 @@ pub(crate) async fn explain_refusals<'a>(
     for topic in refused {
         match admin.protected_topic(topic).await {
             Ok(Some(row)) => err.line(row.refusal(topic, "its records cannot be deleted")),
+            Ok(None) if is_repartitioning(admin, topic).await => err.line(format_args!(
+                "The records of {topic} cannot be deleted while it is being repartitioned."
+            )),
             Ok(None) => {}
             Err(error) => err.line(format_args!(
                 "warning: The owner of {topic} is unknown: {error}"
             )),
         }
     }
+}
+
+/// Whether the topic is known to be in a repartition. The caller has read its settings just before, and reported a failure.
+async fn is_repartitioning(admin: &Admin, topic: &str) -> bool {
+    let topic = [ConfigResource::topic(topic)];
+    let described = admin
+        .describe_config_keys(&topic, &[repartition::STATE])
+        .await;
+    let mut entries = described.iter().flatten().flatten();
+    entries.any(|it| it.value.as_ref().is_some_and(|it| !it.is_empty()))
 }

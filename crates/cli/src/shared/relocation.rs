@@ -9,7 +9,7 @@ mod watch;
 
 use std::cell::Cell;
 
-pub(crate) use options::Options;
+pub(crate) use options::{Options, rate};
 use ottla_client::{
     Admin,
     admin::balance::{BalanceError, Goal, Plan, Run},

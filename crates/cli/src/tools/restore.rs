@@ -83,7 +83,7 @@ impl Command<'_> {
         let source = Source::new(store.bucket, store.segments);
         let options = arguments.options();
         let plan = Box::pin(Plan::make(source, &self.admin, &options));
-        let plan = progress::with_ticks(plan, |elapsed| {
+        let plan = crate::print::progress::with_ticks(plan, |elapsed| {
             let seconds = elapsed.as_secs();
             io.err.line(format_args!(
                 "Planning: still reading the bucket and the cluster after {seconds} s."
@@ -123,7 +123,7 @@ impl Command<'_> {
         let summary = {
             let report = |event: Event<'_>| progress.on(event);
             let run = Box::pin(plan.run(&self.admin, &report));
-            progress::with_ticks(run, |_| progress.tick()).await
+            crate::print::progress::with_ticks(run, |_| progress.tick()).await
         };
         drop(progress);
         let has_failures = summary.as_ref().is_ok_and(|it| !it.failures.is_empty());

@@ -4,6 +4,7 @@ mod commands;
 mod deleted;
 mod describe;
 mod options;
+mod repartition;
 mod set;
 mod trim;
 mod usage;
@@ -52,6 +53,10 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
             Command::Kafka(action) => action,
             Command::Trim => {
                 let result = Box::pin(trim::run(&parsed, &admin, &io)).await;
+                return result.unwrap_or_else(|exception| report::plain(&io, &exception));
+            }
+            Command::Repartition => {
+                let result = Box::pin(repartition::run(&parsed, &admin, &io)).await;
                 return result.unwrap_or_else(|exception| report::plain(&io, &exception));
             }
             Command::Deleted(action) => {

@@ -301,6 +301,11 @@ impl<'a> Writer<'a> {
         self.send_pending().await
     }
 
+    /// Forgets the sent requests, for a topic that has no uploads to wait for.
+    pub fn forget_backlog(&mut self) {
+        self.backlog.0.clear();
+    }
+
     /// Moves the start of a log without records past its empty batch.
     pub async fn move_start(&self) -> Result<(), Failure> {
         if self.offsets.start <= 0 {

@@ -1,6 +1,6 @@
 //! The one rule for who may write to a topic.
 //!
-//! A restore, a link and an undelete each close a topic. [`TopicAccess`] combines their flags, and has the table of the
+//! A restore, a link, an undelete and a repartition each close a topic. [`TopicAccess`] combines their flags, and has the table of the
 //! writers that each combination admits. The leader of a partition consults it under the append lock.
 
 use ottla_types::{
@@ -51,6 +51,8 @@ pub enum Closed {
     NotUndeleting,
     /// The marker ends no transaction, and would take an offset that belongs to another cluster or to the backup.
     NoTransaction,
+    /// The topic is being copied into one with another number of partitions.
+    Repartitioning,
 }
 
 /// The flags that close a topic.
@@ -58,6 +60,8 @@ pub enum Closed {
 pub struct TopicAccess {
     pub(super) is_restoring: bool,
     pub(super) is_undeleting: bool,
+    pub(super) is_repartitioning: bool,
+    pub(super) is_being_replaced: bool,
     pub(super) link: MirrorState,
 }
 
@@ -88,9 +92,14 @@ impl TopicAccess {
         let Self {
             is_restoring,
             is_undeleting,
+            is_repartitioning,
+            is_being_replaced,
             link,
         } = self;
         match writer {
+            Producer if is_being_replaced => Err(Closed::Repartitioning),
+            // The copy would keep the deleted records.
+            DeleteRecords if is_repartitioning => Err(Closed::Repartitioning),
             Producer if is_restoring => Err(Closed::Restoring),
             Restore if !is_restoring => Err(Closed::NotRestoring),
             Producer | Restore if link == MirrorState::Sealed => Err(Closed::Sealed),
@@ -149,6 +158,17 @@ impl TopicConfig {
     #[doc(hidden)]
     pub const fn close_for_undelete(&mut self) {
         self.access.is_undeleting = true;
+        self.suspend_cleanup();
+    }
+
+    /// Whether a repartition has sealed the topic.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_being_replaced(&self) -> bool {
+        self.access.is_being_replaced
+    }
+
+    pub(super) const fn suspend_cleanup(&mut self) {
         (self.retention_ms, self.retention_bytes) = (-1, -1);
         (self.min_compaction_lag_ms, self.max_compaction_lag_ms) = (i64::MAX, i64::MAX);
     }

@@ -83,6 +83,7 @@ impl Controller {
         let current: i32 = topic.partitions.len().saturate();
         let additional = self.check_count(request, current)?;
         self.check_may_grow(&request.name, request.count)?;
+        self.check_no_repartition(&request.name)?;
         let policy = self.effective.topic_policy();
         policy.check_partitions(&request.name, request.count)?;
         let replication_factor = topic
@@ -110,6 +111,7 @@ impl Controller {
                 self.new_partitions(placed, replication_factor)?
             }
         };
+        self.drop_partitioner(&request.name, draft);
         let version = self.image.features().metadata_version();
         for (index, partition) in (current..).zip(&partitions) {
             draft.push(partition.to_record(topic.id, PartitionIndex(index), version));

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 
 use ottla_config::PolicyViolation;
 use ottla_protocol::metadata::{MetadataRecord, TopicRecord};
-use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId};
+use ottla_types::{
+    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId, repartition::is_work_topic,
+};
 
 use super::{
     Command, Controller, Draft, MAX_RECORDS_PER_DECISION,
@@ -197,6 +199,9 @@ impl Controller {
         partitions: &[Partition],
         configs: &ConfigMap,
     ) -> Result<(), PolicyViolation> {
+        if is_work_topic(name) {
+            return self.check_work_policy(name, partitions.len().saturate(), configs);
+        }
         let policy = self.effective.topic_policy();
         let replicas = partitions.first().map_or(0, |it| it.replicas.len());
         policy.check_name(name)?;
@@ -213,6 +218,10 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::INVALID_REQUEST, message));
         }
         check_topic_name(name)?;
+        if is_work_topic(name) {
+            // The swap at the end of a repartition is an undelete.
+            self.check_support(crate::Consent::keeps_deleted_topics, "repartition")?;
+        }
         if self.image.topics().by_name(name).is_some() {
             let message = format!("Topic '{name}' already exists.");
             return Err(Refusal::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));

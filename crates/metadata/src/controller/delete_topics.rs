@@ -6,7 +6,7 @@ use ottla_protocol::metadata::{MetadataRecord, RemoveTopicRecord};
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{Command, Controller, Draft};
-use crate::{Refusal, VersionedRecord};
+use crate::{Refusal, Topic, VersionedRecord};
 
 /// Deletes topics, by name or by id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,6 +112,12 @@ impl Controller {
         if deleted.outcome.is_err() {
             return deleted;
         }
+        self.remove_topic(topic, draft);
+        deleted
+    }
+
+    /// Adds the records that delete a topic.
+    pub(super) fn remove_topic(&self, topic: &Topic, draft: &mut Draft) {
         self.note_deletion(topic, draft);
         let record = RemoveTopicRecord {
             topic_id: topic.id,
@@ -121,7 +127,6 @@ impl Controller {
             MetadataRecord::RemoveTopicRecord(record),
             0,
         ));
-        deleted
     }
 }
 

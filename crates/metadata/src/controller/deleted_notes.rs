@@ -33,11 +33,16 @@ impl Draft {
 }
 
 impl Controller {
+    /// Whether a topic that is deleted now can be undeleted. System topics are not kept, since the cluster creates
+    /// them again by itself.
+    pub(super) fn keeps_deleted(&self, topic: &str, now: WallMs) -> bool {
+        self.expiry(now) > now && SystemTopic::named(topic).is_none()
+    }
+
     /// Adds the note about a topic whose removal follows.
     pub(super) fn note_deletion(&self, topic: &Topic, draft: &mut Draft) {
         let now = draft.moment.now.wall;
-        // System topics are not kept, since the cluster creates them again by itself.
-        let is_kept = self.expiry(now) > now && SystemTopic::named(&topic.name).is_none();
+        let is_kept = self.keeps_deleted(&topic.name, now);
         let is_set = |key| {
             let value = self
                 .image

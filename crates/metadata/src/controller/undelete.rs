@@ -12,15 +12,16 @@ use ottla_protocol::{
     metadata::{BeginTransactionRecord, EndTransactionRecord, MetadataRecord, TopicRecord},
 };
 use ottla_types::{
-    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate,
+    BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId,
     cluster_mirror::{LINK, STATE},
+    repartition,
     system_topics::SystemTopic,
     text::{counted, joined},
 };
 
 use super::{Command, Controller, Draft, MAX_ATOMIC_RECORDS};
 use crate::{
-    ConfigKind, Consent, Partition, PartitionEpoch, Refusal, VersionedRecord,
+    ConfigKind, ConfigMap, Consent, Partition, PartitionEpoch, Refusal, VersionedRecord,
     deleted::{
         self, Note, Source, State,
         fields::{self, Placement},
@@ -51,7 +52,13 @@ impl Command for Change {
         match (self.action, note.state) {
             (Action::Undelete(terms), State::Kept) => {
                 return Ok(Outcome {
-                    partitions: controller.undelete(note, &terms, draft)?,
+                    partitions: controller.undelete(note, &terms, None, draft)?,
+                    ..Outcome::default()
+                });
+            }
+            (Action::Replace(terms, replaced), State::Kept) => {
+                return Ok(Outcome {
+                    partitions: controller.undelete(note, &terms, Some(replaced), draft)?,
                     ..Outcome::default()
                 });
             }
@@ -76,7 +83,10 @@ impl Command for Change {
                 draft.push(note.to_record());
             }
             (Action::Open, State::Opened) | (Action::Describe, _) => {}
-            (Action::Undelete(terms), State::Closed | State::Opened) if terms.name == current => {}
+            (
+                Action::Undelete(terms) | Action::Replace(terms, _),
+                State::Closed | State::Opened,
+            ) if terms.name == current => {}
             (_, State::Closed | State::Opened) => {
                 let message = format!("The topic was undeleted, and has the name '{current}'.");
                 return Err(Refusal::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));
@@ -102,11 +112,17 @@ impl Controller {
         &self,
         mut note: Note,
         terms: &Undelete,
+        replaced: Option<TopicId>,
         draft: &mut Draft,
     ) -> Result<Vec<PartitionPlan>, Refusal> {
         // Any other node loses a topic whose removal and return reach it in one update.
         self.check_support(Consent::keeps_deleted_topics, "undelete")?;
-        self.check_undeleted_name(&note, &terms.name)?;
+        let replacement = match replaced {
+            Some(id) => Some(self.check_replacement(&note, (&terms.name, id), draft)?),
+            None => self
+                .check_undeleted_name(&note, &terms.name)
+                .map(|()| None)?,
+        };
         let placements = fields::placements(&self.image, note.id);
         let Some(placements) =
             placements.filter(|it| i32::try_from(it.len()) == Ok(note.partitions))
@@ -147,7 +163,14 @@ impl Controller {
         }
         check_consent(&plans, terms)?;
         note.may_lack_records |= plans.iter().any(|it| !it.is_complete);
-        self.write_undeleted(&note, &terms.name, &partitions, draft);
+        let settings = match replacement {
+            Some(replacement) => {
+                self.remove_topic(replacement.topic, draft);
+                replacement.settings
+            }
+            None => self.former_settings(&note, &terms.name),
+        };
+        self.write_undeleted(&note, (&terms.name, settings), &partitions, draft);
         draft.extend(fields::save_sources(note.id, plans.iter().map(source_of)));
         self.advance_note(note, State::Closed, draft);
         self.note_change(draft);
@@ -254,10 +277,19 @@ impl Controller {
         })
     }
 
+    fn former_settings(&self, note: &Note, name: &str) -> ConfigMap {
+        let mut settings = deleted::settings(&self.image, note.id);
+        if name != note.name {
+            // A link would take the topic for the copy of the source's topic with the new name.
+            settings.retain(|key, _| ![STATE, LINK].contains(&key.as_str()));
+        }
+        settings
+    }
+
     fn write_undeleted(
         &self,
         note: &Note,
-        name: &str,
+        (name, mut settings): (&str, ConfigMap),
         partitions: &[Partition],
         draft: &mut Draft,
     ) {
@@ -267,10 +299,9 @@ impl Controller {
             ..TopicRecord::default()
         };
         draft.push(VersionedRecord::new(MetadataRecord::TopicRecord(record), 0));
-        let mut settings = deleted::settings(&self.image, note.id);
-        if name != note.name {
-            // A link would take the topic for the copy of the source's topic with the new name.
-            settings.retain(|key, _| ![STATE, LINK].contains(&key.as_str()));
+        if !repartition::is_work_topic(name) {
+            // A deletion ends the topic's part in a repartition.
+            settings.remove(repartition::STATE);
         }
         draft.extend(self.inherit_highest_id(name, &mut settings));
         for (key, value) in &settings {

@@ -8,7 +8,7 @@ use ottla_security::{
     Principal,
     acl::{AclOperation, Action, Client, Decision, ResourceType},
 };
-use ottla_types::{ErrorCode, TopicId, extensions::Right};
+use ottla_types::{ErrorCode, TopicId, extensions::Right, repartition::is_work_topic};
 
 use super::{
     Admission, Operation, Resource,
@@ -360,7 +360,13 @@ impl<'a> Access<'a> {
 
     /// Whether the client has a right that the row of the API does not declare, such as that to see the
     /// configuration of a topic that it has created.
+    ///
+    /// The copy of a repartition has the records of a topic with another name, so no rule for topics applies to it.
     pub(crate) fn allows(self, operation: Operation, resource: Resource<'_>) -> bool {
+        let (operation, resource) = match resource {
+            Resource::Topic(name) if is_work_topic(name) => (Operation::Alter, Resource::Cluster),
+            _ => (operation, resource),
+        };
         self.admission_allows(operation, resource)
             && self.authorizer_allows(resource.action(operation), resource == Resource::AnyTopic)
     }

@@ -19,7 +19,7 @@ use crate::{
     admission::{Resource, TopicKey},
     api::metadata::{ids, offline_replicas},
     request::{Call, Reply},
-    topics::is_internal_topic,
+    topics::is_listed_as_internal,
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: DescribeTopicPartitionsRequest<'_>) -> Reply {
@@ -111,7 +111,7 @@ impl Page {
             self.topics.push(DescribeTopicPartitionsResponseTopic {
                 error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
                 name: Some(Cow::Owned(name.to_owned())),
-                is_internal: is_internal_topic(name),
+                is_internal: is_listed_as_internal(name),
                 ..DescribeTopicPartitionsResponseTopic::default()
             });
             return true;
@@ -155,7 +155,7 @@ fn missing(name: &str, operations: i32) -> DescribeTopicPartitionsResponseTopic<
             ErrorCode::INVALID_TOPIC_EXCEPTION
         },
         name: Some(Cow::Owned(name.to_owned())),
-        is_internal: is_internal_topic(name),
+        is_internal: is_listed_as_internal(name),
         topic_authorized_operations: operations,
         ..DescribeTopicPartitionsResponseTopic::default()
     }
@@ -169,7 +169,7 @@ fn topic_with(
     DescribeTopicPartitionsResponseTopic {
         name: Some(Cow::Owned(topic.name.to_string())),
         topic_id: topic.id,
-        is_internal: is_internal_topic(&topic.name),
+        is_internal: is_listed_as_internal(&topic.name),
         partitions,
         topic_authorized_operations: operations,
         ..DescribeTopicPartitionsResponseTopic::default()

@@ -17,7 +17,7 @@ use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
 use crate::{
     admission::{Resource, TopicKey},
     request::{Call, Reply},
-    topics::is_internal_topic,
+    topics::is_listed_as_internal,
 };
 
 pub(crate) fn handle(call: &mut Call<'_>, request: MetadataRequest<'_>) -> Reply {
@@ -203,7 +203,7 @@ fn missing(name: &str, error_code: ErrorCode) -> MetadataResponseTopic<'static> 
     MetadataResponseTopic {
         error_code,
         name: Some(Cow::Owned(name.to_owned())),
-        is_internal: is_internal_topic(name),
+        is_internal: is_listed_as_internal(name),
         ..MetadataResponseTopic::default()
     }
 }
@@ -233,7 +233,7 @@ fn describe(
         error_code: ErrorCode::NONE,
         name: Some(Cow::Owned(topic.name.to_string())),
         topic_id: topic.id,
-        is_internal: is_internal_topic(&topic.name),
+        is_internal: is_listed_as_internal(&topic.name),
         partitions,
         topic_authorized_operations: if with_operations {
             call.access()

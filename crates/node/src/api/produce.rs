@@ -355,12 +355,17 @@ impl<'a> ProduceRequests<'a> {
         system_topics::check_client(partition.topic(), origin.client_id, access).map_err(bare)?;
         effort::check().map_err(interrupted)?;
         let decompressor = self.decompressor.get(self.node.context().output_limit());
+        let partitions = || {
+            let image = self.node.image();
+            let topic = image.topics().by_id(partition.topic_id());
+            topic.map_or(0, |it| it.partitions.len())
+        };
         let check = || {
             partition.check(
                 self.now,
-                version,
-                bytes_of(data),
+                (version, bytes_of(data)),
                 findings.schemas,
+                partitions,
                 decompressor,
             )
         };
@@ -385,6 +390,7 @@ impl<'a> ProduceRequests<'a> {
                 findings.needs_catch_up = true;
                 return Err(bare(ErrorCode::REQUEST_TIMED_OUT));
             }
+            SchemaOutcome::Misplaced(refusal) => return Err(refused(*refusal, None)),
             SchemaOutcome::Refused(refusal) => {
                 findings.schema_refusals.push((partition, refusal.code));
                 return Err(refused(*refusal, None));

@@ -1,10 +1,14 @@
 //! The health problems of partitions whose leader and ISR may look right in the metadata.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::TopicConfig;
 use ottla_metadata::{ConfigKind, ConfigMap};
-use ottla_types::{Mono, held_retention, text::counted};
+use ottla_types::{
+    Mono, held_retention,
+    repartition::{self, Role},
+    text::counted,
+};
 
 use super::HostedPartitions;
 use crate::health::{HealthSource, LASTING, Problem, Severity, Subject};
@@ -17,6 +21,7 @@ impl HealthSource for HostedPartitions {
         self.report_changed_logs(problems);
         self.report_waiting_repairs(problems);
         self.report_held_retention(problems);
+        self.report_repartitions(problems);
         problems.extend(self.directories.held_notices());
         problems.extend(self.directories.inode_problems());
         self.dropped_writes.report(now, problems);
@@ -53,6 +58,37 @@ impl HostedPartitions {
             );
             let problem = Problem::new(Severity::Degraded, "an undelete is not finished", text);
             problems.push(problem.naming([Subject::Topic(partition.topic().into())]));
+        }
+    }
+
+    /// Adds a notice for each topic whose repartition is not finished, or a problem if that has sealed it.
+    fn report_repartitions(&self, problems: &mut Vec<Problem>) {
+        let image = self.context.image();
+        let mut topics = BTreeMap::<&str, bool>::new();
+        for (name, own) in image.configs().resources(ConfigKind::TOPIC) {
+            match own.get(repartition::STATE).and_then(|it| Role::parse(it)) {
+                Some(Role::WorkFor(topic)) => _ = topics.entry(topic).or_default(),
+                Some(role) => _ = topics.insert(name, role == Role::Sealed),
+                None => {}
+            }
+        }
+        for (topic, is_sealed) in topics {
+            let (severity, brief, effect) = match is_sealed {
+                true => (
+                    Severity::Degraded,
+                    "a repartition has sealed a topic",
+                    "it refuses producers",
+                ),
+                false => (
+                    Severity::Notice,
+                    "a repartition is not finished",
+                    "its retention and compaction wait",
+                ),
+            };
+            let text = format!(
+                "The repartition of {topic} is not finished, so {effect}. End it with `ottla topics repartition {topic} --finish`, or `--cancel`."
+            );
+            problems.push(Problem::new(severity, brief, text).of_topic(topic));
         }
     }
 

@@ -27,6 +27,7 @@ mod directory_requests;
 mod directory_space;
 mod following;
 mod in_sync;
+mod key_check;
 mod linking;
 mod metrics;
 mod preallocated;

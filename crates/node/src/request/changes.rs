@@ -44,7 +44,11 @@ impl Audited for m::DeleteTopicsRequest<'_> {
             let name = ottla_metadata::deleted::note(image, topic).map(|it| it.name + " ");
             let topic = format!("topic {}with id {topic}", name.unwrap_or_default());
             return match action {
-                Action::Undelete(it) if it.validate_only => Vec::new(),
+                Action::Undelete(it) | Action::Replace(it, _) if it.validate_only => Vec::new(),
+                Action::Replace(it, _) => vec![format!(
+                    "replace topic {} with the deleted {topic}",
+                    it.name
+                )],
                 Action::Describe => Vec::new(),
                 Action::NoteLoss => vec![format!("note a possible loss in the undeleted {topic}")],
                 Action::Undelete(it) => vec![format!("undelete {topic} as {}", it.name)],

@@ -9,15 +9,15 @@ use ottla_types::{Saturate, TopicId, text::counted};
 use super::Result;
 use crate::brokers::ask_until;
 
-pub(super) struct SavedGroups {
+pub(crate) struct SavedGroups {
     pub(super) groups: Vec<SavedGroup>,
     /// The number of coordinators that did not answer.
-    pub(super) unavailable: usize,
+    pub(crate) unavailable: usize,
 }
 
 impl SavedGroups {
     /// Asks all coordinators. `returns_as` announces the undelete to them.
-    pub(super) async fn load(
+    pub(crate) async fn load(
         admin: &Admin,
         topic: TopicId,
         returns_as: Option<String>,

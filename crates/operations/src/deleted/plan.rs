@@ -54,6 +54,8 @@ pub struct Plan {
     /// The reasons why the plan cannot run.
     pub obstacles: Vec<String>,
     pub(super) keeps_retention: bool,
+    /// The topic that has the name, and is deleted in the same step.
+    replaced: Option<TopicId>,
 }
 
 impl Plan {
@@ -78,6 +80,16 @@ impl Plan {
         id: TopicId,
         options: &Options,
     ) -> Result<Self> {
+        Self::replacing(admin, (selector, id), options, None).await
+    }
+
+    /// Like [`Self::with_id`]. The copy of a repartition may take the place of the topic `replaced`.
+    pub(crate) async fn replacing(
+        admin: &Admin,
+        (selector, id): (&Selector, TopicId),
+        options: &Options,
+        replaced: Option<TopicId>,
+    ) -> Result<Self> {
         let name = options.new_name.as_ref().unwrap_or(&selector.name);
         let reports =
             brokers::reports(admin, id, true, |it| it.is_some_and(|it| !it.is_pending)).await?;
@@ -92,6 +104,7 @@ impl Plan {
             unknown: Vec::new(),
             obstacles: Vec::new(),
             keeps_retention: options.keeps_retention,
+            replaced,
         };
         plan.add_groups(admin).await?;
         if plan.topic.kept.is_open {
@@ -199,7 +212,11 @@ impl Plan {
             accept_loss: accept_loss.to_vec(),
             validate_only,
         };
-        let outcome = admin.change_deleted_topic(self.topic.kept.id, Action::Undelete(terms));
+        let action = match self.replaced {
+            Some(replaced) => Action::Replace(terms, replaced),
+            None => Action::Undelete(terms),
+        };
+        let outcome = admin.change_deleted_topic(self.topic.kept.id, action);
         Ok(outcome.await?.partitions)
     }
 
@@ -368,7 +385,7 @@ async fn find(admin: &Admin, selector: &Selector, name: &str) -> Result<TopicId>
 }
 
 /// Whether the existing topic `id` is an undeleted one that had the name `name`.
-pub(super) async fn was_deleted_as(admin: &Admin, id: TopicId, name: &str) -> Result<bool> {
+pub(crate) async fn was_deleted_as(admin: &Admin, id: TopicId, name: &str) -> Result<bool> {
     let reports = brokers::reports(admin, id, false, |_| true).await?.given;
     Ok(reports
         .into_iter()

@@ -232,6 +232,11 @@ impl Field for Action {
             Self::Purge => w.i8(2),
             Self::NoteLoss => w.i8(3),
             Self::Describe => w.i8(4),
+            Self::Replace(terms, replaced) => {
+                w.i8(5);
+                terms.put(w);
+                replaced.put(w);
+            }
         }
     }
 
@@ -242,6 +247,7 @@ impl Field for Action {
             2 => Ok(Self::Purge),
             3 => Ok(Self::NoteLoss),
             4 => Ok(Self::Describe),
+            5 => Ok(Self::Replace(Field::get(r)?, Field::get(r)?)),
             _ => Err(MessageError::Unknown),
         }
     }

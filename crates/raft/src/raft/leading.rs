@@ -333,7 +333,8 @@ impl Raft {
                 (end, voter)
             })
             .collect();
-        preferred.sort_by_key(|(end, voter)| std::cmp::Reverse((Some(voter.id) == successor, *end)));
+        preferred
+            .sort_by_key(|(end, voter)| std::cmp::Reverse((Some(voter.id) == successor, *end)));
         self.become_resigned(preferred.into_iter().map(|(_, voter)| voter).collect());
     }
 }

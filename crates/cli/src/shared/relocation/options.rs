@@ -41,7 +41,7 @@ pub(crate) struct Options {
 }
 
 /// A whole number with an optional unit. `K`, `M` and `G` alone are powers of 1024.
-fn rate(text: &str) -> Result<u64, String> {
+pub(crate) fn rate(text: &str) -> Result<u64, String> {
     let text = text.trim().trim_end_matches("/s");
     let digits = text.find(|it: char| !it.is_ascii_digit());
     let (number, unit) = text.split_at(digits.unwrap_or(text.len()));

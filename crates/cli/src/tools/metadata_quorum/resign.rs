@@ -33,12 +33,16 @@ pub(super) async fn run(admin: &Admin, matches: &Matches, out: &Sink) -> Result<
             break quorum.leader.id;
         }
         if Instant::now() >= deadline {
-            return Err(format!("Node {former} has resigned, but no successor is known yet.").into());
+            return Err(
+                format!("Node {former} has resigned, but no successor is known yet.").into(),
+            );
         }
         sleep(PAUSE).await;
     };
     if elected == former || wanted.is_some_and(|it| it != elected) {
-        let text = format!("Node {former} has resigned, but the voters have elected node {elected}. Try again.");
+        let text = format!(
+            "Node {former} has resigned, but the voters have elected node {elected}. Try again."
+        );
         return Err(text.into());
     }
     out.line(format_args!(

@@ -1,31 +1,12 @@
 //! The progress of a restore on standard error: a bar on a terminal, otherwise a line every few seconds.
 
-use std::{
-    cell::{Cell, RefCell},
-    pin::pin,
-    time::Duration,
-};
+use std::cell::{Cell, RefCell};
 
 use indicatif::{HumanBytes, ProgressBar};
 use ottla_backup::restore::Event;
 use ottla_types::text::Escaped;
-use tokio::time::{Instant, timeout};
 
 use crate::{io::Sink, print::progress};
-
-/// The time between two lines of progress.
-const INTERVAL: Duration = Duration::from_secs(5);
-
-/// Runs `work`, and meanwhile calls `tick` every few seconds with the time since the start.
-pub(super) async fn with_ticks<T>(work: impl Future<Output = T>, tick: impl Fn(Duration)) -> T {
-    let (mut work, start) = (pin!(work), Instant::now());
-    loop {
-        match timeout(INTERVAL, &mut work).await {
-            Ok(result) => return result,
-            Err(_) => tick(start.elapsed()),
-        }
-    }
-}
 
 /// Dropping it removes the bar.
 pub(super) struct Progress<'a> {

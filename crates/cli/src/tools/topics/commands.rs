@@ -236,10 +236,19 @@ pub(super) async fn alter(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<
             assignments,
         });
     }
-    match first_error(admin.create_partitions(&changes).await?) {
-        Some(error) => Err(error.into()),
-        None => Ok(()),
+    let error = first_error(admin.create_partitions(&changes).await?);
+    if err.is_terminal() {
+        match error.as_ref().map(ClientError::code) {
+            None => err.line(
+                "note: Most keys now go to another partition than their earlier records. `ottla topics repartition` keeps their order, but only in place of this command.",
+            ),
+            Some(Some(ErrorCode::INVALID_PARTITIONS)) => {
+                err.line("note: `ottla topics repartition` can also lower the number of partitions.");
+            }
+            Some(_) => {}
+        }
     }
+    error.map_or(Ok(()), |it| Err(it.into()))
 }
 
 pub(super) async fn list(

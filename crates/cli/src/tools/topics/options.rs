@@ -1,6 +1,6 @@
 //! The options of `kafka-topics`, and the check of their combinations.
 
-use super::deleted;
+use super::{deleted, repartition};
 use crate::{
     args::options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, text},
     io::Sink,
@@ -11,6 +11,7 @@ pub(super) enum Command {
     Kafka(Action),
     Deleted(deleted::Action),
     Trim,
+    Repartition,
 }
 
 /// An action of Apache Kafka's tool.
@@ -140,7 +141,13 @@ const OPTIONS: &[Opt] = &[
     flag("trim", "Show the plan to delete the topic's records before --offset or --until, in all --partitions or in a list of them.").extension(),
     text("offset", "offset", "With --trim, the first offset that is kept, or latest for none.").extension(),
     text("until", "time", "With --trim, the time from which records are kept, such as 7d or 2026-03-01.").extension(),
-    flag("execute", "Carry out the plan of --undelete, --purge or --trim.").extension(),
+    flag("repartition", "Show the plan to copy the topic into more or fewer --partitions, with each key's records in order.").extension(),
+    text("partitioner", "name", "With --repartition, the producers' hash: murmur2, consistent or fnv1a. By default the stored keys decide.").extension(),
+    text("throttle", "rate", "With --repartition, the bytes of the topic that are read in a second, such as 20MB.").extension(),
+    flag("finish", "With --repartition, show the plan to swap the copy in, after the applications have stopped.").extension(),
+    flag("allow-repeats", "With --finish, accept that groups get records again that they have consumed.").extension(),
+    flag("cancel", "With --repartition, drop the copy.").extension(),
+    flag("execute", "Carry out the plan of --undelete, --purge, --trim or --repartition.").extension(),
     text("as", "name", "Undelete the topic under another name.").extension(),
     flag("accept-loss", "Undelete even if a partition has no complete copy.").extension(),
     flag("no-acls", "With --as, neither compare nor copy the ACLs of the old name.").extension(),
@@ -205,6 +212,9 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Option<Co
             .require(parsed, &["topic"], err)
             .map(|()| Some(Command::Trim));
     }
+    if parsed.has("repartition") {
+        return check_repartition(parsed, err).map(|()| Some(Command::Repartition));
+    }
     let mut actions = ACTIONS.iter().filter(|(name, _)| parsed.has(name));
     let (Some((_, action)), None) = (actions.next(), actions.next()) else {
         return Err(USAGE.refuse(
@@ -243,6 +253,30 @@ fn check_deleted(
             USAGE.require(parsed, &["topic"], err)
         }
     }
+}
+
+fn check_repartition(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
+    check_only(parsed, "repartition", repartition::OPTIONS, err)?;
+    USAGE.require(parsed, &["topic"], err)?;
+    let others = [
+        "finish",
+        "partitions",
+        "partitioner",
+        "throttle",
+        "allow-repeats",
+    ];
+    USAGE.exclude(parsed, "cancel", &others, err)?;
+    USAGE.exclude(parsed, "finish", &["partitions", "partitioner"], err)?;
+    if parsed.has("allow-repeats") && !parsed.has("finish") {
+        return Err(USAGE.refuse(err, "--allow-repeats is an option of --finish."));
+    }
+    if parsed.count(&["partitions", "finish", "cancel"]) == 0 {
+        return Err(USAGE.refuse(
+            err,
+            "A repartition needs --partitions, --finish or --cancel.",
+        ));
+    }
+    Ok(())
 }
 
 fn check_required(parsed: &Parsed, action: Action, err: &Sink) -> Result<(), i32> {
@@ -286,6 +320,11 @@ fn check_combinations(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
         "keep-retention",
         "offset",
         "until",
+        "partitioner",
+        "throttle",
+        "finish",
+        "allow-repeats",
+        "cancel",
     ] {
         not_with(option, &ACTIONS.map(|(name, _)| name))?;
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_types::{
     TopicPartition,
-    system_topics::{OFFSETS_TOPIC, SystemTopic, TRANSACTION_TOPIC},
+    system_topics::{OFFSETS_TOPIC, TRANSACTION_TOPIC, is_of_users},
 };
 
 use super::{
@@ -178,10 +178,7 @@ impl Verdict {
 
 /// The partitions of user topics that are in `metadata`, but not in `request`.
 pub(super) fn unlisted(request: &CutRequest, metadata: &ClusterMetadata) -> Vec<TopicPartition> {
-    let topics = metadata
-        .topics
-        .iter()
-        .filter(|it| SystemTopic::named(it.0).is_none());
+    let topics = metadata.topics.iter().filter(|it| is_of_users(it.0));
     let partitions = topics.flat_map(|(name, topic)| {
         let listed = request
             .topics

@@ -130,6 +130,10 @@ rows! { TOPIC;
         "Whether a write with `acks=all` is acknowledged only after it is synced to disk; `false` gives Apache Kafka's behaviour.";
     String "ottla.produce.validation" = "full", OneOf(&["full", "relaxed"]), Medium ClusterWide hidden ["ottla.produce.validation"],
         "With `relaxed`, a leader checks only the checksum and header of a compressed batch, unless another setting needs its records. A faulty producer can then write batches that consumers cannot read.";
+    String "ottla.partitioner" = "none", OneOf(&["none", "murmur2", "consistent", "fnv1a"]), Low ClusterWide hidden,
+        "The hash with which producers must choose the partition of a key. The leader refuses a batch with a key in another partition. `ottla topics repartition` sets this, and adding partitions in place removes it.";
+    String "ottla.repartition" = "", Unchecked, Low ClusterWide hidden,
+        "Written by `ottla topics repartition`: the topic's part in it. Retention and compaction wait while this is set.";
     Boolean "ottla.restore.in.progress" = "false", Unchecked, Low ClusterWide hidden,
         "Marks a topic that is being restored from remote storage. The restore sets and removes it.";
     String "ottla.restore.source" = "", Unchecked, Low ClusterWide hidden,

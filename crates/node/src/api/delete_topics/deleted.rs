@@ -50,6 +50,13 @@ pub(super) fn handle(
         }
         Err(error) => return call.respond(invalid(error.to_string())),
     };
+    if let Action::Replace(terms, _) = &change.action
+        && !access.allows(Operation::Delete, Resource::Topic(&terms.name))
+    {
+        let code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+        let message = "A repartition needs the right DELETE on the topic.";
+        return call.respond(response(Err(Refusal::new(code, message))));
+    }
     let request = DeleteTopicsRequest {
         timeout_ms: request.timeout_ms,
         unknown_tags: change.to_tags(),

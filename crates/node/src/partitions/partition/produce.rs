@@ -21,6 +21,7 @@ use ottla_types::{
 
 use super::{
     Claim, CommitWait, Partition,
+    key_check::KeyCheck,
     produce_refusal::ProduceRefusal,
     progress::AppendTerms,
     schema_check::{SchemaCheck, SchemaOutcome, Schemas},
@@ -159,31 +160,38 @@ pub(crate) struct InternalRecords {
 
 impl Partition {
     /// Validates the records that a producer has sent. Checks that depend on earlier batches, such as that of
-    /// the sequence number, follow in the append.
+    /// the sequence number, follow in the append. `partitions` gives the topic's number of partitions.
     pub(crate) fn check<'a>(
         &self,
         now: Now,
-        produce_version: i16,
-        records: &'a [u8],
+        (produce_version, records): (i16, &'a [u8]),
         schemas: Schemas<'_>,
+        partitions: impl FnOnce() -> usize,
         decompressor: &mut Decompressor,
     ) -> Result<(ValidatedBatch<'a>, SchemaOutcome), ProduceRefusal> {
         self.admit(Writer::Producer)?;
-        let (rules, limit, validation, is_relaxed) = {
+        let (rules, limit, validation, partitioner, is_relaxed) = {
             let config = self.config.load();
             (
                 rules(&config, produce_version),
                 config.max_decompressed_message_bytes.saturate(),
                 config.schema_validation,
+                config.partitioner,
                 config.relaxes_validation,
             )
         };
-        let checked = if validation.is_on() {
-            let mut check = SchemaCheck::new(schemas, self.topic(), validation);
-            let visit = |index, record: &RecordView<'_>| check.visit(index, record);
+        let checked = if validation.is_on() || partitioner.is_some() {
+            let mut keys = partitioner.map(|it| KeyCheck::new(it, self.index(), partitions()));
+            let mut check =
+                (validation.is_on()).then(|| SchemaCheck::new(schemas, self.topic(), validation));
+            let visit = |index, record: &RecordView<'_>| {
+                keys.iter_mut().for_each(|it| it.visit(index, record));
+                check.iter_mut().for_each(|it| it.visit(index, record));
+            };
             validate_and_visit(records, &rules, limit, now.wall, decompressor, visit).map(|batch| {
-                let outcome = check.finish(self, &batch);
-                (batch, outcome)
+                let outcome = keys.and_then(|it| it.objection(self, &batch));
+                let outcome = outcome.or_else(|| Some(check?.finish(self, &batch)));
+                (batch, outcome.unwrap_or(SchemaOutcome::Passed))
             })
         } else if is_relaxed && SystemTopic::named(self.topic()).is_none() {
             // The system topics without a fixed name are compacted, so their records are checked too.

@@ -369,6 +369,17 @@ impl Partition {
         log.is_replicated() || log.is_tiered() || self.progress.lock().is_giving_up
     }
 
+    /// Fails while a topic that a repartition has sealed may still commit records. The repartition copies up to the end
+    /// that it is told, and then deletes the topic.
+    fn check_sealed_end_is_final(&self) -> Result<(), ErrorCode> {
+        let may_grow =
+            || self.is_appending() || self.high_watermark() < self.log().log_end_offset();
+        if self.config.load().is_being_replaced() && may_grow() {
+            return Err(ErrorCode::OFFSET_NOT_AVAILABLE);
+        }
+        Ok(())
+    }
+
     /// Fails while the high watermark of a new leader is before the start of its epoch. Until then, it may be
     /// lower than the high watermark of the former leader, up to which consumers have read.
     fn check_offsets_known(&self) -> Result<(), ErrorCode> {
@@ -391,6 +402,9 @@ impl Partition {
         let is_start = matches!(query, OffsetQuery::Earliest | OffsetQuery::EarliestLocal);
         if !is_start && bound != ReadBound::LogEnd {
             self.check_offsets_known()?;
+        }
+        if query == OffsetQuery::Latest && bound != ReadBound::LogEnd {
+            self.check_sealed_end_is_final()?;
         }
         let end = self.visible_end(bound);
         let bare = |offset: Offset, leader_epoch: LeaderEpoch| FoundOffset {

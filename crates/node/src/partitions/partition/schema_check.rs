@@ -41,6 +41,8 @@ pub(crate) enum SchemaOutcome {
     NeedsCatchUp,
     /// The batch has invalid records, or cannot be checked.
     Refused(Box<ProduceRefusal>),
+    /// The batch has a key of another partition, so its schemas do not matter.
+    Misplaced(Box<ProduceRefusal>),
 }
 
 /// The faults in the records of one batch.

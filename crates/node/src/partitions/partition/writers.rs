@@ -50,6 +50,9 @@ impl Partition {
                 "The topic {topic} is sealed, since its copy in another cluster takes over. Produce there. To open it here anyway, run: {}",
                 set_command(topic, STATE, MirrorState::Open.name())
             ),
+            Closed::Repartitioning => format!(
+                "The topic {topic} is sealed while its number of partitions changes. Restart this producer when `ottla topics repartition` has finished."
+            ),
             Closed::Copy => format!(
                 "The topic {topic} is a copy of another cluster's topic. It accepts records after `ottla cluster-links --promote` or `--stop`."
             ),

@@ -82,6 +82,23 @@ fn tells_a_follower_where_it_diverges() {
 }
 
 #[test]
+fn a_leader_that_hands_over_names_its_successor_first() {
+    let mut node = Node::leader();
+    node.ask_fetch(3, 10, 3);
+    node.take();
+    node.raft.hand_over(node.now, BrokerId(2));
+    assert!(!node.raft.is_leader());
+    let successors = node.take().into_iter().find_map(|order| match order {
+        Output::Send {
+            request: Request::EndQuorumEpoch(end),
+            ..
+        } => Some(end.preferred),
+        _ => None,
+    });
+    assert_eq!(successors, Some(vec![key(2), key(3)]));
+}
+
+#[test]
 fn a_leader_without_a_majority_resigns_and_names_successors() {
     let mut node = Node::leader();
     node.ask_fetch(3, 10, 3);

@@ -71,7 +71,8 @@ impl Details {
                 partition.min_isr = settings.clone().map(|it| it.min_isr);
                 partition.is_tiered = settings.as_ref().is_ok_and(|it| it.is_tiered);
                 partition.is_being_restored =
-                    settings.as_ref().is_ok_and(|it| it.is_being_restored);
+                    settings.as_ref().is_ok_and(|it| it.is_being_restored)
+                        && !ottla_types::repartition::is_work_topic(&partition.id.topic);
                 partition.is_recovered = settings.as_ref().is_ok_and(|it| it.is_recovered);
             }
             let reassignment = self.reassignments.remove(&partition.id);
