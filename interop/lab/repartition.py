@@ -107,13 +107,19 @@ class Topic:
     def fill(self) -> None:
         """Writes two numbers of each key, and stops compaction once it has removed a first one."""
         validation = " --config confluent.value.schema.validation=true" if self._library != SARAMA else ""
-        self._site.tool(f"topics create {self.name} --partitions 6 --config cleanup.policy=compact --config max.compaction.lag.ms=1000{validation}")
+        self._site.tool(f"topics create {self.name} --partitions 6 --config cleanup.policy=compact --config max.compaction.lag.ms=100{validation}")
         request = urllib.request.Request(f"http://{self._site.registry}/subjects/{self.name}-value/versions", json.dumps({"schema": '"int"'}).encode(),
                                          {"Content-Type": "application/json", "Authorization": "Basic " + base64.b64encode(b"admin:admin").decode()})
         urllib.request.urlopen(request, timeout=PATIENCE_S).close()
         self._write()
         self._write()
-        process.wait_until(lambda: len(self.read()) < 2 * len(KEYS), PATIENCE_S, f"{self.name} is compacted")
+
+        def is_compacted() -> bool:
+            # Only an append closes the active segment, and only a closed segment is compacted.
+            self._abort()
+            return len(self.read()) < 2 * len(KEYS)
+
+        process.wait_until(is_compacted, PATIENCE_S, f"{self.name} is compacted")
         self._site.tool(f"topics set {self.name} max.compaction.lag.ms=30d min.compaction.lag.ms=7d")
 
     def follow_path(self) -> str:
@@ -186,7 +192,7 @@ class Topic:
         """A key in its former partition is refused if it has moved, and so is a value without a schema."""
         homes = {row.key: row.partition for row in self.read()}
         moved = [Record(row.partition, row.key, FRAME + "~") for row in before if homes[row.key] != row.partition < self.partitions]
-        cases = {"The key belongs in": moved[:1], "schema validation": [Record(homes[KEYS[0]], KEYS[0], "text")] if self._library != SARAMA else []}
+        cases = {"The key belongs in": moved[:1], "has no schema id": [Record(homes[KEYS[0]], KEYS[0], "text")] if self._library != SARAMA else []}
         for reason, records in cases.items():
             with closing(self._site.client(JAVA, "producer", {})) as producer:
                 try:
