@@ -180,7 +180,7 @@ impl TopicConfig {
             partitioner: Partitioner::named(&values.get::<String>("ottla.partitioner")),
             access: TopicAccess {
                 is_repartitioning: role.is_some(),
-                is_being_replaced: role == Some(Role::Sealed),
+                is_being_replaced: role.is_some_and(Role::is_sealed),
                 is_restoring: values.get(RESTORE_IN_PROGRESS),
                 is_undeleting: false,
                 link: mirror_state,

@@ -17,7 +17,7 @@ pub fn is_internal_topic(name: &str) -> bool {
     is_kafka_internal(name)
 }
 
-/// Whether responses flag the topic as internal, so that subscriptions to patterns leave it out.
+/// Whether responses flag the topic as internal, so that the patterns of Java's consumer leave it out.
 pub(crate) fn is_listed_as_internal(name: &str) -> bool {
     is_kafka_internal(name) || is_work_topic(name)
 }

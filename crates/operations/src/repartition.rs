@@ -25,6 +25,7 @@ pub use ottla_types::repartition::Partitioner;
 
 pub use self::{
     finish::Finished,
+    job::Cancelled,
     plan::{GroupPlan, Plan, Situation},
 };
 
@@ -45,6 +46,10 @@ pub struct Options {
     pub throttle: Option<u64>,
     /// Whether groups may get records again that they have consumed.
     pub allows_repeats: bool,
+    /// Whether the finish goes on although clients that have read the topic are connected.
+    pub allows_readers: bool,
+    /// The present time in ms since the Unix epoch, by which the plan judges the age of records.
+    pub now_ms: i64,
     /// The bytes of one partition that are copied before another has its turn.
     pub range_bytes: usize,
 }
@@ -56,6 +61,8 @@ impl Default for Options {
             partitioner: None,
             throttle: None,
             allows_repeats: false,
+            allows_readers: false,
+            now_ms: 0,
             range_bytes: 1 << 20,
         }
     }

@@ -2,12 +2,19 @@
 
 use std::fmt;
 
+use crate::TopicId;
 pub use crate::extensions::{names::WORK_TOPICS, topic_settings::REPARTITION as STATE};
 
-/// The suffix of the work topic that has the records in their new partitions.
-pub const COPY_SUFFIX: &str = "_copy";
-/// The suffix of the work topic that lists the ranges in the copy.
-pub const JOURNAL_SUFFIX: &str = "_journal";
+/// The word after [`WORK_TOPICS`] in the name of the topic that has the records in their new partitions.
+pub const COPY: &str = "copy_";
+/// That word in the name of the topic that lists the ranges in the copy.
+pub const JOURNAL: &str = "journal_";
+
+/// Whether `topic` has the name of a repartition's copy.
+#[must_use]
+pub fn is_copy(topic: &str) -> bool {
+    (topic.strip_prefix(WORK_TOPICS)).is_some_and(|it| it.starts_with(COPY))
+}
 
 /// Whether `topic` has the name of a repartition's copy or journal.
 #[must_use]
@@ -21,8 +28,8 @@ pub fn is_work_topic(topic: &str) -> bool {
 pub enum Role<'a> {
     /// The topic is being copied, and accepts producers.
     Copying,
-    /// The topic refuses producers, since its copy is about to replace it.
-    Sealed,
+    /// The topic refuses producers, since the copy with this id is about to replace it.
+    Sealed(TopicId),
     /// The topic is the copy or the journal of the named one.
     WorkFor(&'a str),
 }
@@ -34,12 +41,18 @@ impl<'a> Role<'a> {
         match value.trim() {
             "" => None,
             "copying" => Some(Self::Copying),
-            other => Some(
-                other
-                    .strip_prefix("for:")
-                    .map_or(Self::Sealed, Self::WorkFor),
-            ),
+            other => Some(match other.split_once(':') {
+                Some(("for", topic)) => Self::WorkFor(topic),
+                Some(("sealed", id)) => Self::Sealed(id.parse().unwrap_or(TopicId::ZERO)),
+                _ => Self::Sealed(TopicId::ZERO),
+            }),
         }
+    }
+
+    /// Whether the topic refuses producers.
+    #[must_use]
+    pub const fn is_sealed(self) -> bool {
+        matches!(self, Self::Sealed(_))
     }
 }
 
@@ -47,7 +60,7 @@ impl fmt::Display for Role<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Copying => f.write_str("copying"),
-            Self::Sealed => f.write_str("sealed"),
+            Self::Sealed(copy) => write!(f, "sealed:{copy}"),
             Self::WorkFor(topic) => write!(f, "for:{topic}"),
         }
     }

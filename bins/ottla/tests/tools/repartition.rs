@@ -3,9 +3,16 @@
 mod history;
 mod model;
 
-use std::process::Command;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    process::Command,
+    time::Duration,
+};
 
-use ottla_client::{ErrorCode, ProduceRecord, Producer, ProducerConfig, partition_for_key};
+use ottla_client::{
+    AutoOffsetReset, Consumer, ConsumerConfig, ErrorCode, ProduceRecord, Producer, ProducerConfig,
+    TopicPartition, admin::groups::CommittedOffset, partition_for_key,
+};
 use ottla_test_wait::{block_on, until};
 
 use self::history::History;
@@ -68,8 +75,10 @@ fn the_commands_of_the_guide_print_what_it_shows() {
         let script = format!("PATH=$0:$PATH; exec 2>&1; {line}");
         shell.args(["-c", &script]).arg(binary_directory());
         let ran = finish(shell.env("KAFKA_BOOTSTRAP_SERVERS", server.address()), "");
-        // The guide shows only the main lines.
-        let is_printed = |shown: &str| ran.out.lines().any(|it| it.starts_with(shown));
+        let is_printed = |shown: &str| {
+            let start = shown.trim_end_matches("...");
+            ran.out.lines().any(|it| it.starts_with(start))
+        };
         assert!(
             ran.code == Some(0) && shown.lines().all(is_printed),
             "$ {line}\n{}",
@@ -276,4 +285,61 @@ fn what_cannot_be_done_safely_is_refused_before_anything_is_created() {
         "__consumer_offsets\norders\n"
     );
     run(&server, "topics trim orders --offset latest --execute").ok();
+}
+
+#[test]
+fn a_connected_reader_holds_the_finish_up_and_a_finished_queue_does_not() {
+    let server = start(&[]);
+    let mut history = History::create(server.address(), "orders", 2, "");
+    history.write(20);
+    run(
+        &server,
+        "share-groups reset queue --topic orders --to-earliest --execute",
+    )
+    .ok();
+    run(
+        &server,
+        "console-share-consumer --topic orders --group queue --max-messages 20",
+    )
+    .ok();
+    let first = BTreeMap::from([(TopicPartition::new("orders", 0), CommittedOffset::new(1))]);
+    block_on(history.admin().alter_group_offsets("partial", &first)).unwrap();
+    run(
+        &server,
+        "topics repartition orders --partitions 4 --execute",
+    )
+    .ok();
+    let finish = "topics repartition orders --finish --execute";
+    block_on(async {
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            ..ConsumerConfig::default()
+        };
+        let mut reader = Consumer::new(history.client(), config);
+        reader.assign([TopicPartition::new("orders", 0)]);
+        while reader
+            .poll(Duration::from_secs(1))
+            .await
+            .unwrap()
+            .is_empty()
+        {}
+        refused(&server, finish, "These clients read the topic");
+        until("the queue has left", || {
+            run(&server, &format!("{finish} --allow-readers")).code == Some(0)
+        });
+    });
+    history.check(4);
+    let offsets =
+        block_on(history.admin().group_offsets(&["partial".to_owned()])).remove("partial");
+    let partitions = offsets
+        .unwrap()
+        .unwrap()
+        .into_iter()
+        .map(|it| it.0.partition.0);
+    assert_eq!(BTreeSet::from_iter(partitions), [0, 2].into());
+    refused(
+        &server,
+        "topics set orders ottla.repartition=false",
+        "Only `ottla topics repartition` sets",
+    );
 }

@@ -249,10 +249,11 @@ impl Controller {
             .iter()
             .filter_map(|(key, value)| Some((key.clone(), value.clone()?)))
             .collect();
-        // The caller has not seen these values in a description, or may lack the right to remove them.
+        // The caller has not set these values, has not seen them in a description, or may lack the right to remove them.
         let unseen = current.iter().filter(|(key, value)| {
             let is_note = key.starts_with(HIGHEST_SCHEMA_ID)
                 || key.starts_with(RESTORE_DONE)
+                || *key == ottla_types::repartition::Partitioner::SETTING
                 || resource.kind == ConfigKind::TOPIC
                     && Right::of_topic_setting(key) == Some(Right::AlterCluster)
                 || *key == OWNER && *value != RELEASED;
@@ -314,6 +315,7 @@ impl Controller {
             ottla_config::validate_topic_change(current, next)
                 .map_err(|error| Refusal::new(error.code(), error.to_string()))?;
             self.check_shape(name, next, &changed)?;
+            self.check_seal(name, next, &changed)?;
         }
         if *kind == ConfigKind::TOPIC && !self.is_registry_topic(name, next) {
             // Only changed keys count, so that a topic from before the policy can still be altered.

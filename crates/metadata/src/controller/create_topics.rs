@@ -164,6 +164,7 @@ impl Controller {
         if !self.is_registry_topic(&topic.name, &configs) {
             self.check_policy(&topic.name, &partitions, &configs)?;
         }
+        self.check_seal(&topic.name, &configs, &[ottla_types::repartition::STATE])?;
         self.shape_new_topic(&topic.name, partitions.len(), &mut configs)?;
         let inherited = self.inherit_highest_id(&topic.name, &mut configs);
         let version = self.image.features().metadata_version();

@@ -3,11 +3,12 @@
 //! - R1 A copy replaces only the sealed topic that it was made for, and only if that topic is kept.
 //! - R2 The deletion of that topic and the return of the copy are one decision, so the name is never free.
 //! - R3 The copy gets the settings that the topic has at that moment, and keeps only its own partitioner.
+//! - R4 A seal names its copy, so that a run that has outlasted its repartition cannot seal the new topic.
 
 use ottla_config::PolicyViolation;
 use ottla_types::{
     ErrorCode, TopicId,
-    repartition::{COPY_SUFFIX, Partitioner, Role, STATE},
+    repartition::{Partitioner, Role, STATE, is_copy},
 };
 
 use super::{Controller, Draft};
@@ -43,11 +44,11 @@ impl Controller {
         let current = self.image.configs().topic(name);
         let mut settings = current.map(|it| (**it).clone()).unwrap_or_default();
         let mut own = deleted::settings(&self.image, copy.id);
-        if role_in(&own) != Some(Role::WorkFor(name)) || !copy.name.ends_with(COPY_SUFFIX) {
+        if role_in(&own) != Some(Role::WorkFor(name)) || !is_copy(&copy.name) {
             return refuse(format!("{} is not the copy of {name}.", copy.name));
         }
-        if role_in(&settings) != Some(Role::Sealed) {
-            return refuse(format!("The topic {name} is not sealed."));
+        if role_in(&settings) != Some(Role::Sealed(copy.id)) {
+            return refuse(format!("The topic {name} is not sealed for this copy."));
         }
         if !self.keeps_deleted(name, draft.moment.now.wall) {
             return refuse(format!(
@@ -57,8 +58,30 @@ impl Controller {
         // The settings include the highest schema id, so no record needs to keep it.
         self.prepare_deletion(name)?;
         settings.retain(|key, _| !key.ends_with(".throttled.replicas"));
+        settings.remove(STATE);
         settings.extend(own.remove_entry(Partitioner::SETTING));
         Ok(Replacement { topic, settings })
+    }
+
+    /// Checks that a topic is sealed only for its own, existing copy (R4).
+    pub(super) fn check_seal(
+        &self,
+        name: &str,
+        next: &ConfigMap,
+        changed: &[&str],
+    ) -> Result<(), Refusal> {
+        let Some(Role::Sealed(id)) = role_in(next).filter(|_| changed.contains(&STATE)) else {
+            return Ok(());
+        };
+        let copy = self.image.topics().by_id(id).filter(|it| is_copy(&it.name));
+        let settings = copy.and_then(|it| self.image.configs().topic(&it.name));
+        if settings.is_some_and(|it| role_in(it) == Some(Role::WorkFor(name))) {
+            return Ok(());
+        }
+        let message = format!(
+            "Only `ottla topics repartition` sets {STATE}, and {name} has no copy that this value refers to."
+        );
+        Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
     }
 
     /// Applies the topic policy to a work topic. The result of a repartition differs from its original only in the
@@ -71,7 +94,7 @@ impl Controller {
     ) -> Result<(), PolicyViolation> {
         let policy = self.effective.topic_policy();
         match role_in(settings) {
-            Some(Role::WorkFor(topic)) if name.ends_with(COPY_SUFFIX) => {
+            Some(Role::WorkFor(topic)) if is_copy(name) => {
                 policy.check_partitions(topic, partitions)
             }
             Some(Role::WorkFor(_)) => Ok(()),
@@ -90,7 +113,7 @@ impl Controller {
             return Ok(());
         }
         let message = format!(
-            "The topic {name} is being repartitioned. Finish that first, or end it with `ottla topics repartition --cancel`."
+            "The topic {name} is being repartitioned. Finish that first, or end it with `ottla topics repartition {name} --cancel`."
         );
         Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message))
     }

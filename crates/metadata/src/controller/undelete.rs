@@ -14,7 +14,6 @@ use ottla_protocol::{
 use ottla_types::{
     BrokerId, ErrorCode, LeaderEpoch, PartitionIndex, Saturate, TopicId,
     cluster_mirror::{LINK, STATE},
-    repartition,
     system_topics::SystemTopic,
     text::{counted, joined},
 };
@@ -299,10 +298,6 @@ impl Controller {
             ..TopicRecord::default()
         };
         draft.push(VersionedRecord::new(MetadataRecord::TopicRecord(record), 0));
-        if !repartition::is_work_topic(name) {
-            // A deletion ends the topic's part in a repartition.
-            settings.remove(repartition::STATE);
-        }
         draft.extend(self.inherit_highest_id(name, &mut settings));
         for (key, value) in &settings {
             draft.push(config_record(ConfigKind::TOPIC, name, key, Some(value)));

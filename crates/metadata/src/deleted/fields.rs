@@ -2,6 +2,7 @@
 
 use ottla_types::{
     BrokerId, PartitionIndex, Saturate, TopicId, extensions::cluster_settings::DELETED_FIELD,
+    repartition,
 };
 
 use super::{record, shard, with_prefix};
@@ -126,7 +127,12 @@ pub(crate) fn save(image: &Image, topic: &Topic) -> Vec<VersionedRecord> {
         .topic(&topic.name)
         .into_iter()
         .flat_map(|it| it.iter());
-    for (key, value) in settings.filter(|(key, _)| !key.ends_with(".throttled.replicas")) {
+    let is_saved = |key: &str| {
+        // A deletion ends the repartition of a topic.
+        (key != repartition::STATE || repartition::is_work_topic(&topic.name))
+            && !key.ends_with(".throttled.replicas")
+    };
+    for (key, value) in settings.filter(|(key, _)| is_saved(key)) {
         records.extend(write(topic.id, &format!("{SETTING}{key}"), value));
     }
     records

@@ -512,7 +512,11 @@ fn share_state_messages(place: CoordinatorPlace, call: ShareStateCall) -> Vec<Me
 
 fn match_regexes(job: RegexJob, rights: TopicRights) -> Job<GroupEvent> {
     Job::new(move || {
-        let may_describe = |topic: &str| rights.allow(Operation::Describe, topic);
+        // The copy of a repartition would give the group each record twice.
+        let may_describe = |topic: &str| {
+            !ottla_types::repartition::is_work_topic(topic)
+                && rights.allow(Operation::Describe, topic)
+        };
         GroupEvent::RegexesMatched(job.run(may_describe))
     })
 }

@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::TopicConfig;
-use ottla_metadata::{ConfigKind, ConfigMap};
+use ottla_metadata::{ConfigKind, ConfigMap, Image, deleted};
 use ottla_types::{
-    Mono, held_retention,
+    Mono, TopicId, held_retention,
     repartition::{self, Role},
     text::counted,
 };
@@ -45,12 +45,26 @@ impl HealthSource for HostedPartitions {
     }
 }
 
+/// The stage of the undelete with which a repartition has swapped in the topic `id`, if one has.
+fn swap_of(image: &Image, id: TopicId) -> Option<deleted::State> {
+    let note = deleted::note(image, id).filter(|it| repartition::is_copy(&it.name));
+    note.map(|it| it.state)
+}
+
+fn is_held(image: &Image, topic: &str) -> bool {
+    let role = image
+        .configs()
+        .value(ConfigKind::TOPIC, topic, repartition::STATE);
+    role.and_then(Role::parse).is_some()
+}
+
 impl HostedPartitions {
     /// Adds a problem for each topic whose undelete is not finished.
     fn report_closed(&self, problems: &mut Vec<Problem>) {
-        let hosted = self.map.load();
+        let (hosted, image) = (self.map.load(), self.context.image());
         let firsts = hosted.topics().filter_map(|it| it.first().copied());
-        for partition in firsts.filter(|it| it.config().is_being_undeleted()) {
+        let closed = firsts.filter(|it| it.config().is_being_undeleted());
+        for partition in closed.filter(|it| swap_of(&image, it.topic_id()).is_none()) {
             let text = format!(
                 "The topic {} refuses producers until its undelete has finished. If `ottla topics --undelete` has \
                  stopped, run it again.",
@@ -61,34 +75,43 @@ impl HostedPartitions {
         }
     }
 
-    /// Adds a notice for each topic whose repartition is not finished, or a problem if that has sealed it.
+    /// Adds a notice for each topic whose repartition is not finished, or a problem if that keeps producers out.
     fn report_repartitions(&self, problems: &mut Vec<Problem>) {
         let image = self.context.image();
         let mut topics = BTreeMap::<&str, bool>::new();
         for (name, own) in image.configs().resources(ConfigKind::TOPIC) {
             match own.get(repartition::STATE).and_then(|it| Role::parse(it)) {
                 Some(Role::WorkFor(topic)) => _ = topics.entry(topic).or_default(),
-                Some(role) => _ = topics.insert(name, role == Role::Sealed),
+                Some(role) => _ = topics.insert(name, role.is_sealed()),
                 None => {}
             }
         }
         for (topic, is_sealed) in topics {
-            let (severity, brief, effect) = match is_sealed {
-                true => (
-                    Severity::Degraded,
-                    "a repartition has sealed a topic",
-                    "it refuses producers",
-                ),
-                false => (
-                    Severity::Notice,
-                    "a repartition is not finished",
-                    "its retention and compaction wait",
+            let swap = image
+                .topics()
+                .id_of(topic)
+                .and_then(|id| swap_of(&image, id));
+            let (effect, step) = match (swap, is_sealed) {
+                (Some(deleted::State::Closed), _) => (", so it refuses producers", "Run"),
+                (Some(_), false) if !is_held(&image, topic) => ("", "Run"),
+                (_, true) => (", so it refuses producers", "Use --cancel, or run"),
+                (_, false) => (
+                    ", so its retention and compaction wait",
+                    "Use --cancel, or stop its applications and run",
                 ),
             };
             let text = format!(
-                "The repartition of {topic} is not finished, so {effect}. End it with `ottla topics repartition {topic} --finish`, or `--cancel`."
+                "The repartition of {topic} is not finished{effect}. {step} `ottla topics repartition {topic} --finish --execute`."
             );
-            problems.push(Problem::new(severity, brief, text).of_topic(topic));
+            let problem = match is_sealed || swap == Some(deleted::State::Closed) {
+                true => Problem::new(
+                    Severity::Degraded,
+                    "a repartition keeps producers out",
+                    text,
+                ),
+                false => Problem::new(Severity::Notice, "a repartition is not finished", text),
+            };
+            problems.push(problem.of_topic(topic));
         }
     }
 

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use ottla_client::{
     ClientError, ConfigResource, ErrorCode,
-    admin::acls::AclOperation,
+    admin::{acls::AclOperation, partitions::LogDir},
     relay::{Context as _, Failure},
 };
 use ottla_types::{
     Saturate, cluster_mirror,
-    repartition::{COPY_SUFFIX, WORK_TOPICS, is_work_topic},
+    extensions::client_ids,
+    repartition::{COPY, WORK_TOPICS, is_work_topic},
     system_topics::{OWNER, RESTORE_IN_PROGRESS, SystemTopic},
-    text::{Quoted, joined},
+    text::{Quoted, abridged, joined},
 };
 
 use super::{
@@ -22,8 +23,6 @@ use crate::{clients::Listing, deleted::DeletionPolicy};
 
 /// The shortest time for which the original must be kept. The swap itself needs the copy to be kept for a moment.
 const MIN_KEPT_MS: i64 = 60_000;
-/// The space that must stay free, unless that is more than a twentieth of the volume.
-const SPARE_BYTES: i64 = 1 << 30;
 
 /// The facts about a topic that may be repartitioned.
 #[derive(Debug)]
@@ -33,8 +32,7 @@ pub(super) struct Facts {
     pub(super) replicas: usize,
     /// The time for which the original can be undeleted after the swap.
     pub(super) kept_ms: i64,
-    /// A sentence that names the topic's clients, if it has any.
-    pub(super) clients: Option<String>,
+    pub(super) clients: Listing,
 }
 
 impl Tool<'_> {
@@ -78,7 +76,7 @@ impl Tool<'_> {
             clients,
         };
         // The controller checks its policy, the placement, and that no node runs Apache Kafka.
-        let probe = self.new_copy(&format!("{WORK_TOPICS}probe{COPY_SUFFIX}"), count, &facts);
+        let probe = self.new_copy(&format!("{WORK_TOPICS}{COPY}probe"), count, &facts);
         let validated = self.admin.validate_topic(&probe).await;
         validated.context("create the copy").map(|_| facts)
     }
@@ -100,11 +98,11 @@ impl Tool<'_> {
         })
     }
 
-    /// Names the topic's clients. Only the releases that can repartition list their clients, so this checks the brokers too.
-    async fn clients(&self) -> Result<Option<String>> {
+    /// The clients of applications. Only the releases that can repartition list them, so this checks the brokers too.
+    pub(super) async fn clients(&self) -> Result<Listing> {
         const NEED: &str =
             "A repartition needs all registered brokers to be running, with this release of Ottla.";
-        let listing = match Listing::load(self.admin).await {
+        let mut listing = match Listing::load(self.admin).await {
             Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => {
                 return Err(Failure::new(format!(
                     "The brokers run Apache Kafka or an older Ottla. {NEED}"
@@ -115,7 +113,50 @@ impl Tool<'_> {
         require(listing.unanswered.is_empty(), || {
             format!("{} {NEED}", listing.unanswered.join(" "))
         })?;
-        Ok(listing.users_of(&self.names.topic))
+        (listing.clients).retain(|it| it.identity.client_id != client_ids::RESTORE);
+        Ok(listing)
+    }
+
+    /// The reason to wait for clients that read the topic. A consumer without a membership keeps its old positions, and
+    /// may commit them over the translated ones.
+    pub(super) fn wait_for_readers(&self, clients: &Listing) -> Option<String> {
+        let topic = &*self.names.topic;
+        let readers = clients
+            .of_topic(topic)
+            .filter(|it| it.reads.contains_key(topic));
+        let readers = Vec::from_iter(readers.map(|it| &it.identity));
+        (!readers.is_empty() && !self.options.allows_readers).then(|| {
+            format!(
+                "These clients read the topic, and would skip or repeat records: {}. Stop them, or add --allow-readers to --finish.",
+                abridged(readers, 10)
+            )
+        })
+    }
+
+    /// The size of the largest replica of each partition of `topic`, if the brokers have it.
+    pub(super) async fn sizes(&self, topic: &Topic) -> Result<BTreeMap<i32, u64>> {
+        let mut sizes = BTreeMap::new();
+        for (_, directories) in self.directories().await? {
+            let logs = directories.into_iter().flat_map(|it| it.replicas);
+            for log in logs.filter(|it| it.partition.topic == topic.name) {
+                let size = sizes.entry(log.partition.partition.0).or_default();
+                *size = u64::max(*size, log.size.saturate());
+            }
+        }
+        Ok(sizes)
+    }
+
+    async fn directories(&self) -> Result<Vec<(i32, Vec<LogDir>)>> {
+        let brokers = self.admin.brokers().await.context("list the brokers")?;
+        let brokers = Vec::from_iter(brokers.iter().map(|it| it.id));
+        let answers = self.admin.describe_log_dirs(&brokers).await.into_iter();
+        let each = answers.map(|(broker, it)| {
+            Ok((
+                broker,
+                it.context(format_args!("describe the disks of broker {broker}"))?,
+            ))
+        });
+        each.collect()
     }
 
     /// Checks that the topics can be deleted, and the original undeleted. Returns the time for which it can.
@@ -171,41 +212,41 @@ impl Tool<'_> {
         counts.max().ok_or(unknown).context(ACTION)
     }
 
-    /// The reason why the brokers have no room for `bytes` more of a copy with `count` partitions, if they have none. A
-    /// full disk stops producers, and erases deleted topics such as the original.
+    /// The reason why the brokers have no room for `bytes` more of a copy with `count` partitions, if they have none.
     pub(super) async fn lack_of_space(
         &self,
         facts: &Facts,
         count: u32,
         bytes: u64,
     ) -> Result<Option<String>> {
-        let brokers = self.admin.brokers().await.context("list the brokers")?;
-        let brokers = Vec::from_iter(brokers.iter().map(|it| it.id));
+        let brokers = self.directories().await?;
         let (count, replicas): (u64, u64) = (count.into(), facts.replicas.saturate());
         let hosted = (count * replicas).div_ceil(brokers.len().max(1).saturate());
         let needed: i64 = (bytes / count * hosted.min(count)).saturate();
-        for (broker, directories) in self.admin.describe_log_dirs(&brokers).await {
-            let directories =
-                directories.context(format_args!("read the free space of broker {broker}"))?;
-            // Directories with the same sizes are on one volume.
-            let sizes = directories.iter().filter(|it| it.error.is_none());
-            let volumes = sizes.filter_map(|it| {
-                Some(((it.total_bytes?, it.usable_bytes? >> 24), it.usable_bytes?))
-            });
-            let volumes = BTreeMap::from_iter(volumes);
-            let room = volumes
-                .iter()
-                .map(|(sizes, free)| free - SPARE_BYTES.min(sizes.0 / 20));
-            let room: i64 = room.sum();
-            if room < needed {
-                return Ok(Some(format!(
-                    "Broker {broker} lacks {} MiB of disk space for its part of the copy and a reserve.",
-                    ((needed - room) >> 20) + 1
-                )));
-            }
-        }
-        Ok(None)
+        let mut lacks = brokers.iter().filter_map(|(broker, directories)| {
+            let logs = directories.iter().flat_map(|it| &it.replicas);
+            let original = logs.filter(|it| it.partition.topic == facts.topic.name);
+            let sizes = directories.iter().filter_map(|it| it.total_bytes.zip(it.usable_bytes));
+            // Directories with about the same sizes are on one volume.
+            let volumes = BTreeMap::from_iter(sizes.map(|it| ((it.0, it.1 >> 24), it)));
+            let space = volumes.values().fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+            let lack = shortage(space, needed, original.map(|it| it.size).sum())?;
+            Some(format!(
+                "Broker {broker} needs {} MiB more disk space. With the copy, its disks would be over 80% full, where it \
+                 erases deleted topics early, so the original could not be undeleted.",
+                (lack >> 20) + 1
+            ))
+        });
+        Ok(lacks.next())
     }
+}
+
+/// The bytes that volumes with these total and usable sizes lack, to take `needed` more and still keep a deleted topic of
+/// `kept` bytes. Above 80%, a broker keeps deleted topics only in a hundredth of its usable space.
+fn shortage(space: (i64, i64), needed: i64, kept: i64) -> Option<i64> {
+    let (total, usable) = space;
+    let wanted = (total / 5).min(kept.saturating_mul(100));
+    Some(needed.saturating_add(wanted) - usable).filter(|it| *it > 0)
 }
 
 /// Refuses the topics whose offsets or partitions something else depends on.
@@ -230,4 +271,17 @@ fn check_kind(name: &str, settings: &Settings) -> Result<()> {
     Err(Failure::new(format!(
         "{name} cannot be repartitioned, since it {reason}."
     )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_copy_must_leave_room_to_keep_the_original() {
+        assert_eq!(shortage((1000, 500), 300, 300), None);
+        assert_eq!(shortage((1000, 490), 300, 300), Some(10));
+        assert_eq!(shortage((1000, 101), 1, 1), None);
+        assert_eq!(shortage((1000, 101), 2, 2), Some(101));
+    }
 }

@@ -51,7 +51,7 @@ impl Tool<'_> {
 
     async fn seal_and_swap(&self, job: &Job) -> Result<Finished> {
         let source = Log::new(&self.records, &job.source);
-        let ends = self.seal(&source).await?;
+        let ends = self.seal(job, &source).await?;
         let copied = self.catch_up(job, Some(&ends)).await?;
 
         self.begin(Step::Translate);
@@ -79,6 +79,9 @@ impl Tool<'_> {
             self.groups(&job.source).await?.of_topic == groups.of_topic,
             || "A group of the topic has started or moved during the finish.".to_owned(),
         )?;
+        if let Some(reason) = self.wait_for_readers(&self.clients().await?) {
+            return Err(Failure::new(reason));
+        }
         let finished = self.conclude(job, swap).await?;
         Ok(Finished {
             groups: plans,
@@ -87,9 +90,9 @@ impl Tool<'_> {
     }
 
     /// Closes the topic to producers, and returns its final ends.
-    async fn seal(&self, source: &Log<'_>) -> Result<Vec<i64>> {
+    async fn seal(&self, job: &Job, source: &Log<'_>) -> Result<Vec<i64>> {
         self.begin(Step::Seal);
-        self.set_role(Some(Role::Sealed)).await?;
+        self.set_role(Some(Role::Sealed(job.copy.id))).await?;
         let deadline = Instant::now() + TRANSACTION_TIME;
         loop {
             // The leader of a sealed partition names its end only when all its records are committed.
@@ -126,7 +129,8 @@ impl Tool<'_> {
             warnings = undeleted.context("swap the topics")?.unknown;
         }
         self.begin(Step::CleanUp);
-        self.erase(&job.journal.name).await?;
+        self.delete(&job.journal).await?;
+        self.purge(job.journal.id).await?;
         warnings.extend(wait_for_followers(self.admin, &[job.source.name.to_string()]).await);
         Ok(Finished {
             partitions: job.layout.new,
@@ -148,7 +152,7 @@ impl Tool<'_> {
 
     fn not_begun(&self) -> Failure {
         Failure::new(format!(
-            "{} has no copy. Begin with {}.",
+            "{} has no copy. Begin with {}, or remove the remains of an interrupted run with --cancel.",
             self.names.topic,
             self.command("--partitions N --execute")
         ))

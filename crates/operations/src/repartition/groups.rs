@@ -19,7 +19,7 @@ use ottla_types::{
     text::{Quoted, abridged},
 };
 
-use super::{GroupPlan, Result, Tool, require, topics::Topic};
+use super::{GroupPlan, Result, Tool, ranges::Layout, require, topics::Topic};
 use crate::deleted::SavedGroups;
 
 /// A group that has offsets in the topic, or members that read it.
@@ -99,7 +99,13 @@ impl Tool<'_> {
             for (partition, share) in offsets.iter().filter(|it| *it.0.topic == *topic) {
                 let group = groups.of_topic.entry(id.clone()).or_default();
                 group.is_share = true;
-                (group.offsets).insert(partition.partition.0, share.start_offset.unwrap_or(0));
+                // The stored start offset may trail the finished records.
+                let offset = if share.lag == Some(0) {
+                    Some(i64::MAX)
+                } else {
+                    share.start_offset
+                };
+                (group.offsets).insert(partition.partition.0, offset.unwrap_or(0));
             }
         }
         Ok(())
@@ -219,7 +225,8 @@ impl Tool<'_> {
     ) -> Result<()> {
         let partitions = copy.all_partitions();
         for plan in plans {
-            let offsets = partitions.iter().cloned().zip(plan.offsets.iter().copied());
+            let partition = |index| TopicPartition::new(Clone::clone(&copy.name), index);
+            let offsets = plan.offsets.iter().map(|it| (partition(it.0), it.1));
             let results = if plan.is_share {
                 let offsets = BTreeMap::from_iter(offsets);
                 self.admin
@@ -248,6 +255,19 @@ impl Tool<'_> {
 }
 
 impl Group {
+    /// Whether it has an offset in an old partition that can give records to the new partition `index`. If not, its
+    /// `auto.offset.reset` decides there, as it would have in the old partitions.
+    pub(super) fn has_offset_for(&self, index: i32, layout: Layout) -> bool {
+        // A hash leaves the same remainder in both layouts only by their greatest common divisor.
+        let (mut divisor, mut rest): (i32, i32) = (layout.old.saturate(), layout.new.saturate());
+        while rest > 0 {
+            (divisor, rest) = (rest, divisor % rest);
+        }
+        self.offsets
+            .keys()
+            .any(|it| it % divisor == index % divisor)
+    }
+
     /// Its offset in each of `count` partitions. Without an offset, it has consumed nothing.
     pub(super) fn consumed(&self, count: u32) -> Vec<i64> {
         let indexes = 0_i32..count.saturate();

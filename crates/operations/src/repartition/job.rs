@@ -169,6 +169,10 @@ impl Tool<'_> {
             return Ok(());
         }
         let plan = self.undelete_plan(job, &job.copy.name, None).await?;
+        let name = plan.topic.kept.undeleted_as.as_deref();
+        require(name.is_none_or(|it| *it == *job.copy.name), || {
+            "Another run of the command has swapped the topics.".to_owned()
+        })?;
         if !plan.topic.kept.is_open {
             plan.run(self.admin, &[])
                 .await
@@ -177,39 +181,64 @@ impl Tool<'_> {
         Ok(())
     }
 
-    /// Opens the topic to producers, resumes its retention and compaction, and erases the copy. Returns whether there
-    /// was a repartition.
+    /// Opens the topic to producers, resumes its retention and compaction, and erases the copy.
     ///
     /// # Errors
     /// If the copy has been swapped in, or the cluster refuses a step. The command can then be repeated.
-    pub async fn cancel(&self) -> Result<bool> {
+    pub async fn cancel(&self) -> Result<Cancelled> {
         self.check_name()?;
-        let current = self.look_up(&self.names.topic).await?;
-        let is_held = match current {
-            Some(_) => self.settings(&self.names.topic).await?.role().is_some(),
-            None => false,
-        };
+        let names = &self.names;
+        let before = self.look_up(&names.topic).await?.map(|it| it.id);
+        let is_held = before.is_some() && self.settings(&names.topic).await?.role().is_some();
         // This comes first, since it needs no work topic, and the controller swaps only a sealed topic.
         if is_held {
             self.set_role(None).await?;
         }
         self.begin(Step::CleanUp);
         let job = self.find().await?;
-        let current = self.look_up(&self.names.topic).await?;
-        if let Some(job) = &job {
-            require(current.is_none_or(|it| it.id != job.copy.id), || {
-                let command = self.command("--finish --execute");
-                format!(
-                    "It is too late to cancel, since the topics were swapped. Complete the repartition with {command}."
-                )
-            })?;
-        }
-        let had_copy = self.erase(&self.names.copy).await?;
+        let current = self.look_up(&names.topic).await?.map(|it| it.id);
+        let is_swapped = job.as_ref().is_some_and(|it| current == Some(it.copy.id));
+        require(!is_swapped && current == before, || {
+            let command = self.command("--finish --execute");
+            format!(
+                "It is too late to cancel, since the topics were swapped. Complete the repartition with {command}."
+            )
+        })?;
+        let had_copy = self.erase(&names.copy).await?;
+        let mut outcome = if had_copy || is_held {
+            Cancelled::Dropped
+        } else {
+            Cancelled::Nothing
+        };
         if let Some(job) = job.filter(|_| !had_copy) {
-            self.purge(job.copy.id).await?;
+            let was_deleted_as = async |name: &str| {
+                let found = deleted::was_deleted_as(self.admin, job.copy.id, name).await;
+                found.context("read the deleted topics")
+            };
+            // A copy that was deleted under the topic's name has been in use, and may have newer records.
+            if was_deleted_as(&names.topic).await? {
+                outcome = Cancelled::AfterSwap;
+            } else if was_deleted_as(&names.copy).await? {
+                self.purge(job.copy.id).await?;
+            }
         }
-        Ok(self.erase(&self.names.journal).await? || had_copy || is_held)
+        if self.erase(&names.journal).await? && outcome == Cancelled::Nothing {
+            outcome = Cancelled::Dropped;
+        }
+        Ok(outcome)
     }
+}
+
+/// The result of [`Tool::cancel`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cancelled {
+    /// There was no repartition.
+    Nothing,
+    /// The copy was dropped.
+    Dropped,
+    /// The topics were swapped, and the new one was deleted since. Only the journal was erased.
+    AfterSwap,
 }
 
 fn batch_bytes(settings: &Settings) -> usize {

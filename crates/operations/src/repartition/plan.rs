@@ -3,6 +3,8 @@
 //! A plan takes the ranges in the journal, and divides the rest of the topic as the copy will. So its counts are exact
 //! while producers and groups stand still.
 
+use std::collections::BTreeMap;
+
 use ottla_client::{Decompressor, relay::Failure};
 use ottla_types::{
     Saturate,
@@ -18,7 +20,7 @@ use super::{
     log::{Log, Slice},
     ranges::{Layout, MIXED_KEYS, Pass, Position, Range},
     require, spoiled,
-    topics::Topic,
+    topics::{Settings, Topic},
     translation::{Placements, Translation},
 };
 
@@ -71,7 +73,8 @@ pub struct GroupPlan {
     pub unread: u64,
     /// The records that it has consumed, and gets again.
     pub repeats: u64,
-    pub(super) offsets: Vec<i64>,
+    /// Its offsets in the new partitions.
+    pub(super) offsets: Vec<(i32, i64)>,
 }
 
 impl Plan {
@@ -95,8 +98,8 @@ impl Plan {
 
     /// A sentence that names the topic's connected clients, if it has any.
     #[must_use]
-    pub fn clients(&self) -> Option<&str> {
-        self.facts.clients.as_deref()
+    pub fn clients(&self) -> Option<String> {
+        self.facts.clients.users_of(&self.facts.topic.name)
     }
 
     pub(super) fn require_no_obstacles(&self) -> Result<()> {
@@ -110,6 +113,8 @@ pub(super) struct Survey<'a> {
     groups: &'a Groups,
     translations: Vec<Translation>,
     pub(super) position: Position,
+    /// An estimate of the bytes that the ranges outside the journal add to each new partition.
+    growth: BTreeMap<i32, u64>,
 }
 
 impl<'a> Survey<'a> {
@@ -122,6 +127,7 @@ impl<'a> Survey<'a> {
                 .map(|it| Translation::new(it.consumed(layout.old)))
                 .collect(),
             position: Position::new(layout),
+            growth: BTreeMap::new(),
         }
     }
 
@@ -143,15 +149,24 @@ impl<'a> Survey<'a> {
                 }
             }
         }
+        self.growth.clear();
         self.position.attach(source).await
     }
 
     fn add_slice(&mut self, slice: &Slice) -> Result<Range> {
-        let mut placements = Placements::new();
-        let place = |target, it: &ottla_client::ConsumedRecord<'_>| {
-            placements.push((it.record.offset.0, target))
-        };
-        let range = self.layout.divide(slice, &mut Decompressor::new(), place)?;
+        let (mut placements, mut sizes) = (Placements::new(), BTreeMap::<u32, u64>::new());
+        let range = self
+            .layout
+            .divide(slice, &mut Decompressor::new(), |target, it| {
+                placements.push((it.record.offset.0, target, it.record.timestamp));
+                *sizes.entry(target).or_default() +=
+                    Saturate::<u64>::saturate(it.record.size_in_bytes);
+            })?;
+        let total = sizes.values().sum::<u64>().max(1);
+        for (target, size) in sizes {
+            *self.growth.entry(target.saturate()).or_default() +=
+                range.bytes.saturating_mul(size) / total;
+        }
         self.add(&range, &placements).map(|()| range)
     }
 
@@ -174,9 +189,28 @@ impl<'a> Survey<'a> {
             } else {
                 translation.repeats
             },
-            offsets: translation.offsets(&self.position.ends),
+            offsets: (0..)
+                .zip(translation.offsets(&self.position.ends))
+                .filter(|it| group.has_offset_for(it.0, self.layout))
+                .collect(),
         });
         plans.collect()
+    }
+
+    /// A warning about the groups whose unread records are past `retention.ms`. Newer records in the same segments may
+    /// have kept them so far.
+    fn expired_note(&self, settings: &Settings, now_ms: i64) -> Option<String> {
+        let oldest_kept = now_ms.saturating_sub(settings.retention("retention.ms")?);
+        let each = self.groups.of_topic.keys().zip(&self.translations);
+        let late = each.filter(|it| it.1.oldest_unread.is_some_and(|it| it < oldest_kept));
+        let late = Vec::from_iter(late.map(|it| Quoted(it.0)));
+        (!late.is_empty()).then(|| {
+            format!(
+                "These groups have unread records that are older than retention.ms: {}. Retention may delete those right \
+                 after the swap. Let the groups catch up, or raise that setting first.",
+                abridged(late, 10)
+            )
+        })
     }
 }
 
@@ -197,7 +231,9 @@ impl Tool<'_> {
         let count = match (&job, self.options.partitions) {
             (Some(job), _) if job.copy.id == topic.id => return Ok(Situation::Swapped),
             (Some(job), _) => self.check_terms(job, &topic).map(|()| job.layout.new)?,
-            (None, Some(count)) if count == topic.partitions => return Ok(Situation::Done(count)),
+            (None, Some(count)) if count == topic.partitions => {
+                return self.check_unchanged(&topic).await;
+            }
             (None, Some(count)) => count,
             (None, None) => return self.check_finished(&topic).await,
         };
@@ -214,6 +250,24 @@ impl Tool<'_> {
         self.check_group_rights(&groups).await?;
         let plan = Box::pin(self.survey(job, facts, count, &groups)).await?;
         Ok(Situation::Planned(Box::new(plan)))
+    }
+
+    /// The situation of a topic that has the wanted number of partitions.
+    async fn check_unchanged(&self, topic: &Topic) -> Result<Situation> {
+        let settings = self.settings(&topic.name).await?;
+        let set = settings
+            .get(Partitioner::SETTING)
+            .and_then(Partitioner::named);
+        let is_other = set
+            .zip(self.options.partitioner)
+            .is_some_and(|it| it.0 != it.1);
+        require(!is_other, || {
+            format!(
+                "The keys of {} are placed by another partitioner. To change it, go to 1 partition, and from there to {} with --partitioner.",
+                topic.name, topic.partitions
+            )
+        })
+        .map(|()| Situation::Done(topic.partitions))
     }
 
     fn check_terms(&self, job: &Job, topic: &Topic) -> Result<()> {
@@ -273,10 +327,13 @@ impl Tool<'_> {
         waits.extend(open.map(|it| {
             format!("{it} has an open transaction. Stop its producers, and let it end.")
         }));
+        waits.extend(self.wait_for_readers(&facts.clients));
         let mut warnings = Vec::from_iter(groups.hidden_note());
-        if facts.settings.role() == Some(Role::Sealed) {
+        warnings.extend(survey.expired_note(&facts.settings, self.options.now_ms));
+        if facts.settings.role().is_some_and(Role::is_sealed) {
             warnings.push("An interrupted finish has sealed the topic. It refuses producers until --finish or --cancel.".to_owned());
         }
+        let excess = self.excess(&facts, job.as_ref(), survey.growth).await?;
         let lack = self.lack_of_space(&facts, count, pass.bytes).await?;
         Ok(Plan {
             records: survey.position.records(),
@@ -284,10 +341,7 @@ impl Tool<'_> {
             copied,
             groups: plans,
             warnings,
-            obstacles: lack
-                .into_iter()
-                .chain(excess(&facts, &survey.position))
-                .collect(),
+            obstacles: lack.into_iter().chain(excess).collect(),
             waits,
             job,
             facts,
@@ -372,23 +426,34 @@ impl Tool<'_> {
             .flatten()
             .collect()
     }
-}
 
-/// The reason why `retention.bytes`, which limits each partition, would delete records because of the repartition.
-fn excess(facts: &Facts, position: &Position) -> Option<String> {
-    let settings = &facts.settings;
-    let deletes = settings
-        .get("cleanup.policy")
-        .is_some_and(|it| it.contains("delete"));
-    let limit: u64 = settings
-        .number("retention.bytes")
-        .filter(|it| deletes && *it >= 0)?
-        .saturate();
-    let before = position.cursors.iter().map(|it| it.bytes).max()?;
-    let after = *position.sizes.iter().max()?;
-    (after > limit.max(before)).then(|| {
-        format!(
-            "A new partition would have about {after} bytes, so retention.bytes={limit} would delete its older records. Raise that setting first."
-        )
-    })
+    /// The reason why `retention.bytes`, which limits each partition, would delete records because of the repartition.
+    /// `sizes` has the bytes that the copy of `job` lacks.
+    async fn excess(
+        &self,
+        facts: &Facts,
+        job: Option<&Job>,
+        mut sizes: BTreeMap<i32, u64>,
+    ) -> Result<Option<String>> {
+        let Some(limit) = facts.settings.retention("retention.bytes") else {
+            return Ok(None);
+        };
+        if let Some(job) = job {
+            for (index, size) in self.sizes(&job.copy).await? {
+                *sizes.entry(index).or_default() += size;
+            }
+        }
+        let before = self
+            .sizes(&facts.topic)
+            .await?
+            .into_values()
+            .max()
+            .unwrap_or(0);
+        let after = sizes.into_values().max().unwrap_or(0);
+        Ok((after > before.max(limit.saturate())).then(|| {
+            format!(
+                "A new partition would have about {after} bytes, so retention.bytes={limit} would delete its older records. Raise that setting first."
+            )
+        }))
+    }
 }

@@ -44,10 +44,13 @@ impl Layout {
         decompressor: &mut Decompressor,
         mut each: impl FnMut(u32, &ConsumedRecord<'_>),
     ) -> Result<Range> {
-        let (mut counts, mut timestamp, mut misplaced) = (BTreeMap::new(), None, None);
+        let (mut counts, mut times, mut misplaced) = (BTreeMap::new(), None, None);
         slice.for_each(decompressor, |consumed| {
             let record = &consumed.record;
-            timestamp = timestamp.max(Some(record.timestamp));
+            if record.timestamp >= 0 {
+                let (first, last) = times.unwrap_or((record.timestamp, record.timestamp));
+                times = Some((record.timestamp.min(first), record.timestamp.max(last)));
+            }
             match self.place(slice.partition, record.key) {
                 Ok(target) => {
                     *counts.entry(target).or_default() += 1;
@@ -68,7 +71,7 @@ impl Layout {
             from: slice.from,
             to: slice.to.offset,
             epoch: slice.to.epoch,
-            timestamp,
+            times,
             bytes: slice.bytes.saturate(),
             counts: counts.into_iter().collect(),
         })
@@ -77,7 +80,8 @@ impl Layout {
 
 /// The end of the refusal of keys that the partitioner does not explain.
 pub(super) const MIXED_KEYS: &str = "If the producers choose partitions themselves or hash in different ways, or if \
-    partitions were added earlier, a key may be in two partitions, and has no order that a copy could keep.";
+    partitions were added earlier, a key may be in two partitions, and has no order that a copy could keep. \
+    Create a new topic, and move the applications to it when they have read this one.";
 
 /// The offsets `from..to` of one partition, as the journal stores them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,18 +91,14 @@ pub(super) struct Range {
     pub(super) to: i64,
     /// The leader epoch of the last batch.
     pub(super) epoch: Option<i32>,
-    /// The latest timestamp, if the range has a record.
-    pub(super) timestamp: Option<i64>,
+    /// The earliest and the latest timestamp, if a record has one.
+    pub(super) times: Option<(i64, i64)>,
     pub(super) bytes: u64,
     /// The new partitions that get records, each with their number.
     pub(super) counts: Vec<(u32, u32)>,
 }
 
 impl Range {
-    pub(super) fn records(&self) -> u64 {
-        self.counts.iter().map(|it| u64::from(it.1)).sum()
-    }
-
     /// Reads the range again.
     pub(super) async fn read(&self, source: &Log<'_>) -> Result<Slice> {
         let from = Place {
@@ -134,8 +134,6 @@ pub(super) struct Position {
     pub(super) cursors: Vec<Cursor>,
     /// The end offset of each new partition.
     pub(super) ends: Vec<i64>,
-    /// An estimate of the size of each new partition.
-    pub(super) sizes: Vec<u64>,
 }
 
 impl Position {
@@ -143,7 +141,6 @@ impl Position {
         Self {
             cursors: vec![Cursor::default(); layout.old.saturate()],
             ends: vec![0; layout.new.saturate()],
-            sizes: vec![0; layout.new.saturate()],
         }
     }
 
@@ -153,15 +150,10 @@ impl Position {
         let cursor = cursor.filter(|it| it.place.offset <= range.from && range.from < range.to);
         let cursor = cursor.ok_or_else(invalid)?;
         (cursor.place.offset, cursor.place.epoch) = (range.to, range.epoch);
-        cursor.timestamp = range.timestamp.or(cursor.timestamp);
+        cursor.timestamp = range.times.map(|it| it.1).or(cursor.timestamp);
         cursor.bytes = cursor.bytes.saturating_add(range.bytes);
-        let records = range.records().max(1);
         for &(target, count) in &range.counts {
-            let target: usize = target.saturate();
-            let found = self.ends.get_mut(target).zip(self.sizes.get_mut(target));
-            let (end, size) = found.ok_or_else(invalid)?;
-            *end += i64::from(count);
-            *size = size.saturating_add(range.bytes.saturating_mul(count.into()) / records);
+            *self.ends.get_mut(index_of(target)).ok_or_else(invalid)? += i64::from(count);
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use ottla_protocol::{
 };
 use ottla_types::{
     Saturate, TopicId, cluster_mirror,
-    repartition::{COPY_SUFFIX, JOURNAL_SUFFIX, Role, STATE, WORK_TOPICS},
+    repartition::{COPY, JOURNAL, Role, STATE, WORK_TOPICS},
     system_topics::{OWNER, RESTORE_IN_PROGRESS},
 };
 use tokio::time::{Instant, sleep};
@@ -38,11 +38,11 @@ pub(super) struct Names {
 
 impl Names {
     pub(super) fn of(topic: &str) -> Self {
-        let stem = format!("{WORK_TOPICS}{:016x}", xxh3_64(topic.as_bytes()));
+        let hash = xxh3_64(topic.as_bytes());
         Self {
             topic: topic.into(),
-            copy: format!("{stem}{COPY_SUFFIX}").into(),
-            journal: format!("{stem}{JOURNAL_SUFFIX}").into(),
+            copy: format!("{WORK_TOPICS}{COPY}{hash:016x}").into(),
+            journal: format!("{WORK_TOPICS}{JOURNAL}{hash:016x}").into(),
         }
     }
 }
@@ -84,6 +84,14 @@ impl Settings {
 
     pub(super) fn number(&self, key: &str) -> Option<i64> {
         self.get(key)?.parse().ok()
+    }
+
+    /// The limit `key`, if the topic has it and deletes old segments.
+    pub(super) fn retention(&self, key: &str) -> Option<i64> {
+        let deletes = self
+            .get("cleanup.policy")
+            .is_some_and(|it| it.contains("delete"));
+        self.number(key).filter(|it| deletes && *it >= 0)
     }
 
     pub(super) fn role(&self) -> Option<Role<'_>> {
@@ -240,9 +248,16 @@ impl Tool<'_> {
         })
     }
 
-    /// Deletes a work topic, and waits until no running broker has it.
+    /// Deletes a work topic, and waits until no running broker has it. The request has its name, since another run may
+    /// have swapped in the copy with this id.
     pub(super) async fn delete(&self, topic: &Topic) -> Result<()> {
         let (name, action) = (&topic.name, format!("delete the topic {}", topic.name));
+        require(
+            self.look_up(name)
+                .await?
+                .is_some_and(|it| it.id == topic.id),
+            || format!("Another run of the command has removed the topic {name}."),
+        )?;
         self.require_own(name).await?;
         let results = self.admin.delete_topics(&[name.to_string()]).await;
         for deleted in results.context(&action)? {

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::{index_of, ranges::Range};
 
-/// The old offset and the new partition of each record of a range.
-pub(super) type Placements = Vec<(i64, u32)>;
+/// The old offset, the new partition and the timestamp of each record of a range.
+pub(super) type Placements = Vec<(i64, u32, i64)>;
 
 /// The translation of one group, over the ranges that were added so far.
 #[derive(Debug)]
@@ -19,6 +19,8 @@ pub(super) struct Translation {
     first_unread: BTreeMap<u32, i64>,
     pub(super) unread: u64,
     pub(super) repeats: u64,
+    /// The earliest timestamp of the records that it has not consumed.
+    pub(super) oldest_unread: Option<i64>,
 }
 
 impl Translation {
@@ -28,6 +30,7 @@ impl Translation {
             first_unread: BTreeMap::new(),
             unread: 0,
             repeats: 0,
+            oldest_unread: None,
         }
     }
 
@@ -48,11 +51,16 @@ impl Translation {
             return;
         }
         let mut partly = BTreeMap::<u32, u32>::new();
+        let mut oldest = range.times.map(|it| it.0).filter(|_| offset <= range.from);
         if self.splits(range) {
-            for (_, target) in placements.iter().take_while(|it| it.0 < offset) {
+            let (consumed, unread) =
+                placements.split_at(placements.partition_point(|it| it.0 < offset));
+            for (_, target, _) in consumed {
                 *partly.entry(*target).or_default() += 1;
             }
+            oldest = unread.iter().map(|it| it.2).filter(|it| *it >= 0).min();
         }
+        self.oldest_unread = self.oldest_unread.into_iter().chain(oldest).min();
         for &(target, count) in &range.counts {
             let consumed = match offset >= range.to {
                 true => count,
@@ -99,11 +107,11 @@ mod tests {
                 let source: usize = partition.saturate();
                 let (from, to) = (next[source], next[source] + 1 + i64::from(below(12)));
                 next[source] = to;
-                let placed = (from..to).map(|it| (it, below(new + 1)));
+                let placed = (from..to).map(|it| (it, below(new + 1), 0));
                 let placements = Vec::from_iter(placed.filter(|it| it.1 < new));
                 let ends = Vec::from_iter(copy.iter().map(|it| it.len().saturate()));
                 let mut counts = BTreeMap::new();
-                for &(offset, target) in &placements {
+                for &(offset, target, _) in &placements {
                     *counts.entry(target).or_default() += 1;
                     copy[index_of(target)].push(offset < consumed[source]);
                 }
@@ -112,7 +120,7 @@ mod tests {
                     from,
                     to,
                     epoch: None,
-                    timestamp: None,
+                    times: None,
                     bytes: 0,
                     counts: counts.into_iter().collect(),
                 };

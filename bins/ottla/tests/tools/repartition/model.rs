@@ -242,3 +242,48 @@ fn the_disk_fills_at_each_step() {
         disk.make_room()
     });
 }
+
+#[test]
+fn late_commands_harm_no_topic_that_was_swapped_in() {
+    let server = super::start(&[]);
+    let mut history = History::create(server.address(), "orders", 3, "");
+    history.write(40);
+    history.commit("orders", |_, count| count);
+    block_on(command(&history.admin(), "orders", Some(6), &|_| ())).unwrap();
+    let plan = |admin| async move {
+        let tool = Tool::new(admin, "orders", Options::default(), &|_| ());
+        let Ok(Situation::Planned(plan)) = tool.plan().await else {
+            panic!("no plan");
+        };
+        plan
+    };
+    let admin = history.admin();
+    let late = block_on(plan(&admin));
+    let fault = Fault {
+        step: Step::CleanUp,
+        waits: 0,
+        begin: &|| false,
+        end: &|| (),
+    };
+    assert!(interrupt(&history, None, &fault));
+
+    let admin = history.admin();
+    let tool = Tool::new(&admin, "orders", Options::default(), &|_| ());
+    assert!(block_on(tool.finish(&late)).is_err());
+    history.write(20);
+    super::refused(
+        &server,
+        "topics repartition orders --cancel",
+        "too late to cancel",
+    );
+    let topics = block_on(history.admin().list_topics()).unwrap();
+    let id = topics.iter().find(|it| it.name == "orders").unwrap().id;
+    super::run(&server, "topics delete orders").ok();
+    let cancelled = super::run(&server, "topics repartition orders --cancel").ok();
+    assert!(
+        cancelled.contains("Only the journal was removed."),
+        "{cancelled}"
+    );
+    super::run(&server, &format!("topics undelete orders:{id} --execute")).ok();
+    history.check(6);
+}

@@ -240,7 +240,7 @@ pub(super) async fn alter(admin: &Admin, parsed: &Parsed, err: &Sink) -> Result<
     if err.is_terminal() {
         match error.as_ref().map(ClientError::code) {
             None => err.line(
-                "note: Most keys now go to another partition than their earlier records. `ottla topics repartition` keeps their order, but only in place of this command.",
+                "note: Most keys now go to another partition, so consumers may get their new records before older ones. For a topic where that matters, use `ottla topics repartition` instead.",
             ),
             Some(Some(ErrorCode::INVALID_PARTITIONS)) => {
                 err.line("note: `ottla topics repartition` can also lower the number of partitions.");

@@ -146,6 +146,7 @@ const OPTIONS: &[Opt] = &[
     text("throttle", "rate", "With --repartition, the bytes of the topic that are read in a second, such as 20MB.").extension(),
     flag("finish", "With --repartition, show the plan to swap the copy in, after the applications have stopped.").extension(),
     flag("allow-repeats", "With --finish, accept that groups get records again that they have consumed.").extension(),
+    flag("allow-readers", "With --finish, go on although clients that have read the topic are connected.").extension(),
     flag("cancel", "With --repartition, drop the copy.").extension(),
     flag("execute", "Carry out the plan of --undelete, --purge, --trim or --repartition.").extension(),
     text("as", "name", "Undelete the topic under another name.").extension(),
@@ -264,16 +265,14 @@ fn check_repartition(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
         "partitioner",
         "throttle",
         "allow-repeats",
+        "allow-readers",
     ];
     USAGE.exclude(parsed, "cancel", &others, err)?;
     USAGE.exclude(parsed, "finish", &["partitions", "partitioner"], err)?;
-    if parsed.has("allow-repeats") && !parsed.has("finish") {
-        return Err(USAGE.refuse(err, "--allow-repeats is an option of --finish."));
-    }
-    if parsed.count(&["partitions", "finish", "cancel"]) == 0 {
+    if parsed.count(&["allow-repeats", "allow-readers"]) > 0 && !parsed.has("finish") {
         return Err(USAGE.refuse(
             err,
-            "A repartition needs --partitions, --finish or --cancel.",
+            "--allow-repeats and --allow-readers are options of --finish.",
         ));
     }
     Ok(())
@@ -324,6 +323,7 @@ fn check_combinations(parsed: &Parsed, err: &Sink) -> Result<(), i32> {
         "throttle",
         "finish",
         "allow-repeats",
+        "allow-readers",
         "cancel",
     ] {
         not_with(option, &ACTIONS.map(|(name, _)| name))?;

@@ -5,7 +5,7 @@ use std::{cell::Cell, time::Duration};
 use indicatif::{HumanBytes, HumanCount, HumanDuration, ProgressBar};
 use ottla_client::{Admin, relay::Failure};
 use ottla_operations::repartition::{
-    Event, Finished, Options, Partitioner, Plan, Situation, Step, Tool,
+    Cancelled, Event, Finished, Options, Partitioner, Plan, Situation, Step, Tool,
 };
 use ottla_types::{
     Saturate,
@@ -18,6 +18,7 @@ use crate::{
     java::exception::Exception,
     print::{
         columns,
+        log::now_ms,
         progress::{self, with_ticks},
     },
     shared::relocation::rate,
@@ -33,6 +34,7 @@ pub(super) const OPTIONS: &[&str] = &[
     "execute",
     "finish",
     "allow-repeats",
+    "allow-readers",
     "cancel",
 ];
 
@@ -79,6 +81,8 @@ fn options(parsed: &Parsed) -> Result<Options, Exception> {
         options.throttle = Some(rate(text).map_err(refusal)?);
     }
     options.allows_repeats = parsed.has("allow-repeats");
+    options.allows_readers = parsed.has("allow-readers");
+    options.now_ms = now_ms();
     Ok(options)
 }
 
@@ -95,8 +99,9 @@ impl Command<'_> {
         let (topic, out) = (self.topic, &self.io.out);
         if self.parsed.has("cancel") {
             out.line(match self.tool.cancel().await? {
-                true => format!("Cancelled the repartition of {topic}. The topic is unchanged."),
-                false => format!("{topic} has no repartition to cancel."),
+                Cancelled::Dropped => format!("Cancelled the repartition of {topic}. The topic is unchanged."),
+                Cancelled::Nothing => format!("{topic} has no repartition to cancel."),
+                _ => format!("{topic} was repartitioned, and then deleted. Only the journal was removed. `ottla topics list-deleted` shows the original and the new topic."),
             });
             return Ok(0);
         }
@@ -195,11 +200,11 @@ impl Command<'_> {
         }
         if let Some(clients) = plan.clients() {
             err.line(format_args!(
-                "warning: {clients} Stop them before the finish."
+                "warning: {clients} A client that runs during the finish must be restarted after it."
             ));
         }
         (plan.warnings.iter()).for_each(|it| err.line(format_args!("warning: {it}")));
-        err.line("note: All offsets change. Applications that keep them outside Kafka, such as Flink and Spark, must start anew.");
+        err.line("note: All offsets change. Applications that keep them outside Kafka, such as Flink, Spark and mirrors, must start anew.");
     }
 
     fn print_result(&self, finished: &Finished) {
@@ -254,7 +259,7 @@ impl<'a> Progress<'a> {
                 self.hide();
                 self.step.set(Some(step));
             }
-            Event::Advanced { done, total } => {
+            Event::Advanced { done, total } if total > 0 => {
                 let bar = self.bar.take();
                 let bar = bar.unwrap_or_else(|| progress::count(self.err, total, "offsets"));
                 bar.set_message(self.activity());

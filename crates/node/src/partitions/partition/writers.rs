@@ -38,8 +38,7 @@ impl Partition {
         let message = match reason {
             Closed::Undeleting => {
                 // Producers retry this error, so they continue when the topic opens.
-                let message =
-                    "The topic accepts records when `ottla topics --undelete` has finished.";
+                let message = "The topic accepts records when `ottla topics --undelete` or `--repartition` has finished.";
                 return refusal(ErrorCode::NOT_ENOUGH_REPLICAS, message.to_owned());
             }
             Closed::Restoring => format!(
