@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_types::{PartitionIndex, TopicId, WallMs};
+use ottla_types::{PartitionIndex, TopicId, WallMs, repartition};
 
 use super::KeptReplica;
 use crate::fs::Footprint;
@@ -34,7 +34,7 @@ impl List {
         if replica.contents.has_set_aside {
             self.holds.insert(key.clone(), true);
         } else {
-            self.reclaimable = self.reclaimable + replica.contents.footprint;
+            self.reclaimable = self.reclaimable + reclaimable(&replica);
         }
         self.segment_bytes = self.segment_bytes.saturating_add(replica.file.bytes);
         self.by_age.insert((replica.file.deleted_at, key.clone()));
@@ -44,7 +44,7 @@ impl List {
     pub(super) fn remove(&mut self, key: &Key) -> Option<Arc<KeptReplica>> {
         let replica = self.all.remove(key)?;
         if self.holds.remove(key) != Some(true) {
-            self.reclaimable = self.reclaimable - replica.contents.footprint;
+            self.reclaimable = self.reclaimable - reclaimable(&replica);
         }
         self.segment_bytes = self.segment_bytes.saturating_sub(replica.file.bytes);
         self.by_age.remove(&(replica.file.deleted_at, key.clone()));
@@ -56,9 +56,9 @@ impl List {
             && std::mem::replace(hold, is_held) != is_held
         {
             self.reclaimable = if is_held {
-                self.reclaimable - replica.contents.footprint
+                self.reclaimable - reclaimable(replica)
             } else {
-                self.reclaimable + replica.contents.footprint
+                self.reclaimable + reclaimable(replica)
             };
         }
     }
@@ -69,6 +69,19 @@ impl List {
             .all
             .iter()
             .filter(|(key, _)| self.holds.get(*key) != Some(&true));
-        unheld.map(|(_, it)| it)
+        unheld.map(|(_, it)| it).filter(|it| !is_in_transit(it))
+    }
+}
+
+/// Whether the replica is of a repartition's copy, which is deleted only to come back under another name (K5).
+fn is_in_transit(replica: &KeptReplica) -> bool {
+    repartition::is_copy(&replica.directory.partition.topic)
+}
+
+/// The space that the replica can give back, unless it is held.
+fn reclaimable(replica: &KeptReplica) -> Footprint {
+    match is_in_transit(replica) {
+        true => Footprint::default(),
+        false => replica.contents.footprint,
     }
 }

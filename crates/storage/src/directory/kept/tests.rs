@@ -14,13 +14,21 @@ fn open(fs: &MemoryFileSystem) -> Result<(LogDirectory, Arc<KeptReplicas>), Dire
     Ok((handle, kept))
 }
 
+/// The rank that stands for a replica of the copy of a repartition.
+const COPY_RANK: u8 = 9;
+
 /// Creates a replica of another topic for each rank, file name and file size, the oldest first.
 fn create(fs: &MemoryFileSystem, all: &[(u8, &str, usize)]) -> Vec<(PartitionDirectory, KeptFile)> {
     let (handle, _) = open(fs).unwrap();
     let created = (1..).zip(all).map(|(number, &(rank, name, len))| {
+        let prefix = if rank == COPY_RANK {
+            "__ottla_repartition_copy_"
+        } else {
+            "t"
+        };
         let (topic, partition) = (
             Uuid([number; 16]),
-            TopicPartition::new(format!("t{number}"), 0),
+            TopicPartition::new(format!("{prefix}{number}"), 0),
         );
         let directory = handle.create_partition(&partition, topic).unwrap();
         fs.replace(&directory.path.join(name), &vec![0; len])
@@ -89,6 +97,16 @@ fn a_topic_that_cannot_fit_spares_the_older_ones() {
         &[1, 1, 500_000].map(|len| (0, SEGMENT, len)),
     );
     assert_eq!(release(&kept, 100_000), [1, 2]);
+}
+
+#[test]
+fn the_copy_of_a_repartition_is_not_reclaimable() {
+    let kept = kept(
+        &MemoryFileSystem::new(),
+        &[COPY_RANK, 0].map(|rank| (rank, SEGMENT, 1)),
+    );
+    assert_eq!(release(&kept, u64::MAX), [1]);
+    assert!(kept.footprint(0).is_zero());
 }
 
 #[test]
