@@ -133,6 +133,7 @@ paths:
       description: The proxy keeps no position, so the request can be repeated on any node.
       parameters:
         - { name: offset, in: query, description: The first offset. By default the beginning., schema: { type: integer, format: int64 } }
+        - { name: topic_id, in: query, description: The Ottla-Topic-Id of an earlier response. Another topic of this name gets the error 40903., schema: { type: string } }
         - { name: count, in: query, description: The most records., schema: { type: integer, minimum: 1 } }
         - $ref: "#/components/parameters/MaxBytes"
         - $ref: "#/components/parameters/Timeout"
@@ -144,6 +145,7 @@ paths:
           description: The records. An empty array does not mean the end if the next offset has moved.
           headers:
             Ottla-Next-Offset: { description: The `offset` of the next request., required: true, schema: { type: integer } }
+            Ottla-Topic-Id: { description: The `topic_id` of the next request., required: true, schema: { type: string } }
           content: &records
             application/vnd.kafka.binary.v2+json: &array { schema: { type: array, items: { $ref: "#/components/schemas/Record" } } }
             application/vnd.kafka.json.v2+json: *array
@@ -466,6 +468,7 @@ components:
 
             | Code | Meaning |
             |---|---|
+            | 400, 404, 405, 406, 408, 415, 422 | As the HTTP status: the request is malformed, slow, or not part of the API |
             | 40101, 40301 | The login is missing or wrong; the caller, the origin or the host is not allowed |
             | 40401, 40402, 40403 | There is no such topic; partition; instance |
             | 40601 | Accept names another format |

@@ -220,6 +220,13 @@ impl Consumer {
         }
     }
 
+    /// The id of a topic that the consumer reads, as far as it knows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn topic_id(&self, topic: &str) -> Option<Uuid> {
+        self.watch.ids.get(topic).copied()
+    }
+
     /// Continues reading `partition` at `offset`. Has no effect on partitions that the consumer
     /// does not read.
     pub fn seek(&mut self, partition: &TopicPartition, offset: i64) {

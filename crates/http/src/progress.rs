@@ -4,6 +4,7 @@ use std::{
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
+    time::Duration,
 };
 
 use hyper::{
@@ -14,6 +15,9 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::receipt::{Delivery, Receipt};
+
+/// The time after a response within which a closed connection suggests that the response was lost. Pools close idle ones later.
+const ABANDON_TIME: Duration = Duration::from_secs(2);
 
 /// The state of a connection, with the time since which it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,8 +100,9 @@ impl Progress {
 
     /// Notes that the peer has closed the connection in good order.
     pub(crate) fn closed(&self) {
+        let is_early = matches!(self.phase(), Phase::Idle(since) if since.elapsed() < ABANDON_TIME);
         let was_reused = self.0.lock().requests > 1;
-        self.end_receipt(match was_reused {
+        self.end_receipt(match was_reused && is_early {
             true => Delivery::Abandoned,
             false => Delivery::Written,
         });

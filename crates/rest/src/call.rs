@@ -3,11 +3,16 @@
 use std::{
     net::{IpAddr, SocketAddr},
     sync::Arc,
+    time::Duration,
 };
 
-use axum::{extract::Query, http::request::Parts};
+use axum::{
+    extract::Query,
+    http::{HeaderValue, header, request::Parts},
+};
 use ottla_http::Peer;
 use serde::de::DeserializeOwned;
+use tokio::time::Instant;
 
 use crate::{
     caller::Caller,
@@ -21,6 +26,9 @@ use crate::{
 
 /// The size of a body without records.
 const MAX_CONTROL_BYTES: usize = 1 << 20;
+
+/// The interval in which the login of a stream is checked. Logins are cached, so few of these checks reach a broker.
+const LOGIN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A request without its body.
 pub(crate) struct Call<'a> {
@@ -51,6 +59,15 @@ impl Call<'_> {
     /// One of the streams.
     pub(crate) fn stream_claim(&self) -> Result<Claim> {
         self.shared.limits.streams.claim(&self.caller.account, 1)
+    }
+
+    /// The login of this request, for a stream that outlasts it.
+    pub(crate) fn pass(&self) -> Pass {
+        Pass {
+            peer: self.peer.clone(),
+            authorization: self.head.headers.get(header::AUTHORIZATION).cloned(),
+            checked: Instant::now(),
+        }
     }
 
     /// Parses a body without records. An empty one counts as `{}`, and JSON that does not fit gets the error code `unfit`.
@@ -100,6 +117,34 @@ impl Call<'_> {
                 let ip = self.peer.local_ip.unwrap_or_else(|| bound.ip());
                 format!("{scheme}://{}", SocketAddr::new(ip, bound.port()))
             }
+        }
+    }
+}
+
+/// The login of a stream. Brokers keep the connections of a deleted user, so the proxy has to notice that itself.
+pub(crate) struct Pass {
+    peer: Peer,
+    authorization: Option<HeaderValue>,
+    checked: Instant,
+}
+
+impl Pass {
+    /// Fails if a new request would be refused for good. Checks at most once in [`LOGIN_INTERVAL`].
+    pub(crate) async fn renew(&mut self, shared: &Shared) -> Result<()> {
+        if self.checked.elapsed() < LOGIN_INTERVAL {
+            return Ok(());
+        }
+        let login: Result<_> = async {
+            let logins = shared.backend.admit(&self.peer).await?;
+            let header = self.authorization.as_ref().map(HeaderValue::as_bytes);
+            Ok(logins.session(header).await?)
+        }
+        .await;
+        self.checked = Instant::now();
+        match login {
+            Err(refusal) if !refusal.is_temporary() => Err(refusal),
+            // The stream meets an outage itself, and may outlast it.
+            _ => Ok(()),
         }
     }
 }

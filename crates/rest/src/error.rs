@@ -160,7 +160,10 @@ impl From<LoginError> for Refusal {
     fn from(error: LoginError) -> Self {
         match error {
             LoginError::Missing | LoginError::Refused => Self::new(code::LOGIN, error),
-            LoginError::Timeout | LoginError::Unavailable(_) => Self::new(code::UNAVAILABLE, error),
+            LoginError::Timeout => refusal!(UNAVAILABLE, "The cluster has not answered in time"),
+            LoginError::Unavailable(cause) => {
+                refusal!(UNAVAILABLE, "The cluster cannot be reached: {cause}")
+            }
         }
     }
 }

@@ -14,7 +14,7 @@ use ottla_types::text::Quoted;
 use crate::{
     Settings,
     error::{Result, refusal},
-    read::NEXT_OFFSET,
+    read,
 };
 
 /// The origin of a page that may use the proxy.
@@ -54,6 +54,25 @@ pub(crate) fn check_origin(settings: &Settings, headers: &HeaderMap) -> Result<O
     }
     let value = value.clone();
     Ok(Some(Origin { value, is_named }))
+}
+
+/// Fails for a browser's request that does not tell which page has sent it. Browsers omit Sec-Fetch-Site for plain HTTP to another machine.
+pub(crate) fn check_browser(headers: &HeaderMap) -> Result<()> {
+    // PowerShell also calls itself Mozilla, but names no language.
+    let is_browser = headers.contains_key(header::ACCEPT_LANGUAGE)
+        && headers
+            .get(header::USER_AGENT)
+            .is_some_and(|it| it.as_bytes().starts_with(b"Mozilla/"));
+    match is_browser
+        && !headers.contains_key(header::ORIGIN)
+        && !headers.contains_key("sec-fetch-site")
+    {
+        true => Err(refusal!(
+            RIGHTS,
+            "A web page may use an instance only with CORS"
+        )),
+        false => Ok(()),
+    }
 }
 
 /// Fails if the Host header has a name that is neither allowed nor among `own_names`.
@@ -117,7 +136,10 @@ impl Origin {
     /// Lets the page read a response.
     pub(crate) fn admit(self, headers: &mut HeaderMap) {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, self.value);
-        headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, NEXT_OFFSET.into());
+        headers.insert(
+            header::ACCESS_CONTROL_EXPOSE_HEADERS,
+            HeaderValue::from_static(read::HEADERS),
+        );
         if self.is_named {
             headers.insert(
                 header::ACCESS_CONTROL_ALLOW_CREDENTIALS,
@@ -172,5 +194,11 @@ mod tests {
         );
         assert!(check_origin(&settings, &one("sec-fetch-site", "cross-site")).is_err());
         assert!(check_origin(&settings, &one("sec-fetch-site", "none")).is_ok());
+        let mut browser = one("user-agent", "Mozilla/5.0");
+        assert!(check_browser(&browser).is_ok());
+        browser.extend(one("accept-language", "en"));
+        assert!(check_browser(&browser).is_err());
+        browser.extend(one("origin", "https://app.example"));
+        assert!(check_browser(&browser).is_ok());
     }
 }

@@ -6,6 +6,7 @@
 mod delivery;
 mod reader;
 pub(crate) mod requests;
+mod starts;
 
 use std::{
     collections::BTreeMap,
@@ -39,7 +40,7 @@ use crate::{
     limits::Claim,
     media::Format,
     proxy::Shared,
-    read::{self, IsolationLevel, Renderer},
+    read::{self, Feed, IsolationLevel, Renderer},
     response,
     upload::Upload,
 };
@@ -97,6 +98,7 @@ enum Reset {
 pub(crate) struct Instance {
     key: Key,
     format: Format,
+    starts_at_latest: bool,
     /// The size of the records for which a read waits.
     min_bytes: usize,
     /// The wait of a read that names none.
@@ -190,9 +192,11 @@ impl Settings {
             Some(Lenient(true)) | None => Commits::Automatic,
         };
         let (format, isolation) = (self.format.unwrap_or_default(), config.isolation);
+        let starts_at_latest = config.auto_offset_reset == AutoOffsetReset::Latest;
         let renderer = Renderer::new(&call.caller, format, false)?;
         let reader = Reader::new(
             Consumer::new(connector, config),
+            Feed::new(&call.shared.limits),
             renderer,
             commits,
             isolation,
@@ -200,6 +204,7 @@ impl Settings {
         Ok(Instance {
             key,
             format,
+            starts_at_latest,
             min_bytes: min_bytes.try_into().unwrap_or(0),
             timeout: read::timeout(timeout_ms, read::DEFAULT_TIMEOUT),
             reader: Arc::new(reader.into()),

@@ -28,6 +28,8 @@ pub(crate) struct Limits {
     pub(crate) request_bytes: Arc<Pool>,
     /// Separate from the requests, so that readers which have stopped reading do not keep others from producing.
     pub(crate) response_bytes: Arc<Pool>,
+    /// The largest record that is read. Its text fits into a login's share of the responses.
+    pub(crate) record_bytes: usize,
 }
 
 impl Limits {
@@ -40,6 +42,7 @@ impl Limits {
             streams: Pool::new("streams and reads by offset", readers),
             request_bytes: Pool::new("bytes of unanswered requests", bytes),
             response_bytes: Pool::new("bytes of unread responses", bytes),
+            record_bytes: bytes / (4 * SHARES),
         }
     }
 }

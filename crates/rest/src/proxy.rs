@@ -1,6 +1,6 @@
 //! The course of a request: the guard against web pages, the route, the login and the handler.
 
-use std::{fmt, net::SocketAddr, sync::Arc};
+use std::{fmt, net::SocketAddr, sync::Arc, time::Duration};
 
 use axum::{
     Extension, Router,
@@ -11,8 +11,10 @@ use axum::{
 use ottla_http::{Options, Peer};
 use ottla_metrics::Scrape;
 use ottla_types::text::Escaped;
+use parking_lot::Mutex;
 use serde_json::json;
-use tracing::debug;
+use tokio::time::Instant;
+use tracing::{debug, warn};
 
 use crate::{
     Backend, InvalidSetting, Settings,
@@ -31,6 +33,8 @@ use crate::{
 };
 
 pub(crate) const OPENAPI: &str = include_str!("../openapi.yaml");
+/// The shortest time between two warnings about an unavailable cluster or registry.
+const OUTAGE_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A REST proxy. Clones share everything.
 #[derive(Clone)]
@@ -46,6 +50,7 @@ pub(crate) struct Shared {
     pub(crate) metrics: Metrics,
     pub(crate) callers: Callers,
     pub(crate) instances: Instances,
+    outage_logged: Mutex<Option<Instant>>,
 }
 
 impl fmt::Debug for Proxy {
@@ -74,6 +79,7 @@ impl Proxy {
             metrics: Metrics::default(),
             callers: Callers::default(),
             instances: Instances::default(),
+            outage_logged: Mutex::default(),
         })))
     }
 
@@ -151,7 +157,7 @@ async fn handle(
         .as_ref()
         .map_or_else(Refusal::status, Response::status);
     shared.metrics.answered(operation, status);
-    let mut response = answer.unwrap_or_else(|refusal| refuse(&refusal, &head, &peer));
+    let mut response = answer.unwrap_or_else(|refusal| refuse(&shared, &refusal, &head, &peer));
     add_headers(&mut response, &head, &accept);
     if let Some(origin) = origin {
         origin.admit(response.headers_mut());
@@ -198,6 +204,7 @@ async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Respo
             name,
             action,
         } => {
+            guard::check_browser(&call.head.headers)?;
             let instance = call.shared.instances.find(&call.caller, group, name)?;
             Box::pin(instances::requests::answer(call, &instance, action, upload)).await
         }
@@ -205,7 +212,14 @@ async fn dispatch(call: &Call<'_>, route: Route, upload: Upload) -> Result<Respo
     }
 }
 
-fn refuse(refusal: &Refusal, head: &Parts, peer: &Peer) -> Response {
+fn refuse(shared: &Shared, refusal: &Refusal, head: &Parts, peer: &Peer) -> Response {
+    if refusal.code == code::UNAVAILABLE {
+        let mut logged = shared.outage_logged.lock();
+        if logged.is_none_or(|it| it.elapsed() >= OUTAGE_LOG_INTERVAL) {
+            *logged = Some(Instant::now());
+            warn!("The REST proxy cannot answer requests: {}", refusal.message);
+        }
+    }
     let (method, path) = (&head.method, head.uri.path());
     debug!(
         "Refused {method} {} from {} with {}: {}",

@@ -18,7 +18,11 @@ pub(crate) use render::Renderer;
 use serde::Deserialize;
 
 /// The header with the offset at which the next range begins.
-pub(crate) const NEXT_OFFSET: HeaderName = HeaderName::from_static("ottla-next-offset");
+const NEXT_OFFSET: HeaderName = HeaderName::from_static("ottla-next-offset");
+/// The header with the id of the topic that a range is from.
+const TOPIC_ID: HeaderName = HeaderName::from_static("ottla-topic-id");
+/// The names of those headers, for CORS.
+pub(crate) const HEADERS: &str = "ottla-next-offset, ottla-topic-id";
 /// The time for which a read waits for records, unless it names another.
 pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest wait. It is below the time after which the server closes a silent connection.

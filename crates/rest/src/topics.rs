@@ -5,7 +5,7 @@ pub(crate) mod answers;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, ClientError, ErrorCode, Isolation, TopicPartition, Uuid,
+    Admin, ClientError, ErrorCode, Isolation, Reply, TopicPartition, Uuid,
     admin::OffsetQuery,
     protocol::messages::{
         MetadataRequest, MetadataResponse, metadata_request::MetadataRequestTopic,
@@ -33,6 +33,9 @@ const CREATION_TIME: Duration = Duration::from_secs(3);
 /// The pause before a call to the cluster is repeated.
 pub(crate) const BACKOFF: Duration = Duration::from_millis(50);
 const MAX_NAME_BYTES: usize = 249;
+
+/// The number of partitions of each topic.
+pub(crate) type Counts = BTreeMap<Arc<str>, usize>;
 
 /// A topic with its partitions.
 #[derive(Debug)]
@@ -182,22 +185,45 @@ impl Topics {
         }
     }
 
+    /// The partition counts of the topics with these `names`, or else of all. A topic that does not exist has none.
+    pub(crate) async fn partition_counts(&self, names: Option<&[Arc<str>]>) -> Result<Counts> {
+        let names = names.map(|names| Vec::from_iter(names.iter().map(|it| &**it)));
+        let deadline = Instant::now() + CALL_TIMEOUT;
+        let reply = self.metadata(names, Missing::Refuse, deadline).await?;
+        let topics = reply.decode(MetadataResponse::decode)?.topics.into_iter();
+        Ok(topics
+            .filter_map(|it| Some(((&*it.name?).into(), it.partitions.len())))
+            .collect())
+    }
+
+    async fn metadata(
+        &self,
+        names: Option<Vec<&str>>,
+        missing: Missing,
+        deadline: Instant,
+    ) -> std::result::Result<Reply, ClientError> {
+        let topics = names.map(|names| {
+            Vec::from_iter(names.into_iter().map(|name| MetadataRequestTopic {
+                name: Some(name.into()),
+                ..MetadataRequestTopic::default()
+            }))
+        });
+        let request = MetadataRequest {
+            topics,
+            allow_auto_topic_creation: missing == Missing::Create,
+            ..MetadataRequest::default()
+        };
+        let connection = self.admin.cluster().any(deadline, "metadata").await?;
+        connection.call(&request).await
+    }
+
     async fn request_once(
         &self,
         name: &str,
         missing: Missing,
         deadline: Instant,
     ) -> std::result::Result<Topic, ClientError> {
-        let request = MetadataRequest {
-            topics: Some(vec![MetadataRequestTopic {
-                name: Some(name.into()),
-                ..MetadataRequestTopic::default()
-            }]),
-            allow_auto_topic_creation: missing == Missing::Create,
-            ..MetadataRequest::default()
-        };
-        let connection = self.admin.cluster().any(deadline, "metadata").await?;
-        let reply = connection.call(&request).await?;
+        let reply = self.metadata(Some(vec![name]), missing, deadline).await?;
         let described = reply.decode(MetadataResponse::decode)?.topics.pop();
         let described = described.ok_or(ClientError::Disconnected)?;
         ClientError::check(described.error_code, None)?;

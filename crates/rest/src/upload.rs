@@ -8,14 +8,14 @@ use axum::{
 };
 use bytes::Bytes;
 use futures_util::StreamExt;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::{
     error::{Result, refusal},
     limits::Claim,
 };
 
-/// The time within which a whole body must arrive.
+/// The time within which a whole body, or one object of a stream, must arrive.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The time for which the rest of a refused body is discarded.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -61,30 +61,33 @@ impl Upload {
         chunk.map_err(|error| refusal!(BAD_REQUEST, "The body is incomplete: {error}"))
     }
 
+    /// Like [`Self::chunk`], for a body or an object that has `begun` then.
+    pub(crate) async fn timely_chunk(&mut self, begun: Instant) -> Result<Option<Bytes>> {
+        let chunk = timeout_at(begun + TIMEOUT, self.chunk()).await;
+        chunk.map_err(|_| {
+            refusal!(
+                SLOW_BODY,
+                "The body has not arrived within {} seconds",
+                TIMEOUT.as_secs()
+            )
+        })?
+    }
+
     /// The whole body. `claim` grows as the bytes arrive, so a slow client holds only what it has sent.
     pub(crate) async fn bytes(&mut self, limit: usize, claim: &mut Claim) -> Result<Vec<u8>> {
         let too_large = || refusal!(TOO_LARGE, "The body exceeds the limit of {limit} bytes");
         if self.length.is_some() && !self.fits(limit) {
             return Err(too_large());
         }
-        let read = async {
-            let mut body = Vec::new();
-            while let Some(chunk) = self.chunk().await? {
-                if chunk.len() > limit - body.len() {
-                    return Err(too_large());
-                }
-                claim.grow(chunk.len())?;
-                body.extend_from_slice(&chunk);
+        let (mut body, begun) = (Vec::new(), Instant::now());
+        while let Some(chunk) = self.timely_chunk(begun).await? {
+            if chunk.len() > limit - body.len() {
+                return Err(too_large());
             }
-            Ok(body)
-        };
-        timeout(TIMEOUT, read).await.unwrap_or_else(|_| {
-            Err(refusal!(
-                SLOW_BODY,
-                "The body has not arrived within {} seconds",
-                TIMEOUT.as_secs()
-            ))
-        })
+            claim.grow(chunk.len())?;
+            body.extend_from_slice(&chunk);
+        }
+        Ok(body)
     }
 }
 

@@ -94,6 +94,7 @@ impl Decoded {
 pub struct DecodeError {
     lacks_schema: bool,
     is_outage: bool,
+    is_denied: bool,
     message: String,
 }
 
@@ -102,6 +103,7 @@ impl DecodeError {
         Self {
             lacks_schema: false,
             is_outage: false,
+            is_denied: false,
             message: message.into(),
         }
     }
@@ -110,6 +112,7 @@ impl DecodeError {
         Self {
             lacks_schema: true,
             is_outage: false,
+            is_denied: false,
             message: message.into(),
         }
     }
@@ -122,6 +125,12 @@ impl DecodeError {
     /// Whether the registry has failed or refused to answer, so that the record itself may be fine.
     pub const fn is_outage(&self) -> bool {
         self.is_outage
+    }
+
+    /// Whether the registry has refused the caller's credentials or rights. This counts as an outage too.
+    #[doc(hidden)]
+    pub const fn is_denied(&self) -> bool {
+        self.is_denied
     }
 
     pub(crate) const fn weight(&self) -> usize {
@@ -279,6 +288,7 @@ impl Decoder {
             lacks_schema: true,
             is_outage: error.is_unreachable()
                 || (error.status().is_some() && !error.is_not_found()),
+            is_denied: matches!(error.status(), Some(401 | 403)),
             message: match error.code() {
                 Some(40403) => format!("The registry has no schema {id}."),
                 _ if error.is_unreachable() => error.to_string(),

@@ -7,7 +7,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::TopicPartition;
 use ottla_http::receipt::Delivery;
-use tokio::{sync::watch, time::timeout};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
 
 /// The wait for a write to end. A client's next request can arrive just before the connection reports that.
 const WRITE_PATIENCE: Duration = Duration::from_secs(1);
@@ -15,13 +18,17 @@ const WRITE_PATIENCE: Duration = Duration::from_secs(1);
 const RESET_PATIENCE: Duration = Duration::from_millis(25);
 /// The number of responses in a row after which a client is expected to commit each one.
 const HABIT: u32 = 3;
-/// The number of times that a response is repeated only because its commit is missing.
+/// The number of times that a response is repeated on suspicion.
 const MAX_REPEATS: u32 = 5;
 
 /// A response with records that does not count as received yet.
 #[derive(Debug)]
 pub(super) struct Unconfirmed {
+    /// The first offset of each partition that no commit has covered.
     pub(super) first_offsets: BTreeMap<TopicPartition, i64>,
+    /// Whether the client has committed a part of it, and so has not lost all of it.
+    pub(super) is_acknowledged: bool,
+    pub(super) created: Instant,
     pub(super) reports: watch::Receiver<Delivery>,
 }
 
@@ -70,12 +77,12 @@ impl Habit {
 
     /// Whether a response is taken for lost, if the client reads again without having committed it.
     pub(super) fn suggests_loss(&mut self, delivery: Delivery, path: Path) -> bool {
-        if has_failed(delivery) || delivery == Delivery::Abandoned {
+        if has_failed(delivery) {
             return true;
         }
         let is_proved = delivery == Delivery::Followed && path == Path::Direct;
-        if !is_proved && !self.is_irregular && self.committed >= HABIT && self.repeats < MAX_REPEATS
-        {
+        let breaks_habit = !is_proved && !self.is_irregular && self.committed >= HABIT;
+        if (breaks_habit || delivery == Delivery::Abandoned) && self.repeats < MAX_REPEATS {
             self.repeats += 1;
             return true;
         }
@@ -113,6 +120,13 @@ mod tests {
         assert!(habitual().suggests_loss(Delivery::Written, Path::Direct));
         assert!(habitual().suggests_loss(Delivery::Followed, Path::Forwarded));
         assert!(!habitual().suggests_loss(Delivery::Followed, Path::Direct));
+    }
+
+    #[test]
+    fn a_client_that_always_closes_its_connection_advances() {
+        let mut habit = Habit::default();
+        let mut is_lost = || habit.suggests_loss(Delivery::Abandoned, Path::Direct);
+        assert!(!(0..=MAX_REPEATS).all(|_| is_lost()));
     }
 
     #[test]

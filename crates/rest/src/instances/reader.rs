@@ -17,12 +17,15 @@ use regex::Regex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
-use super::delivery::{Habit, Path, Unconfirmed, has_failed};
+use super::{
+    delivery::{Habit, Path, Unconfirmed, has_failed},
+    starts::Starts,
+};
 use crate::{
     backend::CALL_TIMEOUT,
     error::{Refusal, Result, code, refusal},
     read::{Feed, Page, Renderer},
-    topics::BACKOFF,
+    topics::{BACKOFF, Counts},
 };
 
 /// The longest call to the consumer during which a read does not notice that its client has gone.
@@ -66,6 +69,7 @@ pub(super) struct Reader {
     pub(super) renderer: Renderer,
     pub(super) isolation: Isolation,
     pub(super) source: Option<Source>,
+    starts: Starts,
     commits: Commits,
     feed: Feed,
     unconfirmed: Option<Unconfirmed>,
@@ -84,6 +88,7 @@ pub(super) fn mixed_sources() -> Refusal {
 impl Reader {
     pub(super) fn new(
         consumer: Consumer,
+        feed: Feed,
         renderer: Renderer,
         commits: Commits,
         isolation: Isolation,
@@ -93,8 +98,9 @@ impl Reader {
             renderer,
             isolation,
             source: None,
+            starts: Starts::default(),
             commits,
-            feed: Feed::default(),
+            feed,
             unconfirmed: None,
             habit: Habit::default(),
             auto_committed: Default::default(),
@@ -104,7 +110,7 @@ impl Reader {
     }
 
     /// Replaces the source, and waits a while for the partitions and their positions. After a refusal, the instance has no source.
-    pub(super) async fn subscribe(&mut self, source: Source) -> Result<()> {
+    pub(super) async fn subscribe(&mut self, source: Source, counts: Option<Counts>) -> Result<()> {
         let is_assigned = |source: &Source| matches!(source, Source::Assigned(_));
         if self
             .source
@@ -113,6 +119,7 @@ impl Reader {
         {
             return Err(mixed_sources());
         }
+        self.starts.counts = counts;
         match source.clone() {
             Source::Topics(topics) => self.consumer.subscribe(Subscription::Topics(topics)),
             Source::Pattern(regex) => {
@@ -170,6 +177,7 @@ impl Reader {
         self.give_up(&Vec::from_iter(self.consumer.assignment().cloned()))
             .await;
         self.consumer.assign([]);
+        self.starts = Starts::default();
         if let Err(error) = self.consumer.poll_group(STEP).await {
             // The group removes the member when its session times out.
             debug!(
@@ -216,10 +224,27 @@ impl Reader {
     }
 
     async fn follow(&mut self, event: &ConsumerEvent) {
+        if let Err(error) = self.keep_starts(event).await {
+            warn!(
+                "An instance of group {} cannot settle where its partitions start, so records may be repeated or skipped: {error}",
+                self.group()
+            );
+        }
         match event {
             ConsumerEvent::Revoking(partitions) => self.give_up(partitions).await,
             ConsumerEvent::Lost(partitions) => self.forget(partitions),
             _ => {}
+        }
+    }
+
+    async fn keep_starts(&mut self, event: &ConsumerEvent) -> std::result::Result<(), ClientError> {
+        match event {
+            ConsumerEvent::Assigned(added) => self.starts.begin(&mut self.consumer, added).await,
+            ConsumerEvent::Revoking(revoked) if self.commits == Commits::Explicit => {
+                let starts = self.starts.uncommitted(&self.consumer, revoked).await?;
+                self.store(&starts).await
+            }
+            _ => Ok(()),
         }
     }
 
@@ -229,7 +254,7 @@ impl Reader {
             return;
         }
         if self.commits == Commits::Automatic {
-            self.confirm_unless_failed().await;
+            self.confirm(Instant::now()).await;
             self.commit_automatically().await;
         }
         let positions = self.positions();
@@ -259,8 +284,10 @@ impl Reader {
         };
         let delivery = unconfirmed.delivery().await;
         let is_lost = match self.commits {
-            Commits::Automatic => has_failed(delivery),
-            Commits::Explicit => self.habit.suggests_loss(delivery, path),
+            Commits::Explicit if !unconfirmed.is_acknowledged => {
+                self.habit.suggests_loss(delivery, path)
+            }
+            _ => has_failed(delivery),
         };
         match is_lost {
             true => self.take_back_response(),
@@ -269,17 +296,36 @@ impl Reader {
         is_lost
     }
 
-    async fn confirm_unless_failed(&mut self) {
+    /// Counts the last response as received, unless it has failed, or is later than the request that `arrived` then.
+    async fn confirm(&mut self, arrived: Instant) {
         if let Some(unconfirmed) = &mut self.unconfirmed
+            && unconfirmed.created <= arrived
             && !has_failed(unconfirmed.delivery().await)
         {
-            self.confirm();
+            self.unconfirmed = None;
+            self.habit.note_commit();
         }
     }
 
-    fn confirm(&mut self) {
-        self.unconfirmed = None;
-        self.habit.note_commit();
+    /// Counts the records of the last response before `offsets` as received. The client may have lost the others.
+    fn confirm_up_to(&mut self, offsets: &Offsets) {
+        let Some(mut unconfirmed) = self.unconfirmed.take() else {
+            return;
+        };
+        let (ends, was_acknowledged) = (self.positions(), unconfirmed.is_acknowledged);
+        for (partition, first) in &mut unconfirmed.first_offsets {
+            let (named, end) = (offsets.get(partition), ends.get(partition));
+            let covered = named
+                .zip(end)
+                .map(|(named, end)| named.offset.min(end.offset));
+            if let Some(covered) = covered.filter(|it| it > first) {
+                (*first, unconfirmed.is_acknowledged) = (covered, true);
+            }
+        }
+        if unconfirmed.is_acknowledged && !was_acknowledged {
+            self.habit.note_commit();
+        }
+        self.unconfirmed = Some(unconfirmed);
     }
 
     /// Returns to the first records of the unconfirmed response.
@@ -323,8 +369,13 @@ impl Reader {
             }
             let left = wait.deadline.saturating_duration_since(Instant::now());
             match self.consumer.poll_event(left.min(STEP)).await {
-                Ok(ConsumerEvent::Records(fetched)) => self.feed.extend(fetched),
-                Ok(ConsumerEvent::Assigned(_)) => {}
+                Ok(ConsumerEvent::Records(fetched)) => {
+                    for batches in &fetched {
+                        self.starts.note_fetch(&self.consumer, batches);
+                    }
+                    self.feed.extend(fetched);
+                }
+                Ok(event @ ConsumerEvent::Assigned(_)) => self.follow(&event).await,
                 Ok(event) => {
                     // The page may have records of partitions that go to another member now.
                     self.rewind(&page.clear());
@@ -341,6 +392,8 @@ impl Reader {
             (Receipt::new(), std::mem::take(&mut page.first_offsets));
         self.unconfirmed = Some(Unconfirmed {
             first_offsets,
+            is_acknowledged: false,
+            created: Instant::now(),
             reports,
         });
         Ok(Some(receipt))
@@ -365,6 +418,7 @@ impl Reader {
         self.forget(&Vec::from_iter(offsets.keys().cloned()));
         for (partition, offset) in offsets {
             self.consumer.seek(partition, *offset);
+            self.starts.note_seek(partition);
         }
     }
 
@@ -384,25 +438,24 @@ impl Reader {
         positions
     }
 
-    /// Commits `offsets`, or else all that the client has received. Returns when the group has stored them.
-    pub(super) async fn commit(&mut self, offsets: Option<Offsets>) -> Result<()> {
-        let mut first_offsets = self.unconfirmed.iter().flat_map(|it| &it.first_offsets);
+    /// Commits `offsets`, or else all that the client had received when its request `arrived`. Returns when the group has stored them.
+    pub(super) async fn commit(
+        &mut self,
+        offsets: Option<Offsets>,
+        arrived: Instant,
+    ) -> Result<()> {
         match &offsets {
-            None => self.confirm_unless_failed().await,
-            Some(named)
-                if first_offsets
-                    .any(|(key, first)| named.get(key).is_some_and(|it| it.offset > *first)) =>
-            {
-                self.confirm()
-            }
-            Some(_) => {}
+            None => self.confirm(arrived).await,
+            Some(named) => self.confirm_up_to(named),
         }
+        let named = offsets.clone().unwrap_or_default();
         let (offsets, deadline) = (
             offsets.unwrap_or_else(|| self.positions()),
             Instant::now() + CALL_TIMEOUT,
         );
         let is_member = matches!(self.source, Some(Source::Topics(_) | Source::Pattern(_)));
         loop {
+            self.starts.check_commit(&self.consumer, &named)?;
             match self.store(&offsets).await {
                 // The instance rebalances on its own between a read and its commit, which the client cannot foresee.
                 Err(error) if is_member && is_rebalancing(&error) && Instant::now() < deadline => {

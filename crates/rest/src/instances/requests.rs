@@ -133,18 +133,20 @@ pub(crate) async fn answer(
         Action::Committed => return Ok(response::json(&committed(call, instance, upload).await?)),
         Action::Commit => {
             call.query::<CommitParameters>()?;
+            let arrived = Instant::now();
             let offsets = call
                 .body::<Commit>(upload, code::INVALID)
                 .await?
                 .offsets()?;
             instance
-                .run(async move |mut reader| reader.commit(offsets).await)
+                .run(async move |mut reader| reader.commit(offsets, arrived).await)
                 .await?;
             return Ok(response::json(&json!([])));
         }
         Action::Delete => call.shared.instances.close(instance).await,
         Action::Subscribe => {
             subscribe(
+                call,
                 instance,
                 call.body::<Subscription>(upload, code::INVALID)
                     .await?
@@ -152,8 +154,8 @@ pub(crate) async fn answer(
             )
             .await?
         }
-        Action::Unsubscribe => subscribe(instance, None).await?,
-        Action::Assign => subscribe(instance, assigned(call, upload).await?).await?,
+        Action::Unsubscribe => subscribe(call, instance, None).await?,
+        Action::Assign => subscribe(call, instance, assigned(call, upload).await?).await?,
         Action::Seek => {
             let (offsets, queries) = call.body::<Seek>(upload, code::INVALID).await?.targets()?;
             seek(call, instance, offsets, queries, None).await?;
@@ -211,10 +213,16 @@ async fn records(call: &Call<'_>, instance: &Arc<Instance>) -> Result<Response> 
     Ok(response)
 }
 
-async fn subscribe(instance: &Instance, source: Option<Source>) -> Result<()> {
+async fn subscribe(call: &Call<'_>, instance: &Instance, source: Option<Source>) -> Result<()> {
+    let topics = &call.caller.topics;
+    let counts = match source.as_ref().filter(|_| instance.starts_at_latest) {
+        Some(Source::Topics(names)) => Some(topics.partition_counts(Some(names)).await?),
+        Some(Source::Pattern(_)) => Some(topics.partition_counts(None).await?),
+        Some(Source::Assigned(_)) | None => None,
+    };
     let changed = instance.run(async move |mut reader| {
         match source {
-            Some(source) => reader.subscribe(source).await?,
+            Some(source) => reader.subscribe(source, counts).await?,
             None => reader.unsubscribe().await,
         }
         Ok(())

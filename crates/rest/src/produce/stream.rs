@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use futures_util::stream;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::Instant};
 
 use super::{
     splitter::{SplitError, Splitter},
     v3::{self, Record, Sent},
 };
 use crate::{
-    call::Call,
+    call::{Call, Pass},
     caller::Caller,
     error::{Refusal, Result, code, refusal},
     limits::Claim,
@@ -56,7 +56,7 @@ pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> R
         call.stream_claim()?,
     );
     caller.topics.for_producer(&topic, None).await?;
-    let (sender, pending) = mpsc::channel(MAX_PENDING);
+    let ((sender, pending), pass) = (mpsc::channel(MAX_PENDING), call.pass());
     tokio::spawn(async move {
         let target = Target {
             shared,
@@ -64,7 +64,7 @@ pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> R
             topic,
             sender,
         };
-        if let Err(refusal) = target.send_all(first, objects).await {
+        if let Err(refusal) = target.send_all(first, objects, pass).await {
             let refusal = refusal.during("The rest of the body was not read");
             // Without a receiver, the client is gone.
             drop(target.sender.send((Err(refusal), None)).await);
@@ -89,12 +89,13 @@ struct Target {
 
 impl Target {
     /// Returns at the end of the body, or when the client is gone. An invalid record fails alone.
-    async fn send_all(&self, first: Vec<u8>, mut objects: Objects) -> Result<()> {
+    async fn send_all(&self, first: Vec<u8>, mut objects: Objects, mut pass: Pass) -> Result<()> {
         let (mut next, reports) = (Some(first), &self.shared.limits.response_bytes);
         while let Some(object) = next {
             let Ok(place) = self.sender.reserve().await else {
                 break;
             };
+            pass.renew(&self.shared).await?;
             let mut claim = reports.claim(&self.caller.account, REPORT_BYTES)?;
             let sent = async {
                 Record::parse(&object)?
@@ -132,6 +133,7 @@ impl Objects {
 
     async fn next(&mut self) -> Result<Option<Vec<u8>>> {
         let malformed = |text| Err(Refusal::new(code::BAD_REQUEST, text));
+        let mut begun = None;
         loop {
             match self.splitter.next(self.limit) {
                 Ok(Some(object)) => return Ok(Some(object)),
@@ -149,7 +151,16 @@ impl Objects {
                     ));
                 }
             }
-            match self.upload.chunk().await? {
+            // A stream may pause between its objects, but not within one.
+            let chunk = match self.splitter.is_blank() {
+                true => self.upload.chunk().await?,
+                false => {
+                    self.upload
+                        .timely_chunk(*begun.get_or_insert_with(Instant::now))
+                        .await?
+                }
+            };
+            match chunk {
                 Some(chunk) => self.splitter.push(&chunk),
                 None if self.splitter.is_blank() => return Ok(None),
                 None => return malformed("The body ends within a record"),

@@ -12,7 +12,7 @@ use tokio::{task::coop::consume_budget, time::Instant};
 
 use super::{Feed, IsolationLevel, Renderer, event_id::EventId};
 use crate::{
-    call::Call,
+    call::{Call, Pass},
     caller::Caller,
     error::{Refusal, Result, refusal},
     limits::Claim,
@@ -60,6 +60,9 @@ struct Events {
     /// The position after the events so far.
     id: EventId,
     checked: Instant,
+    pass: Pass,
+    /// The memory of the last chunk, which the connection may not have taken yet.
+    unread: Claim,
     _claim: Claim,
 }
 
@@ -88,7 +91,7 @@ pub(crate) async fn open(call: &Call<'_>, name: &str, partition: Option<i32>) ->
         partition,
         isolation: config.isolation,
         consumer: Consumer::new(caller.connector(), config),
-        feed: Feed::default(),
+        feed: Feed::new(&call.shared.limits),
         renderer: Renderer::new(caller, format.unwrap_or_default(), parameters.headers)?,
         id: EventId {
             topic: topic.id,
@@ -96,6 +99,12 @@ pub(crate) async fn open(call: &Call<'_>, name: &str, partition: Option<i32>) ->
         },
         topic,
         checked: Instant::now(),
+        pass: call.pass(),
+        unread: call
+            .shared
+            .limits
+            .response_bytes
+            .claim(&caller.account, 0)?,
         _claim: claim,
     });
     events.assign(others).await?;
@@ -198,7 +207,9 @@ impl Events {
     async fn next_chunk(&mut self) -> Result<String> {
         let start = Instant::now();
         loop {
+            self.pass.renew(&self.shared).await?;
             let chunk = self.render().await?;
+            self.unread.resize(chunk.len())?;
             if !chunk.is_empty() {
                 return Ok(chunk);
             }

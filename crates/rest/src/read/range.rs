@@ -1,6 +1,6 @@
 //! Reads a range of a partition by offset. The proxy keeps no position, so any proxy can answer, and a request can be repeated.
 
-use std::{num::NonZeroUsize, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use axum::response::Response;
 use ottla_client::{
@@ -12,12 +12,15 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
 
-use super::{DEFAULT_TIMEOUT, FETCH_BYTES, Feed, IsolationLevel, NEXT_OFFSET, Page, Renderer};
+use super::{
+    DEFAULT_TIMEOUT, FETCH_BYTES, Feed, IsolationLevel, NEXT_OFFSET, Page, Renderer, TOPIC_ID,
+};
 use crate::{
     backend::CALL_TIMEOUT,
     call::Call,
     caller::Caller,
-    error::{Refusal, Result, refusal},
+    error::{Refusal, Result, code, refusal},
+    limits::Limits,
     media::Format,
     topics::BACKOFF,
 };
@@ -31,7 +34,8 @@ const MAX_FETCH_WAIT: Duration = Duration::from_secs(2);
 #[serde(deny_unknown_fields)]
 struct Parameters {
     offset: Option<i64>,
-    count: Option<NonZeroUsize>,
+    topic_id: Option<String>,
+    count: Option<usize>,
     max_bytes: Option<i64>,
     timeout: Option<i64>,
     format: Option<Format>,
@@ -65,6 +69,9 @@ impl Fetchers {
 
 pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Response> {
     let (parameters, caller) = (call.query::<Parameters>()?, &call.caller);
+    if parameters.count == Some(0) {
+        return Err(refusal!(BAD_REQUEST, "count must be at least 1"));
+    }
     let format = parameters
         .format
         .or_else(|| call.accept.formats().next())
@@ -75,6 +82,13 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
         super::consumer_config(parameters.isolation_level),
     );
     let (topic, isolation) = (caller.topics.describe(name).await?, config.isolation);
+    let id = topic.id.to_string();
+    if parameters.topic_id.is_some_and(|it| it != id) {
+        return Err(refusal!(
+            ILLEGAL_STATE,
+            "Topic {name} has the id {id}. It may have been deleted and created again"
+        ));
+    }
     let partition = topic.key(topic.partition(index)?.index);
     let offset = match parameters.offset {
         Some(offset) => offset,
@@ -85,29 +99,45 @@ pub(crate) async fn read(call: &Call<'_>, name: &str, index: i32) -> Result<Resp
                 .await?
         }
     };
-    let mut page = Page::new(
-        call,
-        parameters.max_bytes,
-        parameters.count.map(NonZeroUsize::get),
-    )?;
+    let mut page = Page::new(call, parameters.max_bytes, parameters.count)?;
     let mut reader = Reader {
         renderer: Renderer::new(caller, format, parameters.headers)?,
         fetcher: Fetchers::take(caller, config),
+        limits: &call.shared.limits,
         deadline: Instant::now() + super::timeout(parameters.timeout, DEFAULT_TIMEOUT),
         partition,
         offset,
     };
     let filled = reader.fill(&mut page).await;
     caller.fetchers.put(isolation, reader.fetcher);
+    if filled
+        .as_ref()
+        .is_err_and(|it| it.code == code::OUT_OF_RANGE)
+    {
+        let find = |query| caller.topics.offset(&reader.partition, query, isolation);
+        let (first, next) = (
+            find(OffsetQuery::Earliest).await?,
+            find(OffsetQuery::Latest).await?,
+        );
+        let refusal = refusal!(
+            OUT_OF_RANGE,
+            "The partition begins at offset {first}, and ends at {next}"
+        );
+        return Err(refusal.at(&reader.partition, reader.offset));
+    }
     filled?;
     let mut response = page.into_response(format, &call.shared.metrics);
-    response
-        .headers_mut()
-        .insert(NEXT_OFFSET, reader.offset.into());
+    let (headers, id) = (response.headers_mut(), id.try_into());
+    headers.insert(NEXT_OFFSET, reader.offset.into());
+    headers.insert(
+        TOPIC_ID,
+        id.map_err(|error| Refusal::new(code::INTERNAL, error))?,
+    );
     Ok(response)
 }
 
-struct Reader {
+struct Reader<'a> {
+    limits: &'a Limits,
     fetcher: BatchFetcher,
     renderer: Renderer,
     partition: TopicPartition,
@@ -117,7 +147,7 @@ struct Reader {
     deadline: Instant,
 }
 
-impl Reader {
+impl Reader<'_> {
     /// Reads until the page is full or the partition ends. At the end of the partition, an empty page waits for a record.
     async fn fill(&mut self, page: &mut Page) -> Result<()> {
         loop {
@@ -125,7 +155,7 @@ impl Reader {
                 Ok(outcome) => outcome,
                 Err(refusal) => return page.end_with(refusal),
             };
-            let (start, mut feed) = (self.offset, Feed::default());
+            let (start, mut feed) = (self.offset, Feed::new(self.limits));
             // Markers and aborted transactions move the offset without a record.
             let end = outcome.batches.as_ref().and_then(|it| it.next_offset());
             feed.extend(outcome.batches);
@@ -158,13 +188,6 @@ impl Reader {
             };
             match self.fetch_once(wait).await {
                 Ok(outcome) => return Ok(outcome),
-                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
-                    return Err(refusal!(
-                        OUT_OF_RANGE,
-                        "The offset is outside the partition. Its path /offsets has the range"
-                    )
-                    .at(&self.partition, self.offset));
-                }
                 Err(error) if is_first && may_pass(&error) && start.elapsed() < CALL_TIMEOUT => {
                     sleep(BACKOFF).await
                 }
@@ -206,6 +229,7 @@ impl Reader {
 
 fn may_pass(error: &ClientError) -> bool {
     match error.code() {
+        Some(ErrorCode::OFFSET_OUT_OF_RANGE) => false,
         Some(ErrorCode::FENCED_LEADER_EPOCH) => true,
         // The code is retriable for a producer, but a damaged log stays damaged.
         Some(ErrorCode::CORRUPT_MESSAGE) => false,

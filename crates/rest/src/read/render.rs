@@ -117,6 +117,7 @@ impl Renderer {
             },
             (Some(_), _) => match self.decoder(topic).decode(part, content).await {
                 Some(Ok(decoded)) => out.push_str(&decoded.text),
+                Some(Err(error)) if error.is_denied() => return Err(unfit(code::RIGHTS, &error)),
                 Some(Err(error)) if error.is_outage() => {
                     return Err(unfit(code::UNAVAILABLE, &error));
                 }

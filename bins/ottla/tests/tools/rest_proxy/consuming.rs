@@ -9,6 +9,7 @@ use super::{
     http::{Reply, Site, each},
     start,
 };
+use crate::server::{Server, tool::run};
 
 /// Produces the JSON values 0 to 2, then something that is not JSON, then 4.
 fn fill(site: &Site, topic: &str) {
@@ -46,14 +47,17 @@ fn committed(site: &Site, instance: &str) -> Value {
 
 #[test]
 fn no_reader_skips_a_record() {
-    let (_server, site) = start(&[]);
+    let (server, site) = start(&[]);
     fill(&site, "t");
     check_ranges(&site);
     check_events(&site);
     check_undecodable_record(&site);
     check_lost_response(&site, "explicit", r#","auto.commit.enable":"false""#);
     check_lost_response(&site.with("Connection: close"), "automatic", "");
+    check_partial_commit(&site);
     check_rebalance(&site);
+    check_latest(&site);
+    check_recreated_topic(&server, &site);
 }
 
 fn check_ranges(site: &Site) {
@@ -77,7 +81,20 @@ fn check_ranges(site: &Site) {
         )["offset"],
         3
     );
-    site.fails(41601, "GET /topics/t/partitions/0/records?offset=6", "");
+    let outside = site.fails(41601, "GET /topics/t/partitions/0/records?offset=6", "");
+    assert!(
+        outside
+            .to_string()
+            .contains("begins at offset 0, and ends at 5")
+    );
+    let reply = site.open("GET /topics/t/partitions/0/records", "");
+    let id = reply.header("ottla-topic-id").unwrap();
+    assert_eq!(range(&format!("count=1&topic_id={id}")), "[0] 1");
+    site.fails(
+        40903,
+        "GET /topics/t/partitions/0/records?topic_id=other",
+        "",
+    );
     site.fails(400, "GET /topics/t/partitions/0/records?ofset=1", "");
 }
 
@@ -192,4 +209,60 @@ fn check_rebalance(site: &Site) {
     );
     site.fails(40902, "POST /consumers/shared", r#"{"name":"a"}"#);
     site.fails(42204, "POST /consumers/shared", r#"{"max.poll.records":1}"#);
+}
+
+/// An instance with explicit commits that has subscribed to `topic`.
+fn subscriber(site: &Site, group: &str, name: &str, reset: &str, topic: &str) -> String {
+    let settings = json!({"name": name, "auto.offset.reset": reset, "auto.commit.enable": false, "topic.metadata.refresh.interval.ms": 0});
+    site.ok(&format!("POST /consumers/{group}"), &settings.to_string());
+    let instance = format!("/consumers/{group}/instances/{name}");
+    let subscription = json!({"topics": [topic]}).to_string();
+    site.ok(&format!("POST {instance}/subscription"), &subscription);
+    instance
+}
+
+fn offset_in(topic: &str, offset: i64) -> String {
+    json!({"offsets": [{"topic": topic, "partition": 0, "offset": offset}]}).to_string()
+}
+
+fn check_partial_commit(site: &Site) {
+    let instance = subscriber(site, "partial", "a", "earliest", "t");
+    wait::until(
+        "the uncommitted rest of a lost response is repeated",
+        || {
+            site.ok(&format!("POST {instance}/positions"), &offset_in("t", 0));
+            let request = format!("GET {instance}/records?timeout=60000&max_bytes=3");
+            site.send(&request, "").read_exact(&mut [0]).unwrap();
+            site.ok(&format!("POST {instance}/offsets"), &offset_in("t", 0));
+            read(site, &instance, "&max_bytes=1") == json!([1])
+        },
+    );
+}
+
+fn check_latest(site: &Site) {
+    let early = subscriber(site, "early", "a", "latest", "late");
+    fill(site, "late");
+    assert_eq!(read(site, &early, "&max_bytes=1"), json!([0]));
+
+    // A rebalance before the first commit keeps the start.
+    let first = subscriber(site, "latest", "a", "latest", "late");
+    fill(site, "late");
+    assert_eq!(read(site, &first, "&max_bytes=1"), json!([5]));
+    let second = subscriber(site, "latest", "b", "latest", "late");
+    site.ok(&format!("DELETE {first}"), "");
+    assert_eq!(read(site, &second, "&max_bytes=1"), json!([5]));
+}
+
+fn check_recreated_topic(server: &Server, site: &Site) {
+    let instance = subscriber(site, "recreated", "a", "earliest", "other");
+    assert_eq!(read(site, &instance, "&max_bytes=1"), json!([0]));
+    let topics = "topics --bootstrap-server {B} --topic other";
+    for action in ["--delete", "--create"] {
+        run(server.address(), &format!("{topics} {action}")).ok();
+    }
+    wait::until("the commit is refused for the new topic", || {
+        let reply = site.open(&format!("POST {instance}/offsets"), &offset_in("other", 0));
+        assert_ne!(reply.status, 200);
+        reply.status == 409
+    });
 }
