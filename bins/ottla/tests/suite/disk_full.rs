@@ -5,7 +5,6 @@
 //! tests say that they were skipped.
 
 use std::{
-    fs,
     io::{Read as _, Write as _},
     net::TcpStream,
     sync::mpsc::{RecvTimeoutError, channel},

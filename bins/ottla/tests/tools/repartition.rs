@@ -88,6 +88,19 @@ fn the_commands_of_the_guide_print_what_it_shows() {
     history.check(12);
 }
 
+/// The topic `orders` of `history` must have been repartitioned to 2 partitions.
+fn check_outdated_producer(server: &Server, history: &History) {
+    let stray = 1 - partition_for_key(b"k", 2);
+    assert_eq!(
+        send(history, b"k", stray),
+        Err(Some(ErrorCode::INVALID_RECORD))
+    );
+    run(server, "topics alter orders --partitions 4").ok();
+    until("the keys are no longer checked", || {
+        send(history, b"k", stray).is_ok()
+    });
+}
+
 #[test]
 fn records_settings_and_groups_survive_and_an_outdated_producer_is_refused() {
     let server = start(&[]);
@@ -173,16 +186,7 @@ fn records_settings_and_groups_survive_and_an_outdated_producer_is_refused() {
         assert!(described.contains(setting), "{described}");
     }
     assert!(!run(&server, "topics list").ok().contains("repartition"));
-
-    let stray = 1 - partition_for_key(b"k", 2);
-    assert_eq!(
-        send(&history, b"k", stray),
-        Err(Some(ErrorCode::INVALID_RECORD))
-    );
-    run(&server, "topics alter orders --partitions 4").ok();
-    until("the keys are no longer checked", || {
-        send(&history, b"k", stray).is_ok()
-    });
+    check_outdated_producer(&server, &history);
 
     let original = finished
         .split_whitespace()

@@ -3,7 +3,7 @@
 //! In each new partition, the group continues at the first record that it has not consumed. So it skips none, and repeats
 //! the consumed records after that one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 use super::{index_of, ranges::Range};
 
@@ -66,11 +66,13 @@ impl Translation {
                 true => count,
                 false => partly.get(&target).copied().unwrap_or(0),
             };
-            if self.first_unread.contains_key(&target) {
-                self.repeats += u64::from(consumed);
-            } else if consumed < count {
-                let end = ends.get(index_of(target)).copied().unwrap_or(0);
-                self.first_unread.insert(target, end + i64::from(consumed));
+            match self.first_unread.entry(target) {
+                Entry::Occupied(_) => self.repeats += u64::from(consumed),
+                Entry::Vacant(first) if consumed < count => {
+                    let end = ends.get(index_of(target)).copied().unwrap_or(0);
+                    first.insert(end + i64::from(consumed));
+                }
+                Entry::Vacant(_) => {}
             }
             self.unread += u64::from(count.saturating_sub(consumed));
         }

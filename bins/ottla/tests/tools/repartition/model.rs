@@ -90,6 +90,10 @@ fn interrupt(history: &History, partitions: Option<u32>, fault: &Fault<'_>) -> b
 }
 
 /// Repartitions a new topic with one fault.
+#[expect(
+    clippy::print_stdout,
+    reason = "the output of a failed test names its case"
+)]
 fn case(
     bootstrap: &str,
     topic: &str,
@@ -148,6 +152,7 @@ fn case(
 }
 
 /// Runs a case for each of `steps`.
+#[expect(clippy::disallowed_methods, reason = "`.ci/long` sets a new seed")]
 fn each_step(
     bootstrap: &str,
     name: &str,
