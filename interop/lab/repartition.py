@@ -222,7 +222,12 @@ class Topic:
         if group.endswith("skewed"):
             seen: set[Row] = set()
             with closing(self._site.client(JAVA, "consumer", {"group.id": group}, self.name)) as consumer:
-                process.wait_until(lambda: seen.update(Row(*it) for it in consumer.call("poll")) or seen >= ahead, PATIENCE_S, f"{group} has read the rest")
+
+                def has_read_all() -> bool:
+                    seen.update(Row(*it) for it in consumer.call("poll"))
+                    return seen >= ahead
+
+                process.wait_until(has_read_all, PATIENCE_S, f"{group} has read the rest")
             ahead = seen
         if skipped := _contents(rows) - consumed - _contents(ahead):
             raise Failure(f"{group} skips {len(skipped)} records")
