@@ -33,7 +33,8 @@ impl Controller {
     pub(super) fn check_replacement(
         &self,
         copy: &Note,
-        (name, id): (&str, TopicId),
+        name: &str,
+        id: TopicId,
         draft: &Draft,
     ) -> Result<Replacement<'_>, Refusal> {
         let refuse = |message: String| Err(Refusal::new(ErrorCode::POLICY_VIOLATION, message));

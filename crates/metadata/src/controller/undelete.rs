@@ -117,7 +117,7 @@ impl Controller {
         // Any other node loses a topic whose removal and return reach it in one update.
         self.check_support(Consent::keeps_deleted_topics, "undelete")?;
         let replacement = match replaced {
-            Some(id) => Some(self.check_replacement(&note, (&terms.name, id), draft)?),
+            Some(id) => Some(self.check_replacement(&note, &terms.name, id, draft)?),
             None => self
                 .check_undeleted_name(&note, &terms.name)
                 .map(|()| None)?,
@@ -169,7 +169,7 @@ impl Controller {
             }
             None => self.former_settings(&note, &terms.name),
         };
-        self.write_undeleted(&note, (&terms.name, settings), &partitions, draft);
+        self.write_undeleted(&note, &terms.name, settings, &partitions, draft);
         draft.extend(fields::save_sources(note.id, plans.iter().map(source_of)));
         self.advance_note(note, State::Closed, draft);
         self.note_change(draft);
@@ -288,7 +288,8 @@ impl Controller {
     fn write_undeleted(
         &self,
         note: &Note,
-        (name, mut settings): (&str, ConfigMap),
+        name: &str,
+        mut settings: ConfigMap,
         partitions: &[Partition],
         draft: &mut Draft,
     ) {

@@ -363,7 +363,8 @@ impl<'a> ProduceRequests<'a> {
         let check = || {
             partition.check(
                 self.now,
-                (version, bytes_of(data)),
+                version,
+                bytes_of(data),
                 findings.schemas,
                 partitions,
                 decompressor,

@@ -80,13 +80,14 @@ impl Plan {
         id: TopicId,
         options: &Options,
     ) -> Result<Self> {
-        Self::replacing(admin, (selector, id), options, None).await
+        Self::replacing(admin, selector, id, options, None).await
     }
 
     /// Like [`Self::with_id`]. The copy of a repartition may take the place of the topic `replaced`.
     pub(crate) async fn replacing(
         admin: &Admin,
-        (selector, id): (&Selector, TopicId),
+        selector: &Selector,
+        id: TopicId,
         options: &Options,
         replaced: Option<TopicId>,
     ) -> Result<Self> {

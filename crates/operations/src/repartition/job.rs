@@ -144,8 +144,9 @@ impl Tool<'_> {
             skips_acls: true,
             keeps_retention: true,
         };
-        let (copy, replaced) = ((&selector, job.copy.id), replaced.map(|it| it.id));
-        let plan = deleted::Plan::replacing(self.admin, copy, &options, replaced).await;
+        let replaced = replaced.map(|it| it.id);
+        let plan =
+            deleted::Plan::replacing(self.admin, &selector, job.copy.id, &options, replaced).await;
         let plan = plan.context("find the deleted copy")?;
         match plan.loss() {
             Some(_) => Err(ottla_client::relay::Failure::new(

@@ -164,7 +164,8 @@ impl Partition {
     pub(crate) fn check<'a>(
         &self,
         now: Now,
-        (produce_version, records): (i16, &'a [u8]),
+        produce_version: i16,
+        records: &'a [u8],
         schemas: Schemas<'_>,
         partitions: impl FnOnce() -> usize,
         decompressor: &mut Decompressor,
