@@ -66,7 +66,7 @@ def repartition(ottla: Path, node: servers.Node, options: str) -> tuple[float, f
     """The seconds and the peak resident MB of one command."""
     began = time.monotonic()
     argv = [str(ottla), "topics", "repartition", TOPIC, "--bootstrap-server", node.bootstrap, *options.split()]
-    command, peak_kb = process.start(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL), 0
+    command, peak_kb = process.start(argv, stdout=subprocess.DEVNULL), 0
     while command.poll() is None:
         peak_kb = max([peak_kb, *map(int, re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{command.pid}/status").read_text()))])
         time.sleep(0.01)
