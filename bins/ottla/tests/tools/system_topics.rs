@@ -62,9 +62,10 @@ fn try_alter(site: &Site, topic: &str, changes: impl IntoIterator<Item = AlterCo
     })
 }
 
-/// A refusal must be that of an invalid value, or show the way round.
+/// A refusal must be that of an invalid value, show the way round, or name the only command that makes the change.
 fn check_refusal(topic: &str, error: &ClientError) {
-    let is_explained = error.to_string().contains("ottla.topic.owner=none");
+    let hints = ["ottla.topic.owner=none", "Only `ottla topics repartition`"];
+    let is_explained = hints.iter().any(|it| error.to_string().contains(it));
     assert!(
         is_explained || error.code() == Some(ErrorCode::INVALID_CONFIG),
         "{topic}: {error}"
