@@ -87,6 +87,7 @@ fn a_leader_that_hands_over_names_its_successor_first() {
     node.ask_fetch(3, 10, 3);
     node.take();
     node.raft.hand_over(node.now, BrokerId(2));
+    node.drain();
     assert!(!node.raft.is_leader());
     let successors = node.take().into_iter().find_map(|order| match order {
         Output::Send {
