@@ -297,7 +297,7 @@ impl Consumer {
     }
 
     /// Takes the next step of a rebalance and looks up positions, like [`poll_event`](Self::poll_event), but fetches no records.
-    /// It waits up to `limit` for a join that is under way.
+    /// The call waits up to `limit` for a join that is under way.
     ///
     /// # Errors
     /// The errors of [`poll`](Self::poll).

@@ -2,7 +2,7 @@
 
 use tokio::sync::watch;
 
-/// What a connection knows about one response. No state proves that the client's application has the response.
+/// The progress of a response, as its connection sees it. No state proves that the client's application has the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delivery {
     /// The socket has not accepted all bytes. If the connection ends now, this state is final.

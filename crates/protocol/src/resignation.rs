@@ -1,6 +1,6 @@
 //! The request with which `ottla metadata-quorum resign` makes the active controller hand over.
 //!
-//! It is a RemoveRaftVoter request without a valid voter, so a controller that does not know the tag refuses it.
+//! A resignation is a RemoveRaftVoter request without a valid voter, so a controller that does not know the tag refuses it.
 
 use ottla_types::{BrokerId, LeaderEpoch, extensions::tags::RESIGNATION};
 

@@ -56,7 +56,7 @@ impl Call<'_> {
             .claim(&self.caller.account, 0)
     }
 
-    /// One of the streams.
+    /// Counts this request towards the limit of streams, until the claim is dropped.
     pub(crate) fn stream_claim(&self) -> Result<Claim> {
         self.shared.limits.streams.claim(&self.caller.account, 1)
     }

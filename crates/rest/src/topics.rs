@@ -96,7 +96,7 @@ impl Topic {
     }
 }
 
-/// What happens if a topic does not exist.
+/// The handling of a topic that does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Missing {
     Refuse,

@@ -7,7 +7,7 @@ pub use crate::extensions::{names::WORK_TOPICS, topic_settings::REPARTITION as S
 
 /// The word after [`WORK_TOPICS`] in the name of the topic that has the records in their new partitions.
 pub const COPY: &str = "copy_";
-/// That word in the name of the topic that lists the ranges in the copy.
+/// The word after [`WORK_TOPICS`] in the name of the topic that lists the ranges in the copy.
 pub const JOURNAL: &str = "journal_";
 
 /// Whether `topic` has the name of a repartition's copy.

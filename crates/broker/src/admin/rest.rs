@@ -1,6 +1,6 @@
 //! The REST proxy of a broker. Its callers have the rights of their own connections (A1).
 //!
-//! It has its own threads, so that its traffic does not delay health checks.
+//! The proxy has its own threads, so that its traffic does not delay health checks.
 
 use std::{
     collections::BTreeMap,

@@ -108,7 +108,7 @@ impl Kind {
     }
 }
 
-/// What a report says about a key or a value.
+/// The description of a key or a value in a record's delivery report.
 struct Summary {
     kind: Option<Kind>,
     size: usize,

@@ -93,6 +93,7 @@ impl Fetched {
             Err(error) if self.records.is_empty() => {
                 return Err(Refusal::from(error).at(&self.partition, self.next_offset));
             }
+            // The batches stay, so a later call meets the error again and returns it.
             Ok(()) | Err(_) => {}
         }
         Ok(())

@@ -176,7 +176,7 @@ impl Reader<'_> {
         }
     }
 
-    /// One fetch. The first of a response is repeated after transient errors, such as a change of the leader.
+    /// Fetches once. The first fetch of a response is repeated after transient errors, such as a change of the leader.
     async fn fetch(&self, is_first: bool) -> Result<FetchOutcome> {
         let start = Instant::now();
         loop {

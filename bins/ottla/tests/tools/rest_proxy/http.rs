@@ -140,7 +140,7 @@ impl Reply {
     }
 }
 
-/// One member of each record in a response.
+/// The values of the JSON member `member` in the records of a response.
 pub(super) fn each(records: &Value, member: &str) -> Value {
     records
         .as_array()
