@@ -11,7 +11,7 @@
   <artifactId>shop</artifactId>
   <version>1</version>
   <properties>
-    <ottla.version>0.1.2</ottla.version>
+    <ottla.version>0.1.3</ottla.version>
   </properties>
   <dependencies>
     <dependency>
