@@ -36,7 +36,7 @@ LAYOUTS = {
     "apache-controller": {"controller": "apache", "broker": "ottla"},
     "apache-broker": {"controller": "ottla", "broker": "apache"},
 }
-# Differences that docs/reference/differences-security.md explains, by the judge's name for the case: INVALID_CONFIG (40) becomes 0.
+# Differences that docs/reference/security.md explains, by the judge's name for the case: INVALID_CONFIG (40) becomes 0.
 KNOWN = (
     "incremental alter configs, broker logger",
     "controller: incremental alter configs, broker logger",

@@ -58,7 +58,7 @@ def run(apache: Apache, work: Path, seed: int, table: Table) -> None:
 
 def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
     """Returns the counts, or fails. `report` gets every case that fails."""
-    documented = (ROOT / "docs" / "reference" / "differences-security.md").read_text()
+    documented = (ROOT / "docs" / "reference" / "security.md").read_text()
     for kind in (MIXED_FAMILIES, *ONLY_OTTLA):
         if f"| {kind}" not in documented:
             raise Failure(f"the page of differences has no row that begins with {kind!r}")

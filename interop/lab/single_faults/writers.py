@@ -24,7 +24,7 @@ PAUSE_S = 0.1
 # Each writer stops by itself after this time.
 LIFETIME_S = 900
 RECORDS_PER_S = 50
-# The settings of each real producer. The tuned ones are those that docs/reference/failover-times.md recommends.
+# The settings of each real producer. The tuned ones are those that docs/reference/failover.md recommends.
 PRODUCERS = {
     "ottla-client": [],
     "java": [],

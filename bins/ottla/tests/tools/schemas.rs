@@ -51,16 +51,11 @@ impl Registry {
 const CONSUME: &str = "ottla console-consumer --partition 0 --from-beginning --topic";
 
 #[test]
-fn the_commands_of_the_guides_print_what_they_show() {
-    for page in [
-        include_str!("../../../../docs/guide/schemas.md"),
-        include_str!("../../../../docs/guide/schema-tools.md"),
-    ] {
-        let registry = Registry::start();
-        for (line, shown) in examples(page) {
-            let out = registry.shell(&format!("exec 2>&1; {line}")).ok();
-            assert!(matches(&shown, &out), "$ {line}\n{out}");
-        }
+fn the_commands_of_the_guide_print_what_it_shows() {
+    let registry = Registry::start();
+    for (line, shown) in examples(include_str!("../../../../docs/guide/schemas.md")) {
+        let out = registry.shell(&format!("exec 2>&1; {line}")).ok();
+        assert!(matches(&shown, &out), "$ {line}\n{out}");
     }
 }
 

@@ -150,7 +150,7 @@ format_args!("Broker {id} is still registered at this node's address, so it has 
             report.advise(
                 Kind::Obstacle,
                 "The cluster has no metadata.version, so it does not use KRaft.",
-                "Migrate it to KRaft with Apache Kafka 3.9, or see operate/from-zookeeper.md.",
+                "Migrate it to KRaft with Apache Kafka 3.9, or see operate/migrate.md.",
             );
         }
         for (name, level) in &stored.features {

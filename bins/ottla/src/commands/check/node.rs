@@ -208,10 +208,10 @@ fn report_run(run: &DryRun, inspection: &Inspection, report: &mut Report) {
                 continue;
             }
             StartError::Tls { .. } => {
-                "Correct the setting or its file. reference/differences-security.md lists what Ottla's TLS lacks."
+                "Correct the setting or its file. reference/security.md lists what Ottla's TLS lacks."
             }
             StartError::Sasl(_) => {
-                "Correct or remove the setting. reference/plugins.md lists the classes and options that are built in."
+                "Correct or remove the setting. guide/plugins.md lists the classes and options that are built in."
             }
             StartError::Bind { .. } | StartError::UnknownHost { .. } => {
                 "Give the listener a free address of this machine, or stop the program that uses it."
