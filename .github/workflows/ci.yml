@@ -23,7 +23,7 @@ jobs:
         with:
           fetch-depth: 0 # The API check needs the commit of the latest release.
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - uses: actions/setup-go@v6
         with:
           go-version-file: interop/lab/matrix/drivers/go/go.mod
@@ -58,11 +58,11 @@ jobs:
           persist-credentials: false
       - name: Check that the tag names the version in Cargo.toml
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install
       - run: sudo apt-get update && sudo apt-get install --yes dpkg-dev qemu-user
       - run: cargo xtask release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ottla-${{ github.ref_name }}
           path: target/releases/
