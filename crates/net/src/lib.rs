@@ -106,6 +106,8 @@ mod workers;
 #[cfg(feature = "tls")]
 pub use handshake::TlsOptions;
 pub use limits::Limits;
+#[doc(hidden)]
+pub use listener::fit_buffer;
 pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};
 #[doc(hidden)]
 pub use outages::LimitWatch;

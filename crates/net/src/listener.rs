@@ -2,6 +2,7 @@
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
+use rustix::io::Errno;
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 use tokio::net::TcpStream;
 
@@ -73,7 +74,7 @@ impl Listener {
         socket.set_reuse_address(true)?;
         // Accepted connections inherit it. It has to be set before, since the TCP window scale depends on it.
         if let Some(bytes) = options.receive_buffer_bytes {
-            socket.set_recv_buffer_size(bytes)?;
+            fit_buffer(bytes, |it| socket.set_recv_buffer_size(it))?;
         }
         socket.set_nonblocking(true)?;
         socket.bind(&address.into())?;
@@ -147,7 +148,7 @@ impl Acceptor {
     pub(crate) fn prepare(&self, stream: &TcpStream) -> io::Result<()> {
         prepare_connection(stream)?;
         if let Some(bytes) = self.options.send_buffer_bytes {
-            SockRef::from(stream).set_send_buffer_size(bytes)?;
+            fit_buffer(bytes, |it| SockRef::from(stream).set_send_buffer_size(it))?;
         }
         Ok(())
     }
@@ -166,9 +167,46 @@ pub fn prepare_connection(stream: &TcpStream) -> io::Result<()> {
     SockRef::from(stream).set_tcp_keepalive(&probes)
 }
 
+/// Sets the size of a socket buffer with `set`, and halves a size that is above the system's limit.
+///
+/// Linux lowers such a size itself, but macOS refuses one above `kern.ipc.maxsockbuf`.
+///
+/// # Errors
+///
+/// The operating system has refused the option for another reason.
+#[doc(hidden)]
+pub fn fit_buffer(mut bytes: usize, set: impl Fn(usize) -> io::Result<()>) -> io::Result<()> {
+    loop {
+        match set(bytes) {
+            Err(error) if Errno::from_io_error(&error) == Some(Errno::NOBUFS) && bytes > 1 => {
+                bytes /= 2;
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::*;
+
+    #[test]
+    fn a_buffer_above_the_limit_of_the_system_is_made_smaller() {
+        let size = Cell::new(0);
+        let set = |bytes| {
+            size.set(bytes);
+            match bytes > 7 << 20 {
+                true => Err(Errno::NOBUFS.into()),
+                false => Ok(()),
+            }
+        };
+        fit_buffer(16 << 20, set).unwrap();
+        assert_eq!(size.get(), 4 << 20);
+        fit_buffer(1024, |_| Err(Errno::NOBUFS.into())).unwrap_err();
+        fit_buffer(1024, |_| Err(Errno::BADF.into())).unwrap_err();
+    }
 
     #[test]
     fn an_address_in_use_is_an_error_and_any_port_is_told() {

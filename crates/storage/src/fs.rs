@@ -41,6 +41,15 @@ pub use reserve::ReserveFile;
 pub use space::{Account, Balance, Counting, Footprint, Volume};
 pub use stalling::{Call, Stall, StallingFileSystem};
 
+/// Like [`std::fs::File::sync_all`], but also works on the volumes of macOS that lack `F_FULLFSYNC`.
+///
+/// # Errors
+/// The operating system's error.
+#[doc(hidden)]
+pub fn sync_all(file: &std::fs::File) -> io::Result<()> {
+    platform::sync_directory(file)
+}
+
 /// How a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {

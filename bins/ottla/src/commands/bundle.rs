@@ -113,7 +113,8 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<ExitCode, String> {
         .open(&path)
         .map_err(failed)?;
     file.write_all(text.as_bytes())
-        .and_then(|()| file.sync_all())
+        // Unlike `sync_all`, this also works on the SMB volumes of macOS.
+        .and_then(|()| Ok(rustix::fs::fsync(&file)?))
         .map_err(failed)?;
     let complete = parts.iter().filter(|it| it.1.is_ok()).count();
     io.out.line(format_args!(

@@ -18,6 +18,7 @@ use bytes::Bytes;
 use futures_util::TryStreamExt;
 use ottla_tiering::{StoreCause, StoreError, StoreErrorKind};
 use ottla_types::{Saturate, Uuid, WallMs, extensions::objects, text::Escaped};
+use rustix::io::Errno;
 
 use super::{Backend, ListQuery, Page, Pieces, Reply, parent, timed_out, too_large, too_short};
 use crate::{
@@ -240,7 +241,7 @@ impl Root {
     fn sync_directories(&self, key: &str) -> StoreResult<()> {
         for path in self.directories(key).rev().chain([self.0.clone()]) {
             if let Some(directory) = self.found(File::open(path))? {
-                directory.sync_all().map_err(unavailable)?;
+                sync_all(&directory).map_err(unavailable)?;
             }
         }
         Ok(())
@@ -359,11 +360,21 @@ impl PartFile {
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.file.sync_all()?;
+        sync_all(&self.file)?;
         self.unsynced = 0;
         page_cache::release(&self.file, &(0..0));
         Ok(())
     }
+}
+
+/// On macOS, [`File::sync_all`] uses `F_FULLFSYNC`, which SMB volumes lack. Their strongest sync is `fsync`.
+fn sync_all(file: &File) -> io::Result<()> {
+    let unsupported = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY];
+    file.sync_all()
+        .or_else(|error| match Errno::from_io_error(&error) {
+            Some(it) if unsupported.contains(&it) => Ok(rustix::fs::fsync(file)?),
+            _ => Err(error),
+        })
 }
 
 impl Drop for PartFile {

@@ -52,7 +52,7 @@ impl ConnectOptions {
             TcpSocket::new_v6()
         }?;
         if let Some(bytes) = self.receive_buffer_bytes {
-            socket.set_recv_buffer_size(bytes.saturate())?;
+            ottla_net::fit_buffer(bytes, |it| socket.set_recv_buffer_size(it.saturate()))?;
         }
         if self.discards_unsent {
             socket.set_zero_linger()?;

@@ -7,11 +7,15 @@ use std::{
     io,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering::SeqCst},
+        atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
     },
 };
 
 use parking_lot::{FairMutex, Mutex};
+use rustix::io::Errno;
+
+/// The errors of a file system that has no `F_FULLFSYNC`, such as SMB.
+const UNSUPPORTED: [Errno; 3] = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY];
 
 /// The flushes of one device, numbered from 1.
 #[derive(Default)]
@@ -20,6 +24,7 @@ pub(super) struct DriveCache {
     /// The latest successful flush. The lock is held during a flush. It is fair, so that a later flush cannot delay
     /// threads whose data is durable already.
     succeeded: FairMutex<u64>,
+    has_warned: AtomicBool,
 }
 
 impl DriveCache {
@@ -41,8 +46,22 @@ impl DriveCache {
         let mut succeeded = self.succeeded.lock();
         if *succeeded <= too_early {
             let number = self.begun.fetch_add(1, SeqCst) + 1;
-            flush()?;
+            flush().or_else(|error| self.accept_unsupported(error))?;
             *succeeded = number;
+        }
+        Ok(())
+    }
+
+    /// On a file system that cannot flush the drive's cache, the `fsync` before the flush is the strongest sync.
+    fn accept_unsupported(&self, error: io::Error) -> io::Result<()> {
+        if !Errno::from_io_error(&error).is_some_and(|it| UNSUPPORTED.contains(&it)) {
+            return Err(error);
+        }
+        if !self.has_warned.swap(true, SeqCst) {
+            tracing::warn!(
+                "A volume does not support F_FULLFSYNC, so its files are synced with fsync. Whether they survive a power \
+                 failure depends on the volume's server or drive."
+            );
         }
         Ok(())
     }
@@ -69,5 +88,12 @@ mod tests {
         cache.flush_after(arrival, fail).unwrap();
         other.flush_after(0, fail).unwrap_err();
         cache.flush(fail).unwrap_err();
+    }
+
+    #[test]
+    fn a_volume_that_cannot_flush_is_accepted_but_a_failed_flush_is_not() {
+        let cache = DriveCache::default();
+        cache.flush(|| Err(Errno::NOTSUP.into())).unwrap();
+        cache.flush(|| Err(Errno::IO.into())).unwrap_err();
     }
 }

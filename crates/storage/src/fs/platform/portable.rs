@@ -50,8 +50,7 @@ fn full_sync(file: &fs::File) -> io::Result<()> {
     DriveCache::of(file.metadata()?.dev()).flush(|| flush_drive(file))
 }
 
-/// On macOS, `fsync` leaves the data in the drive's cache. A file system that lacks `F_FULLFSYNC` gets an error, not a
-/// weaker sync.
+/// On macOS, `fsync` leaves the data in the drive's cache.
 #[cfg(target_vendor = "apple")]
 fn flush_drive(file: &fs::File) -> io::Result<()> {
     Ok(retry_on_intr(|| rustix::fs::fcntl_fullfsync(file))?)
