@@ -99,6 +99,12 @@ impl Proxy {
         options
     }
 
+    /// Whether the Host header of a request has a name of the proxy. A route that is added to [`Self::router`] should check it.
+    #[must_use]
+    pub fn is_own_host(&self, headers: &axum::http::HeaderMap) -> bool {
+        guard::check_host(&self.0.settings, headers, || self.0.backend.host_names()).is_ok()
+    }
+
     /// Adds the proxy's metrics to `scrape`.
     pub fn collect(&self, scrape: &mut Scrape) {
         self.0.metrics.collect(&self.0.limits, scrape);

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, thread};
 
-use axum::{http::header, routing::get};
+use axum::{
+    http::{HeaderMap, StatusCode, header},
+    routing::get,
+};
 use clap::{Parser, value_parser};
 use ottla_cli::{Io, LocalServer};
 use ottla_client::sasl::Mechanism;
@@ -105,10 +108,14 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
         let (mut options, measured) = (proxy.options(), proxy.clone());
         options.tls = tls;
         // The metrics name no topic, group or user, so they need no login.
-        let metrics = async move || {
+        let metrics = async move |headers: HeaderMap| {
+            if !measured.is_own_host(&headers) {
+                let text = "This host is not allowed. List its name with --allowed-host.\n";
+                return Err((StatusCode::FORBIDDEN, text));
+            }
             let mut scrape = Scrape::new(Selection::of([Style::Ottla]));
             measured.collect(&mut scrape);
-            ([(header::CONTENT_TYPE, CONTENT_TYPE)], scrape.finish())
+            Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], scrape.finish()))
         };
         let router = proxy.router().route("/metrics", get(metrics));
         ottla_http::serve(listener, router, options, signals.received()).await;

@@ -58,6 +58,8 @@ fn a_tenant_reaches_only_its_own_topics_and_instances() {
             .text()
             .contains(r#"ottla_rest_requests_total{operation="records",status="403"} 1"#)
     );
+    let rebound = address.with("Host: rebound.example");
+    assert_eq!(rebound.open("GET /metrics", "").status, 403);
     process.stop();
 }
 
