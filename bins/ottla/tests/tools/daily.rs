@@ -209,6 +209,17 @@ fn doubtful_properties_and_plans_get_a_warning_only_under_ottlas_name() {
 }
 
 #[test]
+fn a_timeout_before_the_end_is_a_failure() {
+    let cluster = Cluster::start(1);
+    produce(&cluster, "t", "a\n").ok();
+    let ran = tool(&cluster, "consume t --until-end --timeout-ms 0");
+    assert!(
+        ran.code == Some(1) && ran.err.contains("records may be missing"),
+        "{ran:?}"
+    );
+}
+
+#[test]
 fn a_consumer_waits_for_a_missing_topic_and_then_reads_all_of_it() {
     let cluster = Cluster::start(1);
     let mut consumer = Running::start(&cluster, "consume later");

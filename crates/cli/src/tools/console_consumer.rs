@@ -131,9 +131,10 @@ async fn consume(
         }
     })
     .await;
-    if until_end && matches!(ended, Ended::Idle) {
+    let misses_end = until_end && matches!(ended, Ended::Idle);
+    if misses_end {
         let text = "--timeout-ms was reached before the end, so records may be missing.";
-        log(&io.err, Level::Warn, text, LOGGER);
+        log(&io.err, Level::Error, text, LOGGER);
     }
     let commits = settings.has_group && client.config.auto_commit.is_some();
     let closed = console::close_until_signal(async {
@@ -149,7 +150,8 @@ async fn consume(
         consumer.close().await;
         ended
     });
-    Ok(printer.finish(&closed.await, parsed, total))
+    let code = printer.finish(&closed.await, parsed, total);
+    Ok(code.max(misses_end.into()))
 }
 
 /// Whether the tool ends after the records that exist at its start.
