@@ -157,8 +157,10 @@ fn explain(exception: &Exception) -> (String, Option<&'static str>) {
         return (format!("You may not read {message}."), None);
     }
     if let Some(topic) = message.strip_suffix(" does not exist as expected") {
+        // The tool has only a list of topics, which leaves out those that ACLs hide.
         let remedy = "`ottla topics list` shows the topics.";
-        return (format!("{topic} does not exist."), Some(remedy));
+        let text = format!("{topic} does not exist, or you may not describe it.");
+        return (text, Some(remedy));
     }
     if let Some(word) = message.strip_prefix("For input string: ") {
         return (format!("{word} is not a valid number."), None);
