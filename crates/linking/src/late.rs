@@ -3,6 +3,8 @@
 //! A partition has at most one open [`Loss`] of this kind, which grows while the source's producers run. Acknowledged offsets
 //! are not reported again.
 
+mod aborted;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
@@ -18,6 +20,7 @@ use ottla_types::{
     loss::{Loss, cause},
 };
 
+pub(crate) use self::aborted::Aborted;
 use crate::{Context as _, Failure, report, store::Store};
 
 /// The most open records of one link. The cluster's room for records is shared with other losses.
@@ -46,6 +49,14 @@ struct Excess {
     epoch: LeaderEpoch,
 }
 
+impl Excess {
+    /// The offsets that none of the partition's records `stored` acknowledges.
+    fn unacknowledged(&self, stored: &[&Loss]) -> Range<i64> {
+        let acknowledged = stored.iter().filter(|it| !it.is_open()).map(|it| it.end.0);
+        acknowledged.fold(self.offsets.start, i64::max)..self.offsets.end
+    }
+}
+
 impl Late {
     /// The spans that a broker has found, and has recorded itself.
     pub(crate) fn of(spans: Vec<Span>) -> Self {
@@ -64,10 +75,10 @@ impl Late {
         Ok(())
     }
 
-    /// Adds `excess`, whose partition has the records `stored`. `is_lost` is `false` if the offsets are this cluster's own.
+    /// Adds `excess`, whose partition has the records `stored`. `is_lost` is `false` if the offsets are this cluster's own,
+    /// or aborted.
     fn add(&mut self, excess: Excess, stored: &[&Loss], is_lost: bool, now: WallMs) {
-        let acknowledged = stored.iter().filter(|it| !it.is_open()).map(|it| it.end.0);
-        let offsets = acknowledged.fold(excess.offsets.start, i64::max)..excess.offsets.end;
+        let offsets = excess.unacknowledged(stored);
         let open = Vec::from_iter(stored.iter().filter(|it| it.is_open()));
         let mut changes = Vec::from_iter(open.iter().map(|it| AlterConfig::delete(it.key())));
         if is_lost && offsets.is_empty() {
@@ -108,6 +119,7 @@ pub(crate) async fn find(
     store: &Store,
     link: &str,
     now: WallMs,
+    aborted: &mut Aborted,
 ) -> Result<Late, Failure> {
     let [source, target] = clusters;
     let (mut all, recreated) = forks(metadata, store, link);
@@ -159,7 +171,10 @@ pub(crate) async fn find(
             late.of_sealed.push((excess.partition, excess.offsets));
         } else {
             let own = stored.get(&((topic.id, index), excess.epoch));
-            late.add(excess, own.map_or(&[], Vec::as_slice), true, now);
+            let own = own.map_or(&[][..], Vec::as_slice);
+            let offsets = excess.unacknowledged(own);
+            let is_lost = offsets.is_empty() || !aborted.covers(source, &excess, offsets).await;
+            late.add(excess, own, is_lost, now);
         }
     }
     Ok(late)

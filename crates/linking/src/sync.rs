@@ -99,6 +99,7 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
                 memory.reset();
                 // The next client has the present secrets and certificates.
                 (memory.source, memory.returned.fetcher) = (None, None);
+                memory.aborted.fetcher = None;
                 interval.min(RETRY_INTERVAL)
             }
         };

@@ -93,6 +93,22 @@ fn late_records_are_a_loss_that_can_be_acknowledged_and_holds_up_no_other_topic(
 }
 
 #[test]
+fn a_late_transaction_is_no_loss_once_it_is_aborted() {
+    let (source, target) = pair();
+    source.write("a=1");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --execute");
+    let open = source.begin("x", "b=1");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offset 1 "]);
+    open.end(false);
+    wait_for_health(&target, &["Healthy"]);
+    target.mirrors("--verify");
+    source.begin("x", "c=1").end(true);
+    wait_for_health(&target, &["Degraded", "t-0 has lost offsets 1 to 4 "]);
+}
+
+#[test]
 fn the_plan_of_a_promote_names_open_transactions_and_the_other_topics_of_its_groups() {
     let (source, target) = pair();
     for topic in [

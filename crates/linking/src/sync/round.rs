@@ -41,6 +41,7 @@ pub(super) struct Memory {
     pub(super) source: Option<(Admin, bool)>,
     pub(super) pace: Pace,
     pub(super) returned: Returned,
+    pub(super) aborted: late::Aborted,
     /// The rounds since the settings were compared; `None` if that is due.
     settings_age: Option<usize>,
     of_settings: Vec<Remark>,
@@ -344,7 +345,8 @@ impl Comparison<'_> {
             .map(|it| it.partitions.len() * 2 * ENTRY_BYTES)
             .sum::<usize>();
         let (clusters, now) = ([self.source, context.target], WallMs(context.now_ms()));
-        match late::find(clusters, self.metadata, context.store, &context.name, now).await {
+        let (link, aborted) = (&context.name, &mut self.memory.aborted);
+        match late::find(clusters, self.metadata, context.store, link, now, aborted).await {
             Ok(found) => {
                 let failure = found.record(context.target).await.err();
                 self.round.remarks.extend(late_remarks(&found, failure));

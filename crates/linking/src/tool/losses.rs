@@ -65,6 +65,7 @@ impl Tool<'_> {
             &self.store,
             &self.name,
             now,
+            &mut late::Aborted::default(),
         )
         .await
     }

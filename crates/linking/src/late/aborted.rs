@@ -1,0 +1,116 @@
+//! Finds out whether the offsets that a source has beyond a fork hold only aborted transactions, which are no loss.
+//!
+//! A source that returns after a `--stop` aborts the transactions that were open, so its logs grow although no producer runs.
+
+use std::{collections::BTreeMap, ops::Range, time::Duration};
+
+use ottla_client::{
+    Admin, ConsumerConfig, Isolation, TopicPartition,
+    relay::{BatchFetcher, PartitionReader},
+};
+use ottla_records::AnyBatch;
+use ottla_types::LeaderEpoch;
+use tracing::debug;
+
+use super::Excess;
+use crate::{Context as _, Failure, copy::may_stand_in};
+
+/// The most bytes of one fetch. The first record usually decides, so a larger response would be wasted.
+const FETCH_BYTES: i32 = 64 << 10;
+
+/// The result of reading a partition from the offset `start`.
+#[derive(Clone, Copy)]
+struct Scan {
+    start: i64,
+    /// The offsets from `start` up to here hold only aborted records and abort markers.
+    aborted_end: i64,
+    /// Whether `aborted_end` has a committed record, a commit marker, or a gap that may have had one.
+    is_final: bool,
+}
+
+/// What earlier searches have read, so that no offset is read twice.
+#[derive(Default)]
+pub(crate) struct Aborted {
+    /// The client of the source, once there are offsets to read.
+    pub(crate) fetcher: Option<BatchFetcher>,
+    scans: BTreeMap<(TopicPartition, LeaderEpoch), Scan>,
+}
+
+impl Aborted {
+    /// Whether all `offsets` of the partition are known to be aborted. An open transaction or a failed read counts as "no".
+    pub(super) async fn covers(
+        &mut self,
+        source: &Admin,
+        excess: &Excess,
+        offsets: Range<i64>,
+    ) -> bool {
+        let unread = Scan {
+            start: offsets.start,
+            aborted_end: offsets.start,
+            is_final: false,
+        };
+        let key = (excess.partition.clone(), excess.epoch);
+        let scan = self.scans.entry(key).or_insert(unread);
+        if scan.start != offsets.start || scan.aborted_end > offsets.end {
+            *scan = unread;
+        }
+        if !scan.is_final && scan.aborted_end < offsets.end {
+            let fetcher = self.fetcher.get_or_insert_with(|| fetcher(source));
+            let partition = &excess.partition;
+            if let Err(failure) = scan.advance(fetcher, partition, offsets.end).await {
+                debug!(
+                    "Cannot read the late offsets of {partition}, so they count as records: {failure}"
+                );
+            }
+        }
+        scan.aborted_end >= offsets.end
+    }
+}
+
+impl Scan {
+    /// Reads up to `end`, an open transaction, or the first offset that is not aborted.
+    async fn advance(
+        &mut self,
+        fetcher: &BatchFetcher,
+        partition: &TopicPartition,
+        end: i64,
+    ) -> Result<(), Failure> {
+        let topics = std::slice::from_ref(&partition.topic);
+        let metadata = fetcher.metadata(topics).await.at(fetcher.endpoint())?;
+        let reader = PartitionReader::new(fetcher, &metadata, partition, None)?;
+        while self.aborted_end < end {
+            let before = self.aborted_end;
+            let fetched = reader.fetch(before, None, FETCH_BYTES).await?.batches;
+            for batch in fetched.iter().flat_map(|it| it.batches()) {
+                let (batch, is_visible) = batch.context("read a batch")?;
+                match batch {
+                    AnyBatch::V2(it)
+                        if it.base_offset().0 <= self.aborted_end
+                            && it.check_crc().is_ok()
+                            && (may_stand_in(&it)
+                                || !it.is_control() && it.is_transactional() && !is_visible) =>
+                    {
+                        self.aborted_end = it.last_offset().next().0.clamp(before, end);
+                    }
+                    _ => {
+                        self.is_final = true;
+                        return Ok(());
+                    }
+                }
+            }
+            if self.aborted_end == before {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fetcher(source: &Admin) -> BatchFetcher {
+    let config = ConsumerConfig {
+        isolation: Isolation::ReadCommitted,
+        fetch_max_wait: Duration::ZERO,
+        ..ConsumerConfig::default()
+    };
+    BatchFetcher::new(source.cluster().connector().clone(), config)
+}
