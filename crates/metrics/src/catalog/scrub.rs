@@ -35,6 +35,6 @@ declare! {
     /// The last offset, inclusive, of each range in `ottla_scrub_lost_first_offset`.
     LOST_LAST_OFFSET: Gauge ["topic", "partition", "range"] = Ottla "ottla_scrub_lost_last_offset";
 
-    /// The `.truncated` files, with committed records that replicas have removed because their leader lacks them.
+    /// The `.truncated` files, with committed records that their leader lacks, and the `.atOFFSET.quarantined` files, which contradict their log.
     SET_ASIDE_FILES: Gauge [] = Ottla "ottla_scrub_set_aside_files";
 }

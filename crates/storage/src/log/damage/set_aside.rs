@@ -220,7 +220,7 @@ impl Log {
         Ok(())
     }
 
-    /// The number of files with committed records.
+    /// The number of files whose records may have been committed, and are not in the log.
     ///
     /// # Errors
     /// [`StorageError`].
@@ -229,7 +229,7 @@ impl Log {
         let files = self.list_set_aside()?;
         Ok(files
             .iter()
-            .filter(|it| it.0.kind == Some(SetAside::Committed))
+            .filter(|it| it.0.needs_review())
             .count()
             .saturate())
     }

@@ -228,6 +228,7 @@ fn an_older_segment_does_not_continue_a_crashed_log_that_ends_at_its_base() {
     let log = open_with(&fs, LogConfig::default(), start).0;
     assert_eq!(contents(&log), all("new", 0..5));
     assert_eq!(set_aside(&fs), ["05.log.at5.quarantined"]);
+    assert_eq!(log.review_set_aside(Default::default()).unwrap(), 1);
 }
 
 #[test]

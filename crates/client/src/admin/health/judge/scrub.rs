@@ -170,14 +170,11 @@ fn check_set_aside(report: &mut Report, reports: &Reports<'_>) {
         }));
     }
     let text = format!(
-        "Committed records were set aside, because their leader lacks them{} Read the .truncated files in the \
-         partition's directory with ottla dump-log, produce again what you need, and delete the files.",
+        "Records were set aside, because their leader lacks them or they contradict the log{} Read the .truncated and \
+         .atOFFSET.quarantined files in the partition's directory with ottla dump-log, produce again what you need, and delete the files.",
         listing(&replicas, reports, "file", |it| it.set_aside_files)
     );
-    let brief = format!(
-        "committed records were set aside on {}",
-        named("broker", &ids)
-    );
+    let brief = format!("records were set aside on {}", named("broker", &ids));
     report.add(
         Status::Healthy,
         brief,

@@ -67,4 +67,10 @@ impl FileName {
             cut: rest.split('.').find_map(CutPoint::parse),
         })
     }
+
+    /// Whether the file has committed records that the leader lacks, or contradicts the log.
+    pub(super) fn needs_review(self) -> bool {
+        self.kind
+            .map_or(self.cut.is_some(), |it| it == SetAside::Committed)
+    }
 }
