@@ -12,7 +12,7 @@ use ottla_raft::{FetchRequest, FetchResponse};
 use ottla_records::{BatchHeader, batches};
 use ottla_storage::fs::FileSystem;
 use ottla_types::{LeaderEpoch, Offset, extensions::files};
-use tracing::error;
+use tracing::{error, warn};
 
 use crate::{
     MetadataLogError, Quorum,
@@ -45,6 +45,13 @@ impl Continuity {
                 path.display()
             );
             return Err(io::Error::new(io::ErrorKind::Unsupported, message));
+        }
+        if stored.is_some() {
+            warn!(
+                "This node has refused a controller that lacks records of its metadata log, as {} shows. It stops again unless the \
+                 active controller has those records. See 'Older metadata' in operate/disks.md.",
+                path.display()
+            );
         }
         Ok(Self {
             refused_end: stored.flatten().map(|it| end.min(Offset(it))),
