@@ -5,7 +5,7 @@ mod schemas;
 
 use std::sync::{
     Arc, OnceLock,
-    atomic::{AtomicBool, AtomicI32, AtomicI64, Ordering},
+    atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU64, Ordering},
 };
 
 use arc_swap::ArcSwap;
@@ -14,7 +14,7 @@ use ottla_links::Address;
 use ottla_metadata::{Broker, ConfigKind, Image};
 use ottla_records::OutputLimit;
 use ottla_security::acl::Authorizer;
-use ottla_types::{BrokerEpoch, BrokerId, Offset, Saturate};
+use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset, Saturate};
 
 pub(crate) use self::agent::Delegation;
 pub use self::{
@@ -33,6 +33,8 @@ pub(crate) struct NodeContext {
     authorizer: Option<Authorizer>,
     delegation: Option<Delegation>,
     image: Arc<ArcSwap<Image>>,
+    /// When the image was published, as a [`Mono`].
+    published_at: AtomicU64,
     broker_epoch: AtomicI64,
     active_controller: AtomicI32,
     serves_tiering: AtomicBool,
@@ -56,6 +58,7 @@ impl NodeContext {
             delegation,
             image: Arc::new(ArcSwap::from_pointee(Image::default())),
             active_controller: AtomicI32::new(BrokerId::NONE.0),
+            published_at: AtomicU64::new(0),
             broker_epoch: AtomicI64::new(-1),
             serves_tiering: AtomicBool::new(false),
             problems: ProblemBoard::default(),
@@ -75,6 +78,17 @@ impl NodeContext {
     /// The published metadata image.
     pub(crate) fn image(&self) -> Arc<Image> {
         self.image.load_full()
+    }
+
+    /// Replaces the published image.
+    pub(crate) fn publish(&self, now: Mono, image: Arc<Image>) {
+        self.image.store(image);
+        self.published_at.store(now.0, Ordering::Release);
+    }
+
+    /// When the image was published. An idle controller commits a no-op record every 500 ms by default.
+    pub(crate) fn published_at(&self) -> Mono {
+        Mono(self.published_at.load(Ordering::Acquire))
     }
 
     /// The authorizer, unless ACLs are turned off.

@@ -117,7 +117,7 @@ impl Node {
                 .note_deletion_change(&image, &deletions);
         }
         let image = Arc::new(image);
-        self.context().image_cell().store(Arc::clone(&image));
+        self.context().publish(now.mono, Arc::clone(&image));
         self.partitions()
             .follow_brokers(now, &old, &image, &changes, out);
         self.share_partitions()

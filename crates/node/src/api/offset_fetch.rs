@@ -6,6 +6,7 @@
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
+    time::Duration,
 };
 
 use ottla_groups::{GroupReply, GroupRequest};
@@ -18,11 +19,11 @@ use ottla_protocol::messages::{
         OffsetFetchResponseTopic, OffsetFetchResponseTopics,
     },
 };
-use ottla_types::{ErrorCode, extensions::tags};
+use ottla_types::{ErrorCode, Mono, extensions::tags};
 
 use crate::{
-    admission::TopicKey,
-    api::groups::ask,
+    admission::{Admitted, TopicKey},
+    api::groups::{ask, coordinator_of},
     request::{Call, Reply},
 };
 
@@ -32,6 +33,9 @@ const GROUPS: i16 = 8;
 const BY_ID: i16 = 10;
 /// First version with an error code for the group.
 const GROUP_ERROR: i16 = 2;
+
+/// The silence after which a leader may have been replaced. It is just below the 1.5 s after which a fast failover begins.
+const SILENCE: Duration = Duration::from_millis(1400);
 
 /// The properties of a request that its response depends on.
 #[derive(Debug)]
@@ -82,8 +86,12 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
         take_forbidden(call, &mut group, &mut refused);
         shape.refused.push(refused);
         shape.wholes.push(group.topics.is_none());
+        let admitted = call.access().group(group.group_id.to_string());
         requests.push((
-            call.access().group(group.group_id.to_string()),
+            admitted.and_then(|it| match require_stable && may_be_replaced(call, &it) {
+                true => Err(ErrorCode::NOT_COORDINATOR),
+                false => Ok(it),
+            }),
             GroupRequest::OffsetFetch {
                 group,
                 require_stable,
@@ -93,6 +101,21 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
     ask(call, requests, |call, replies| {
         respond(call, replies, shape)
     })
+}
+
+/// Whether another broker may have become the coordinator of `group` without this broker's knowledge.
+///
+/// This broker's offsets could then be older than the group's commits, and a consumer that starts from them would repeat
+/// committed transactions. Only an in-sync follower can be the new coordinator, and new metadata would tell of it.
+fn may_be_replaced(call: &Call<'_>, group: &Admitted<String>) -> bool {
+    let is_old = |time: Mono| call.now.mono.since(time) >= SILENCE;
+    if !is_old(call.node.context().published_at()) {
+        return false;
+    }
+    let coordinator = coordinator_of(call.node, group).ok();
+    let leader = coordinator.and_then(|it| it.partition().waiting_writes(true));
+    let mut followers = leader.iter().flat_map(|it| &it.followers);
+    followers.any(|it| it.is_in_sync && it.fetched_at.is_none_or(is_old))
 }
 
 /// Keeps the first mention of each partition of a group. Each answer can have kilobytes of metadata.

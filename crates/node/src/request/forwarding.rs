@@ -2,7 +2,7 @@
 //!
 //! The handler checks the client's rights, and passes on the admitted part of the request twice: as a command for a
 //! controller on this node, and as it is, for an Envelope. A controller on another node runs the same handler for the
-//! client in the Envelope, and its response is relayed. See `docs/develop/decisions/0004`.
+//! client in the Envelope, and its response is relayed. See `docs/develop/request-paths.md`.
 
 use std::{fmt::Debug, panic::RefUnwindSafe};
 

@@ -212,6 +212,25 @@ fn committed_offsets_are_served_with_too_few_replicas() {
 }
 
 #[test]
+fn a_coordinator_that_may_have_been_replaced_serves_no_stable_offsets() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[]);
+    commit(&mut cluster, 1);
+    // Either new metadata or the follower's fetches show that broker 1 still leads.
+    cluster.stall_fetchers(2);
+    assert_eq!(fetch(&mut cluster, true), Ok(1));
+    cluster.heal();
+    cluster.run_for(Duration::from_mins(1));
+    cluster.kill(3);
+    assert_eq!(fetch(&mut cluster, true), Ok(1));
+    cluster.stall_fetchers(2);
+    assert_eq!(fetch(&mut cluster, true), Err(ErrorCode::NOT_COORDINATOR));
+    assert_eq!(fetch(&mut cluster, false), Ok(1));
+}
+
+#[test]
 fn producers_retry_while_the_controller_is_away() {
     let _capture = capture();
     let mut node = start(&MemoryFileSystem::new(), &[]);
