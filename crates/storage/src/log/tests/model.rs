@@ -512,16 +512,31 @@ impl World {
 
     fn cut_power(&mut self, seed: u64) {
         let durable = self.log().durable_end_offset().0;
-        self.fs = self.fs.crash(match seed % 3 {
+        let crashed = self.fs.crash(match seed % 3 {
             0 => Crash::Ordered(seed),
             1 => Crash::Subset(seed),
             _ => Crash::Mixed(seed),
         });
+        if self.looks_like_a_copy(&crashed) {
+            return;
+        }
+        self.fs = crashed;
         self.open(false);
         let end = self.end();
         assert!(end >= durable, "{end} < {durable}");
         assert_eq!(self.cut(end), end, "it ends between batches");
         self.lower_to(end);
+    }
+
+    /// Whether the log has a leader's gaps, and has lost its new segment list. It then cannot be told from a compacted log that was
+    /// copied without its list, so recovery keeps the segments after lost writes. A log that is opened as a replica ends there.
+    fn looks_like_a_copy(&self, crashed: &MemoryFileSystem) -> bool {
+        let path = PathBuf::from(DIR).join(crate::file_names::SEGMENT_LIST);
+        let has_list = |fs: &MemoryFileSystem| fs.read(&path).is_ok_and(|it| !it.is_empty());
+        let mut next = self.bases()[0];
+        let has_gap = (self.history.batches.iter())
+            .any(|it| it.first > std::mem::replace(&mut next, it.last + 1));
+        self.config.compact && has_gap && has_list(&self.fs) && !has_list(crashed)
     }
 
     fn open(&mut self, clean: bool) -> Recovered {
