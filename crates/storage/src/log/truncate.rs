@@ -123,6 +123,7 @@ impl Log {
         if !cut.gone.is_empty() {
             self.shrink_list(&flushing, &cut.kept.segments)?;
         }
+        let first_epoch = self.epochs.lock().entries().first().map(|it| it.1);
         self.publish_truncation(&cut);
         writer.bytes_since_index = 0;
         self.latch_if_failed(
@@ -130,6 +131,15 @@ impl Log {
                 .and_then(|()| self.reload_producers(&flushing, now, &writer, &cut))
                 .and_then(|()| self.write_own_checkpoints()),
         )?;
+        if first_epoch > Some(cut.kept.end) {
+            // Recovery takes the offsets before the file's first epoch for deleted, and would not miss records that are written there now.
+            self.epochs.note_unsaved();
+            match self.write_epochs(&mut flushing) {
+                // The next sync of an append writes the file.
+                Err(fault) if fault.is_shortage() => self.status.check_readable()?,
+                written => written?,
+            }
+        }
         Ok(cut.kept.end)
     }
 

@@ -688,3 +688,26 @@ fn the_epoch_behind_a_gap_is_known_when_records_before_it_were_deleted() {
         world.check();
     }
 }
+
+#[test]
+fn lost_writes_are_noticed_before_the_first_batch_of_a_truncated_log() {
+    let append = |from| Step::Append {
+        from,
+        writer: Writer::Plain,
+        codec: 0,
+        records: vec![(0, false, 0)],
+    };
+    for seed in 0..60 {
+        let mut world = World::new(Policy::Compact);
+        for step in [
+            append(From::Leader { gap: true }),
+            Step::Truncate(0),
+            append(From::Clients),
+            Step::Roll,
+            Step::PowerCut(seed),
+        ] {
+            world.apply(&step);
+            world.check();
+        }
+    }
+}
