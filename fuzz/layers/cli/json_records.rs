@@ -2,6 +2,8 @@
 
 #[path = "../../../crates/cli/src/tools/console_producer/json.rs"]
 mod json;
+#[path = "../../../crates/cli/src/tools/console_producer/quote.rs"]
+mod quote;
 
 use ottla_operations::records::Record;
 

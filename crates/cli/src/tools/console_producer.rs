@@ -7,6 +7,7 @@ mod known;
 mod lines;
 mod load;
 mod options;
+mod quote;
 mod reader;
 mod retention;
 mod schema;

@@ -9,7 +9,7 @@ use ottla_operations::records::{Content, Headers};
 use serde::de::{Deserializer as _, Error as _, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::lines::shortened;
+use super::quote::shortened;
 
 /// The members that describe a record's origin or repeat its bytes. They are not written.
 const DESCRIPTIVE: [&str; 6] = [

@@ -17,8 +17,6 @@ const MAX_LINE: usize = 1 << 30;
 
 /// The length at which a line is first checked before its end.
 const FIRST_CHECK: usize = 1 << 20;
-/// The most characters of the input that an error repeats.
-const MAX_QUOTE: usize = 200;
 
 /// Tells from the start of a line that it will be refused.
 pub(super) type IsHopeless = fn(&str) -> bool;
@@ -112,14 +110,6 @@ pub(super) fn split(chunk: &[u8]) -> impl Iterator<Item = &[u8]> {
             .unwrap_or_default();
         Some(line)
     })
-}
-
-/// The start of `text`, for an error.
-pub(super) fn shortened(text: &str) -> String {
-    match text.char_indices().nth(MAX_QUOTE) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use super::{
     failures, json,
     lines::{self, Lines},
     load::{Load, is_refusal},
+    quote,
     reader::LineReader,
     retention::Retention,
     settings::{Input, Settings},
@@ -147,7 +148,7 @@ impl Sending<'_> {
         let record = match reader.record(line) {
             Err(_) if is_blank => return Ok(()),
             Err(error) if self.err.is_ottla() => {
-                return Err(Exception::kafka(lines::shortened(error.text())));
+                return Err(Exception::kafka(quote::shortened(error.text())));
             }
             record => record?,
         };
