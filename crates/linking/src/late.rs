@@ -44,6 +44,8 @@ pub(crate) struct Late {
 struct Excess {
     partition: TopicPartition,
     offsets: Range<i64>,
+    /// The first offset whose outcome may differ. It is before `offsets` if the switch has aborted a transaction in the copy.
+    shared_end: i64,
     /// The id of this cluster's topic.
     id: TopicId,
     epoch: LeaderEpoch,
@@ -78,7 +80,11 @@ impl Late {
     /// Adds `excess`, whose partition has the records `stored`. `is_lost` is `false` if the offsets are this cluster's own,
     /// or aborted.
     fn add(&mut self, excess: Excess, stored: &[&Loss], is_lost: bool, now: WallMs) {
-        let offsets = excess.unacknowledged(stored);
+        let mut offsets = excess.unacknowledged(stored);
+        // The source may have committed the records that the copy has aborted, with nothing but a marker after the fork.
+        if offsets.start == excess.offsets.start {
+            offsets.start = excess.shared_end;
+        }
         let open = Vec::from_iter(stored.iter().filter(|it| it.is_open()));
         let mut changes = Vec::from_iter(open.iter().map(|it| AlterConfig::delete(it.key())));
         if is_lost && offsets.is_empty() {
@@ -196,6 +202,7 @@ fn forks(metadata: &ClusterMetadata, store: &Store, link: &str) -> (Vec<Excess>,
             forks.push(Excess {
                 partition: TopicPartition::new(name, index),
                 offsets: end..end,
+                shared_end: fork.shared.get(place).map_or(end, |it| end.min(*it)),
                 id: TopicId::ZERO,
                 epoch: epoch_of(&binding.run, &source_id),
             });

@@ -81,6 +81,19 @@ fn a_copy_that_ends_within_a_hole_aborts_its_open_transactions() {
 }
 
 #[test]
+fn a_late_record_that_the_source_has_lost_does_not_count_as_aborted() {
+    let (mut source, target) = segmented_pair();
+    source.write("a=1");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --execute");
+    source.write("b=1");
+    lose(&mut source, 1);
+    await_loss(&source);
+    target.refuses("--verify", "t-0");
+}
+
+#[test]
 fn a_copy_stops_if_a_hole_has_no_room_for_its_abort_markers() {
     let (mut source, target) = pair();
     target.link(&source, "");

@@ -109,6 +109,18 @@ fn a_late_transaction_is_no_loss_once_it_is_aborted() {
 }
 
 #[test]
+fn the_loss_of_a_late_commit_begins_with_the_records_of_its_transaction() {
+    let (source, target) = pair();
+    source.write("a=1");
+    let open = source.begin("x", "b=1");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --execute");
+    open.end(true);
+    wait_for_health(&target, &["Degraded", "t-0 has lost offsets 1 to 2 "]);
+}
+
+#[test]
 fn the_plan_of_a_promote_names_open_transactions_and_the_other_topics_of_its_groups() {
     let (source, target) = pair();
     for topic in [

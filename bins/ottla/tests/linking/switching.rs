@@ -226,7 +226,7 @@ fn a_reverse_after_a_stop_saves_the_records_that_only_the_old_source_has() {
     open.end(true);
     a.write("late=1");
     b.write("new=1");
-    b.refuses("--promote --execute", "t-0 (offsets 2 to 3)");
+    b.refuses("--promote --execute", "t-0 (offsets 1 to 3)");
     a.link(&b, "");
     assert!(a.mirrors("--reverse").contains("up to 3 offsets"));
     a.mirrors("--reverse --topics t --execute");

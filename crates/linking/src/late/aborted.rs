@@ -8,7 +8,7 @@ use ottla_client::{
     Admin, ConsumerConfig, Isolation, TopicPartition,
     relay::{BatchFetcher, PartitionReader},
 };
-use ottla_records::AnyBatch;
+use ottla_records::{AnyBatch, BatchView};
 use ottla_types::LeaderEpoch;
 use tracing::debug;
 
@@ -86,9 +86,7 @@ impl Scan {
                 match batch {
                     AnyBatch::V2(it)
                         if it.base_offset().0 <= self.aborted_end
-                            && it.check_crc().is_ok()
-                            && (may_stand_in(&it)
-                                || !it.is_control() && it.is_transactional() && !is_visible) =>
+                            && is_aborted(&it, is_visible) =>
                     {
                         self.aborted_end = it.last_offset().next().0.clamp(before, end);
                     }
@@ -104,6 +102,15 @@ impl Scan {
         }
         Ok(())
     }
+}
+
+/// Whether a batch is an abort marker or has aborted records. A marker without a producer stands in for records that the source has lost.
+fn is_aborted(batch: &BatchView<'_>, is_visible: bool) -> bool {
+    let is_aborted = match batch.is_control() {
+        true => may_stand_in(batch),
+        false => batch.is_transactional() && !is_visible,
+    };
+    is_aborted && batch.has_producer_id() && batch.check_crc().is_ok()
 }
 
 fn fetcher(source: &Admin) -> BatchFetcher {
