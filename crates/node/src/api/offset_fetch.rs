@@ -19,7 +19,7 @@ use ottla_protocol::messages::{
         OffsetFetchResponseTopic, OffsetFetchResponseTopics,
     },
 };
-use ottla_types::{ErrorCode, Mono, extensions::tags};
+use ottla_types::{ErrorCode, Saturate, extensions::tags};
 
 use crate::{
     admission::{Admitted, TopicKey},
@@ -106,16 +106,24 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
 /// Whether another broker may have become the coordinator of `group` without this broker's knowledge.
 ///
 /// This broker's offsets could then be older than the group's commits, and a consumer that starts from them would repeat
-/// committed transactions. Only an in-sync follower can be the new coordinator, and new metadata would tell of it.
+/// committed transactions. New metadata would tell of another coordinator, and so would the silence of the elected follower.
 fn may_be_replaced(call: &Call<'_>, group: &Admitted<String>) -> bool {
-    let is_old = |time: Mono| call.now.mono.since(time) >= SILENCE;
-    if !is_old(call.node.context().published_at()) {
+    let now = call.now.mono;
+    if now.since(call.node.context().published_at()) < SILENCE {
         return false;
     }
-    let coordinator = coordinator_of(call.node, group).ok();
-    let leader = coordinator.and_then(|it| it.partition().waiting_writes(true));
-    let mut followers = leader.iter().flat_map(|it| &it.followers);
-    followers.any(|it| it.is_in_sync && it.fetched_at.is_none_or(is_old))
+    let Ok(coordinator) = coordinator_of(call.node, group) else {
+        return false;
+    };
+    let wait_ms = call.node.static_config().replication.fetch_wait_max_ms;
+    let limit = SILENCE.max(Duration::from_millis(wait_ms.saturate()) * 2);
+    let partition = coordinator.partition();
+    let leader = partition.waiting_writes(true);
+    leader.iter().flat_map(|it| &it.followers).any(|it| {
+        // Below `min.insync.replicas`, followers that have left the ISR are still eligible (KIP-966).
+        (it.is_in_sync || partition.is_under_min_isr())
+            && it.fetched_at.is_none_or(|at| now.since(at) >= limit)
+    })
 }
 
 /// Keeps the first mention of each partition of a group. Each answer can have kilobytes of metadata.

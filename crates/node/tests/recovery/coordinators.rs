@@ -231,6 +231,37 @@ fn a_coordinator_that_may_have_been_replaced_serves_no_stable_offsets() {
 }
 
 #[test]
+fn an_eligible_follower_may_have_replaced_a_coordinator_too() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[("min.insync.replicas", "2")]);
+    commit(&mut cluster, 1);
+    cluster.stop(2);
+    assert_eq!(fetch(&mut cluster, true), Ok(1));
+    cluster.kill(3);
+    assert_eq!(fetch(&mut cluster, true), Err(ErrorCode::NOT_COORDINATOR));
+}
+
+#[test]
+fn long_fetch_waits_are_no_sign_of_another_coordinator() {
+    let _capture = capture();
+    let settings = [
+        ("replica.fetch.wait.max.ms", "7000"),
+        ("replica.socket.timeout.ms", "30000"),
+        ("replica.lag.time.max.ms", "30000"),
+    ];
+    let mut cluster = Cluster::separate(2, 1, &settings);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[]);
+    commit(&mut cluster, 1);
+    cluster.kill(3);
+    for _ in 0..4 {
+        assert_eq!(fetch(&mut cluster, true), Ok(1));
+    }
+}
+
+#[test]
 fn producers_retry_while_the_controller_is_away() {
     let _capture = capture();
     let mut node = start(&MemoryFileSystem::new(), &[]);
