@@ -15,7 +15,7 @@ from ..default_cluster import IDS, PATIENCE_S
 from ..table import Table
 from ..tiering.stores import Minio
 from ..upgrade import RELEASE
-from . import contents
+from . import contents, losses
 from .contents import PAUSED, Contents
 from .links import LINKED, Peer
 from .load import ORDERS, TIERED, Client, Load, Record
@@ -46,7 +46,9 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
                 restores.append(("old backup, copied bucket", copied, [], before))
 
                 after = copy.deepcopy(before)
+                losses.inflict(cluster)
                 _upgrade(cluster, peer, ottla, after)
+                shown.append(losses.acknowledge(cluster))
                 cluster.tool("cluster-links", "--link", LINKED, "--verify")
                 cluster.tool("topics", "--undelete", "--topic", DELETED, "--keep-retention", "--execute")
                 after.records += deleted_records
@@ -95,13 +97,13 @@ def _fill_and_delete(cluster: Cluster) -> tuple[list[Record], list[str]]:
 
 
 def _upgrade(cluster: Cluster, peer: Peer, ottla: Path, held: Contents) -> None:
-    """Replaces the nodes under load. Every mix of releases must continue the link, compact, register and serve schemas, and enforce the ACLs."""
+    """Replaces the nodes under load. Every mix of releases must continue the link, compact, serve schemas, enforce the ACLs and report the loss."""
     cluster.install(ottla)
     with closing(Load(cluster, "during", min(held.schemas))) as load, closing(peer.writer("during")) as linked:
         load.await_progress()
         for id in IDS:
             cluster.tool("check", cluster.properties(id))
-        leader = cluster.await_health()["voters"]["leader"]
+        leader = json.loads(cluster.attempt("health", "--output=json").stdout)["voters"]["leader"]
         for id in sorted(IDS, key=lambda id: id == leader):
             cluster.await_health("--can-stop", str(id))
             cluster.stop(id)
@@ -117,6 +119,7 @@ def _upgrade(cluster: Cluster, peer: Peer, ottla: Path, held: Contents) -> None:
                 held.register(cluster, node)
             held.check_schemas(cluster)
             contents.check_refusals(cluster)
+            losses.await_report(cluster)
         held.add_load(cluster, load)
         peer.finish(linked, held)
     _await_only_remote(cluster, held)
