@@ -203,8 +203,8 @@ extensions! {
         SCRUB: &str = "ottla.scrub", "Log directory: the position and the findings of the scan for damage.";
         SPACE_PROBE: &str = ".ottla-probe", "Log directory: a temporary file that tests for free space.";
         SEGMENT_LIST: &str = "09223372036854775807.index.cleaned",
-            "Partition: the segments that the log should have. Apache Kafka and earlier releases take it for an unfinished compaction, and delete it \
-             before they change any segment.";
+            "Partition: the segments that the log should have. Apache Kafka takes it for an unfinished compaction, and deletes it \
+             before it changes any segment.";
         MISSING: &str = ".log.missing", "Partition: the suffix of the marker beside an empty segment that stands for a missing one. It outlasts the segment list.";
         LOOSE: &str = ".log.loose", "Partition: the suffix of records that do not continue a segment in place. The next start makes them a segment, or sets them aside.";
         QUARANTINED: &str = ".quarantined", "Partition: the suffix of records that were set aside after damage, or after a conflict between files.";

@@ -24,7 +24,7 @@ rows! {
     Int "replica.fetch.response.max.bytes" = "10485760", AtLeast(0), Medium ReadOnly,
         "Maximum bytes of all partitions in a follower's fetch.";
     Int "num.replica.fetchers" = "1", AtLeast(1), High ClusterWide,
-        "Number of connections over which a follower fetches from each leader broker.";
+        "Number of connections over which a follower fetches from each leader broker. If it is not set, it grows with the processors.";
     Long "replica.high.watermark.checkpoint.interval.ms" = "5000", Unchecked, High ReadOnly,
         "How often high watermarks are written to disk.";
     Int "fetch.purgatory.purge.interval.requests" = "1000", Unchecked, Medium ReadOnly,

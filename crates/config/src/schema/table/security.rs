@@ -26,7 +26,7 @@ rows! {
     List "ssl.enabled.protocols" = "TLSv1.2,TLSv1.3", Items, Medium PerBroker,
         "TLS versions accepted.";
     String "ssl.keystore.type" = "JKS", Unchecked, Medium PerBroker,
-        "Format of the key store: JKS, PKCS12 or PEM.";
+        "Format of the key store: JKS, PKCS12, JCEKS or PEM.";
     String "ssl.keystore.location" = null, Unchecked, Medium PerBroker,
         "File with the node's key and certificates.";
     Password "ssl.keystore.password" = null, Unchecked, Medium PerBroker,
@@ -38,7 +38,7 @@ rows! {
     Password "ssl.keystore.certificate.chain" = null, Unchecked, Medium PerBroker,
         "Certificate chain as inline PEM text.";
     String "ssl.truststore.type" = "JKS", Unchecked, Medium PerBroker,
-        "Format of the trust store: JKS, PKCS12 or PEM.";
+        "Format of the trust store: JKS, PKCS12, JCEKS or PEM.";
     String "ssl.truststore.location" = null, Unchecked, Medium PerBroker,
         "File with the certificates that are trusted; not set for those of the operating system.";
     Password "ssl.truststore.password" = null, Unchecked, Medium PerBroker,
