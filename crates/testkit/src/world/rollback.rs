@@ -129,7 +129,7 @@ fn run_with(seed: u64, is_careless: bool) -> Report {
     };
     tracing::info!("{extent:?}");
     run.live();
-    let copies = run.cluster.copy_disks();
+    let copies = run.copy_disks();
     if extent == Extent::Nothing && run.brokers.len() > 2 {
         run.cluster.stop(2);
     }
@@ -212,6 +212,20 @@ impl Run {
             brokers,
             policies,
         }
+    }
+
+    /// Copies all disks, in half of the runs while the controllers are stopped. A reverted controller then uses the epoch of the lost
+    /// changes again, and only the batches tell the two histories apart.
+    fn copy_disks(&mut self) -> Vec<MemoryFileSystem> {
+        let nodes: i32 = self.cluster.world.machines.len().saturate();
+        let stops = self.random.below(2) == 0;
+        let stopped = Vec::from_iter((1..=nodes).filter(|id| stops && !self.brokers.contains(id)));
+        stopped.iter().for_each(|id| self.cluster.kill(*id));
+        let copies = self.cluster.copy_disks();
+        stopped.iter().for_each(|id| self.cluster.start(*id));
+        self.cluster
+            .wait_until("the nodes serve", |it| it.world.ailment().is_none());
+        copies
     }
 
     /// Writes records and changes settings, for a random time.
