@@ -70,7 +70,6 @@ impl FileName {
 
     /// Whether the file has committed records that the leader lacks, or contradicts the log.
     pub(super) fn needs_review(self) -> bool {
-        self.kind
-            .map_or(self.cut.is_some(), |it| it == SetAside::Committed)
+        self.kind == Some(SetAside::Committed) || self.kind.is_none() && self.cut.is_some()
     }
 }
