@@ -44,7 +44,7 @@ pub(crate) struct Late {
 struct Excess {
     partition: TopicPartition,
     offsets: Range<i64>,
-    /// The first offset whose outcome may differ. It is before `offsets` if the switch has aborted a transaction in the copy.
+    /// The first offset at which the copy and the source may differ. It is before `offsets` if the switch has aborted a transaction.
     shared_end: i64,
     /// The id of this cluster's topic.
     id: TopicId,
@@ -52,7 +52,7 @@ struct Excess {
 }
 
 impl Excess {
-    /// The offsets that none of the partition's records `stored` acknowledges.
+    /// The offsets after the last one that an operator has acknowledged. `stored` has the partition's recorded losses.
     fn unacknowledged(&self, stored: &[&Loss]) -> Range<i64> {
         let acknowledged = stored.iter().filter(|it| !it.is_open()).map(|it| it.end.0);
         acknowledged.fold(self.offsets.start, i64::max)..self.offsets.end

@@ -24,11 +24,11 @@ struct Scan {
     start: i64,
     /// The offsets from `start` up to here hold only aborted records and abort markers.
     aborted_end: i64,
-    /// Whether `aborted_end` has a committed record, a commit marker, or a gap that may have had one.
+    /// Whether the scan has stopped for good, at a committed record, a commit marker, or a gap that may have had one.
     is_final: bool,
 }
 
-/// What earlier searches have read, so that no offset is read twice.
+/// The aborted offsets that a link has found so far in each partition of its source, so that it reads no offset twice.
 #[derive(Default)]
 pub(crate) struct Aborted {
     /// The client of the source, once there are offsets to read.

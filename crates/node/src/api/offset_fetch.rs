@@ -34,7 +34,8 @@ const BY_ID: i16 = 10;
 /// First version with an error code for the group.
 const GROUP_ERROR: i16 = 2;
 
-/// The silence after which a leader may have been replaced. It is just below the 1.5 s after which a fast failover begins.
+/// The time without new metadata and without a follower's fetch after which a coordinator may have been replaced. It is just below
+/// the 1.5 s after which a fast failover begins.
 const SILENCE: Duration = Duration::from_millis(1400);
 
 /// The properties of a request that its response depends on.
@@ -113,6 +114,7 @@ fn may_be_replaced(call: &Call<'_>, group: &Admitted<String>) -> bool {
         return false;
     }
     let Ok(coordinator) = coordinator_of(call.node, group) else {
+        // `ask` repeats this lookup, and returns its error to the client.
         return false;
     };
     let wait_ms = call.node.static_config().replication.fetch_wait_max_ms;
