@@ -10,18 +10,17 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define REAL(name) ((__typeof__(name) *)dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(name) *)dlsym(RTLD_NEXT, #name))
 
 // Sets errno if the path is hidden.
 static bool is_hidden(const char *path) {
-    static const char *const visible[] = {"/proc/*/exe", "/proc/*/cmdline", "/proc/*/environ", "/proc/*/cwd", NULL};
-    if (path == NULL || strncmp(path, "/proc/", strlen("/proc/")) != 0) return false;
-    for (const char *const *pattern = visible; *pattern != NULL; pattern++) {
+    static const char *const visible[] = {"/proc/*/exe", "/proc/*/cmdline", "/proc/*/environ", "/proc/*/cwd", nullptr};
+    if (path == nullptr || strncmp(path, "/proc/", strlen("/proc/")) != 0) return false;
+    for (const char *const *pattern = visible; *pattern != nullptr; pattern++) {
         if (fnmatch(*pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0) return false;
     }
     errno = ENOENT;
@@ -39,7 +38,7 @@ int open64(const char *path, int flags, ...) {
 int open(const char *path, int flags, ...) __attribute__((alias("open64")));
 
 DIR *opendir(const char *path) {
-    return is_hidden(path) ? NULL : REAL(opendir)(path);
+    return is_hidden(path) ? nullptr : REAL(opendir)(path);
 }
 
 ssize_t readlink(const char *path, char *target, size_t size) {

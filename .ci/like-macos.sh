@@ -7,7 +7,7 @@ set -euo pipefail
 if [ "$1" != --inside ]; then
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
-  cc -Wall -Wextra -Werror -shared -fPIC -o "$work/hide-proc.so" "$(dirname "$0")/hide-proc.c" -ldl
+  cc -std=c23 -Wall -Wextra -Werror -shared -fPIC -o "$work/hide-proc.so" "$(dirname "$0")/hide-proc.c" -ldl
   namespaces=(--mount --net --pid --kill-child --mount-proc)
   ((EUID == 0)) || namespaces+=(--map-root-user)
   unshare "${namespaces[@]}" "$BASH" "$0" --inside "$work" "$@"

@@ -97,7 +97,7 @@ def main() -> None:
             if ottla:
                 contestants[name] = partial(run_ottla, ottla, generator)
         try:
-            process.run(["cc", "-O2", "-pthread", MODEL, "-o", model], 60)
+            process.run(["cc", "-std=c23", "-O2", "-pthread", MODEL, "-o", model], 60)
             for nodes in options.nodes:
                 compare(contestants, Load(nodes, RATES[nodes], options.seconds), options.rounds, Path(work))
         finally:

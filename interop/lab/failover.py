@@ -217,7 +217,7 @@ class SlowDisk:
         if shutil.which("cc") is None:
             raise Skipped("a slow disk needs a C compiler")
         self._sign, library = work / "disk-is-slow", work / "slow_disk.so"
-        process.run(["cc", "-shared", "-fPIC", "-o", library, HERE / "lab" / "slow_disk.c"], 60)
+        process.run(["cc", "-std=c23", "-shared", "-fPIC", "-o", library, HERE / "lab" / "slow_disk.c"], 60)
         # The journal's writes are durable by themselves: nothing could slow them down.
         node.configure("ottla.journal.bytes=0")
         node.run_through(["env", f"LD_PRELOAD={library}", f"SLOW_DISK={self._sign}"])

@@ -1,4 +1,5 @@
 /* Loaded into a node: its syncs take a second longer as long as the file named by SLOW_DISK exists. */
+#define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
