@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ctypes
 import http.client
 import json
 import os
@@ -103,6 +102,5 @@ def _enter(network: Network) -> None:
     member = process.start(network.command(["sh", "-c", "echo; exec cat"]), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     member.stdout.readline()
     with open(f"/proc/{member.pid}/ns/net") as namespace:
-        if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
-            raise Failure(f"setns failed: {os.strerror(ctypes.get_errno())}")
+        os.setns(namespace, os.CLONE_NEWNET)
     process.end(member)

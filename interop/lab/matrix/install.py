@@ -14,8 +14,6 @@ from .. import process
 from ..apache import cache_folder
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
-# The oldest version that @platformatic/kafka supports.
-NODE_VERSION = (22, 22)
 TIMEOUT_S = 900
 
 
@@ -53,16 +51,7 @@ def _go(client: str) -> list[str | Path]:
     return [_cached(client, [module / "go.mod", *module.rglob("*.go")], build) / client]
 
 
-def _recent_node() -> str | Path:
-    major, minor, _ = process.run(["node", "--version"], 60).lstrip("v").split(".", 2)
-    if (int(major), int(minor)) >= NODE_VERSION:
-        return "node"
-    version = ".".join(map(str, NODE_VERSION))
-    create = ["micromamba", "create", "--yes", "--quiet", "--channel", "conda-forge", f"nodejs={version}", "--prefix"]
-    return _cached(f"node-{version}", [], lambda home: process.run([*create, home / "env"], TIMEOUT_S)) / "env/bin/node"
-
-
-def _javascript(client: str) -> list[str | Path]:
+def _javascript(_client: str) -> list[str | Path]:
     sources = [DRIVERS / "node/package.json", DRIVERS / "node/driver.js"]
 
     def build(home: Path) -> None:
@@ -70,7 +59,7 @@ def _javascript(client: str) -> list[str | Path]:
             shutil.copy(source, home)
         process.run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts"], TIMEOUT_S, cwd=home)
 
-    return [_recent_node() if client == "platformatic" else "node", _cached("javascript", sources, build) / "driver.js"]
+    return ["node", _cached("javascript", sources, build) / "driver.js"]
 
 
 def _java(client: str) -> list[str | Path]:

@@ -16,6 +16,7 @@ import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Self
 
 from .. import process
 from ..process import Failure, Skipped
@@ -113,7 +114,7 @@ class Network(Shell):
         self._machines: list[Machine] = []
         self._processes: list[subprocess.Popen[bytes]] = []
 
-    def __enter__(self) -> Network:  # noqa: PYI034 (Python 3.9 has no Self)
+    def __enter__(self) -> Self:
         # A bridge without its own MAC address borrows that of a port, and is unreachable for a while when the ports change.
         bridge = "ip link add hub address 02:00:00:00:00:01 type bridge mcast_snooping 0"
         setup = f"ip link set lo up; {bridge}; ip address add {self.address}{self._suffix} dev hub; ip link set hub up"

@@ -6,7 +6,6 @@ mounted only in its host's mount namespace. So the caller's interfaces, routes, 
 
 from __future__ import annotations
 
-import ctypes
 import os
 import shutil
 import subprocess
@@ -22,7 +21,6 @@ from ..process import Failure, Skipped
 # Reserved for documentation.
 SUBNET = "192.0.2"
 CLIENT = 100
-CLONE_NEWNET = 0x40000000
 DISK_BYTES = 4 << 30
 FILTER = """\
 add table bridge faults
@@ -143,14 +141,8 @@ class Hosts:
 def _in_network_of(pid: int) -> Iterator[None]:
     """Moves the calling thread into a process's network namespace. The threads and processes that it starts inherit that."""
     with open("/proc/thread-self/ns/net") as own, open(f"/proc/{pid}/ns/net") as other:
-        _set_network(other.fileno())
+        os.setns(other, os.CLONE_NEWNET)
         try:
             yield
         finally:
-            _set_network(own.fileno())
-
-
-def _set_network(descriptor: int) -> None:
-    # os.setns needs Python 3.12.
-    if ctypes.CDLL(None, use_errno=True).setns(descriptor, CLONE_NEWNET):
-        raise Failure(f"setns failed: {os.strerror(ctypes.get_errno())}")
+            os.setns(own, os.CLONE_NEWNET)

@@ -5,7 +5,6 @@ Both exist only in namespaces of this process, so the machine's own mounts and p
 
 from __future__ import annotations
 
-import ctypes
 import errno
 import fcntl
 import os
@@ -19,8 +18,6 @@ from .. import process
 from ..process import Failure
 from .waiting import PATIENCE_S
 
-CLONE_NEWNS = 0x20000
-CLONE_NEWNET = 0x40000000
 # XFS and ext4 have the same numbers.
 IOC_SHUTDOWN = 0x8004587D
 GOING_FLAGS_NOLOGFLUSH = 2
@@ -126,7 +123,10 @@ def end_silence() -> None:
 
 def isolate_mounts() -> None:
     """Moves the calling thread into a mount namespace of its own."""
-    _unshare(CLONE_NEWNS)
+    try:
+        os.unshare(os.CLONE_NEWNS)
+    except OSError as error:
+        raise Failure(f"unshare failed: {error.strerror}") from None
     _run("mount", "--make-rprivate", "/")
 
 
@@ -147,16 +147,10 @@ def _isolate_disks(home: Path) -> None:
 def _isolate_network(ids: Iterable[int]) -> None:
     # Without `ip`, the new namespace would have no working interface.
     _run("ip", "-Version")
-    _unshare(CLONE_NEWNET)
+    os.unshare(os.CLONE_NEWNET)
     _run("ip", "link", "set", "lo", "up")
     rules = (f"add rule ip soak owners ct direction original meta skgid {FIRST_GROUP + id} ct mark set {id}" for id in ids)
     _run("nft", FILTER + "\n".join(rules))
-
-
-def _unshare(flag: int) -> None:
-    # os.unshare needs Python 3.12.
-    if ctypes.CDLL(None, use_errno=True).unshare(flag):
-        raise Failure(f"unshare failed: {os.strerror(ctypes.get_errno())}")
 
 
 def _run(*argv: object) -> None:
