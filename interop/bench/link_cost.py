@@ -18,7 +18,6 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import TypeVar
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
@@ -33,7 +32,6 @@ from mirror_cost import PARTITIONS, TOPIC, log_bytes, tool, write_payloads
 
 PARTITIONS_PER_TOPIC, SETTLE_S, IDLE_S, LIMITED_S = 100, 20, 120, 10
 FAR_RECORD_BYTES = 100_000
-P = TypeVar("P", bound=Proxy)
 
 
 class Meter(Proxy):
@@ -61,7 +59,7 @@ def node(ottla: Path, home: Path) -> Iterator[OttlaNode]:
 
 
 @contextmanager
-def node_behind(ottla: Path, home: Path, kind: Callable[[int], P]) -> Iterator[tuple[OttlaNode, P]]:
+def node_behind[P: Proxy](ottla: Path, home: Path, kind: Callable[[int], P]) -> Iterator[tuple[OttlaNode, P]]:
     """A node with a second listener, which is reached through a proxy."""
     port, properties = process.free_port(), OttlaNode(ottla, home).properties
     proxy, text = kind(port), properties.read_text()

@@ -10,17 +10,15 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from playwright.sync_api import APIResponse, Browser, ConsoleMessage, Page, Route
-
-T = TypeVar("T")
 
 #: The limit of each wait, in seconds. Nothing takes this long unless it has failed.
 PATIENCE = 60
 
 
-def eventually(check: Callable[[], T]) -> T:
+def eventually[T](check: Callable[[], T]) -> T:
     """Repeats `check` until it returns a true value without an AssertionError."""
     deadline = time.monotonic() + PATIENCE
     while True:

@@ -11,7 +11,6 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from . import process
 from .apache import Apache
@@ -19,7 +18,6 @@ from .client_parity.wire import Unavailable
 from .probes import Broker, Quorum
 from .process import Failure
 
-T = TypeVar("T")
 IDS = (1, 2, 3)
 # Each node leads two partitions, with each of the others as the next leader.
 LAYOUT = [list(replicas) for replicas in itertools.permutations(IDS)]
@@ -123,7 +121,7 @@ class Cluster:
             if running.poll() is not None:
                 raise Failure(f"node {id} ended with code {running.returncode}{process.last_lines(self._log(id).read_bytes())}")
 
-    def ask(self, id: int, request: Callable[[Broker], T]) -> T:
+    def ask[T](self, id: int, request: Callable[[Broker], T]) -> T:
         """Repeats a request to a node until it succeeds."""
 
         def attempt() -> tuple[T] | None:

@@ -73,7 +73,7 @@ class Operator:
         self._cluster, self._ottla, self._work = cluster, ottla, work
         self._mount_error = ""
 
-    def replace_disk(self, node: OttlaNode, mounts: "ExitStack | None") -> None:
+    def replace_disk(self, node: OttlaNode, mounts: ExitStack | None) -> None:
         """With `mounts`, the new disk is a small tmpfs."""
         [cluster_id] = re.findall(r"cluster\.id=(\S+)", (node.data / "meta.properties").read_text())
         node.kill()

@@ -10,12 +10,11 @@ import subprocess
 import uuid
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import process
 from ..process import Failure
 
-T = TypeVar("T")
 VOTERS = (1, 2, 3)
 # For a machine that is busy with other work.
 PATIENCE_S = 240
@@ -81,7 +80,7 @@ class Nodes:
     def json(self, name: str, *arguments: str) -> Any:
         return json.loads(self.tool(name, *arguments, "--output", "json"))
 
-    def wait(self, what: str, condition: Callable[[], T | None]) -> T:
+    def wait[T](self, what: str, condition: Callable[[], T | None]) -> T:
         """Waits for a true value. A tool may fail meanwhile, since nodes are starting or have been killed."""
 
         def attempt() -> T | None:

@@ -13,12 +13,10 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TypeVar
 
 from .. import process
 from ..process import Failure
 
-T = TypeVar("T")
 BLOCK_BYTES, INTERVAL_S = 4096, 0.05
 STALL_MS = 100
 MAX_TOUCHED_BYTES, MIB = 2 << 30, 1 << 20
@@ -52,7 +50,7 @@ def touch_page_cache(size: float) -> None:
             file.write(block)
 
 
-def watched(work: Callable[[], T], warm_up_s: float = 0) -> tuple[T, float]:
+def watched[T](work: Callable[[], T], warm_up_s: float = 0) -> tuple[T, float]:
     """The result of `work`, and the milliseconds of the slowest bare write after its warm-up.
 
     The writes bypass the page cache, but do not flush the disk's own cache, which would slow down a server that never syncs.

@@ -12,7 +12,7 @@ import socket
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import process
 from ..administrator import Agent
@@ -23,7 +23,6 @@ from ..proxy import Proxy
 from . import wire
 from .wire import Log, Partition, State, Unavailable
 
-T = TypeVar("T")
 # The replicas of each partition, the leader first.
 Layout = list[list[int]]
 
@@ -229,7 +228,7 @@ def _words(layout: Layout) -> list[str]:
     return [",".join(map(str, replicas)) for replicas in layout]
 
 
-def _retry(call: Callable[[], T]) -> T:
+def _retry[T](call: Callable[[], T]) -> T:
     errors: list[Unavailable] = []
 
     def attempt() -> list[T]:

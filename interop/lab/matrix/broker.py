@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import process, servers
 from ..apache import Apache, cache_folder
@@ -14,7 +14,6 @@ from ..client_parity import wire
 from ..process import Failure
 from ..soak.batches import RECORDS_AT, Batch, read
 
-T = TypeVar("T")
 # Keys have underscores in place of dots, so that they can be keyword arguments.
 Settings = dict[str, Any]
 
@@ -23,7 +22,7 @@ def properties(settings: Settings) -> list[str]:
     return [f"{key if '.' in key else key.replace('_', '.')}={value}" for key, value in settings.items()]
 
 
-def eventually(what: str, condition: Callable[[], T], timeout_s: float = 90) -> T:
+def eventually[T](what: str, condition: Callable[[], T], timeout_s: float = 90) -> T:
     """Waits for a true result, through errors of a node that is not ready and of files that are being replaced."""
     errors = []
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 from collections.abc import Collection
+from itertools import pairwise
 from pathlib import Path
 
 from .driver import Driver, Record
@@ -29,7 +30,7 @@ def of_reader(reader: Driver, expected: list[Record], optional: Collection[int])
     """The reader must have delivered exactly these records, once and in order."""
     faults, delivered = complaints("consumer", reader), reader.records()
     offsets, known = [record.offset for record in delivered], {record.offset: record for record in expected}
-    if jumps := [(before, after) for before, after in zip(offsets, offsets[1:]) if after <= before]:
+    if jumps := [(before, after) for before, after in pairwise(offsets) if after <= before]:
         faults["repeats"] = f"{len(jumps)} jumps back, first from {jumps[0][0]} to {jumps[0][1]}"
     if (missing := known.keys() - {*offsets, *optional}) and "consumer-ends" not in faults:
         faults["missing"] = f"{len(missing)} of {len(known)}, first at offset {min(missing)}"

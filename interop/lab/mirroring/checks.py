@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from itertools import pairwise
 
 from ..process import Failure
 from .sides import Offsets, Partitions, Record, Topic
@@ -25,7 +26,7 @@ def check_copy(topic: Topic, source: Partitions, copy: Partitions) -> None:
     for index, (theirs, ours) in enumerate(zip(source, copy)):
         where = f"the copy of {topic.name}-{index}"
         if topic.compacted:
-            for before, record in zip(ours, ours[1:]):
+            for before, record in pairwise(ours):
                 if record.timestamp <= before.timestamp or record.content.endswith(b"aborted".hex()):
                     raise Failure(f"{where} has {record} after {before}")
             kept = {record.timestamp for record in theirs}

@@ -6,14 +6,12 @@ import signal
 import subprocess
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 from .. import process
 from ..apache import Apache
 from ..process import Failure
 from .sides import Side
 
-T = TypeVar("T")
 MM2, OURS = "MirrorMaker 2", "ottla mirror-maker"
 QUICK_JVM = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g")
 PATIENCE_S = 240
@@ -66,7 +64,7 @@ class Mirror:
         if self._process.poll() is not None:
             raise Failure(f"the mirror ended with code {self._process.returncode}{self._last_lines()}")
 
-    def eventually(self, check: Callable[[], T]) -> T:
+    def eventually[T](self, check: Callable[[], T]) -> T:
         """Repeats a check until it raises no Failure, and returns its result. The mirror must keep running."""
         results: list[T] = []
         failures: list[Failure] = []

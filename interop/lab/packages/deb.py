@@ -98,7 +98,7 @@ class Service:
         for _ in range(30):
             try:
                 message = self._messages.recv(4096).decode()
-            except socket.timeout:
+            except TimeoutError:
                 break
             if text in message:
                 return message

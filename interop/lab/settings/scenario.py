@@ -8,7 +8,6 @@ import re
 from collections import Counter
 from pathlib import Path
 from random import Random
-from typing import Union
 
 from .. import process
 from ..apache import Apache
@@ -22,7 +21,7 @@ COUNT = 1000
 JVM_COUNT = 100
 
 # The pairs that a reader returned, or its error.
-Result = Union[dict[str, str], str]
+Result = dict[str, str] | str
 
 ROWS = {
     "properties": "properties files",

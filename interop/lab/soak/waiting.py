@@ -5,11 +5,9 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from ..process import Failure
 
-T = TypeVar("T")
 # For an unoptimized build on a machine that is busy with other work.
 PATIENCE_S = 180
 
@@ -36,7 +34,7 @@ class Timeline:
                 guard()
             time.sleep(min(left, 0.5))
 
-    def eventually(self, what: str, attempt: Callable[[], T], timeout_s: float = PATIENCE_S) -> T:
+    def eventually[T](self, what: str, attempt: Callable[[], T], timeout_s: float = PATIENCE_S) -> T:
         """Repeats an attempt, with growing pauses, while it raises NotYet."""
         started, is_noted = time.monotonic(), False
         while True:

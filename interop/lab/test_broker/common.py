@@ -13,12 +13,12 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Union
+from typing import Any
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 SOURCES = REPOSITORY / "packaging" / "test-broker"
 
-Arguments = Sequence[Union[str, Path]]
+Arguments = Sequence[str | Path]
 
 
 class Failure(Exception):

@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from .. import process, servers
 from ..apache import Apache
@@ -20,7 +19,6 @@ from ..probes import Partition
 from ..process import Failure
 from .admin import EARLIEST_LOCAL, LATEST, Admin
 
-T = TypeVar("T")
 APACHE, OTTLA = "apache", "ottla"
 METADATA_PARTITIONS = 3
 PROPERTIES = """\
@@ -122,7 +120,7 @@ class Cluster:
         for id in ids:
             self.running.pop(id).kill()
 
-    def ask(self, request: Callable[[Admin], T], leader_of: tuple[str, int] | None = None) -> T:
+    def ask[T](self, request: Callable[[Admin], T], leader_of: tuple[str, int] | None = None) -> T:
         """Repeats a request until it succeeds, to the leader of a partition or to any broker."""
 
         def attempt() -> T:
@@ -138,7 +136,7 @@ class Cluster:
 
         return self._retry(attempt)
 
-    def _retry(self, attempt: Callable[[], T]) -> T:
+    def _retry[T](self, attempt: Callable[[], T]) -> T:
         deadline = time.monotonic() + PATIENCE_S
         while True:
             try:

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from . import allowed
 from .allowed import Difference, Past
 from .client import Client, Message, Side
 from .report import Report
-
-T = TypeVar("T")
 
 
 class Diverged(Exception):
@@ -24,7 +21,7 @@ class Pair:
         self.past = Past()
         self._trace: list[str] = []
 
-    def both(self, action: Callable[[Client], T]) -> tuple[T, T]:
+    def both[T](self, action: Callable[[Client], T]) -> tuple[T, T]:
         return action(self.ottla), action(self.apache)
 
     def change(self, subject: str, request: Message, action: Callable[[Client], Message]) -> Message:

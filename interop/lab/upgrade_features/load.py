@@ -7,7 +7,7 @@ import subprocess
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import NamedTuple, Union
+from typing import NamedTuple
 
 from .. import clients, process
 from ..apache import HERE, cache_folder
@@ -24,7 +24,7 @@ TOPICS = (*TIERED, COMPACTED)
 # A compacted topic whose keys are overwritten, unlike those of COMPACTED.
 UPDATED = "balances"
 # A single node has no security.
-Target = Union[Cluster, Node]
+Target = Cluster | Node
 
 
 class Record(NamedTuple):

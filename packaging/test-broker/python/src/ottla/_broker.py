@@ -6,7 +6,7 @@ import os
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from ._log import Log
 from ._process import Process
@@ -55,13 +55,13 @@ class Broker:
         # The lock of `start` and `stop`.
         self._lock = threading.RLock()
 
-    def __enter__(self) -> Broker:  # noqa: PYI034
+    def __enter__(self) -> Self:
         return self if self._process else self.start()
 
     def __exit__(self, *_: object) -> None:
         self.stop()
 
-    def start(self) -> Broker:
+    def start(self) -> Self:
         """Starts the cluster, and returns when its topics have leaders and groups can commit."""
         with self._lock:
             if self._process:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Union
 
-Settings = Mapping[str, Union[str, int, float, bool]]
+Settings = Mapping[str, str | int | float | bool]
 
 
 class BrokerError(RuntimeError):

@@ -42,7 +42,7 @@ class _Brokers:
             pytest.fail(f"{_SESSION} runs with other options. Override {_SESSION_OPTIONS} once, in the top conftest.py.", pytrace=False)
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, None]:
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any]:
         report = (yield).get_result()
         if not report.failed:
             return
