@@ -62,17 +62,17 @@ def all_clients(apache, cache):
 
 def librdkafka(cache):
     """A Python that has librdkafka's package."""
-    return _pip(cache, ["confluent-kafka==2.16.1"])
+    return _pip(cache, ["confluent-kafka==2.16.2"])
 
 
 def kafka_python(cache):
     """A Python that has kafka-python."""
-    return _pip(cache, ["kafka-python[crc32c,lz4,snappy,zstd]==3.0.12"])
+    return _pip(cache, ["kafka-python[crc32c,lz4,snappy,zstd]==3.0.13"])
 
 
 def registry_python(cache):
     """A Python that has confluent-kafka's serializers, and the Protobuf compiler."""
-    return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.86.0"], "registry")
+    return _pip(cache, ["confluent-kafka[avro,json,protobuf]==2.16.2", "grpcio-tools==1.86.1"], "registry")
 
 
 def browser_python(cache):

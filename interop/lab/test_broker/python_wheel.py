@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import os
 import platform
 import shutil
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 from .common import SOURCES, Project, built, passed, require
 
 PACKAGE = SOURCES / "python"
 WHEEL = "ottla-*.whl"
-AUDITWHEEL = 'auditwheel==6.8.2; python_version >= "3.10"'
-MYPY = 'mypy==2.5.0; python_version >= "3.10"'
+AUDITWHEEL = "auditwheel==6.8.2"
+MYPY = "mypy==2.5.0"
 
 TESTS = {
     "test_requests": "every option and request",
@@ -81,8 +83,10 @@ def quick(binary: Path, work: Path) -> None:
 
 def install(project: Project, dist: Path) -> Path:
     """Installs only the wheel in a new environment, and returns its directory of scripts, which is not on the PATH."""
-    python = shutil.which("python3", path=project.env["PATH"])
-    require(python, "the tests need a python3 on the PATH that is outside the home directory of root")
+    # The project's user may have no access to this interpreter, and the system's python3 may be too old for the wheel.
+    name = f"python{sysconfig.get_python_version()}"
+    python = shutil.which(name, path=os.pathsep.join([project.env["PATH"], str(Path(sys.executable).resolve().parent)]))
+    require(python, f"the tests need a {name} on the PATH that is outside the home directory of root")
     project.run([str(python), "-m", "venv", "venv"])
     scripts = project.directory / "venv" / "bin"
     project.run([scripts / "pip", "install", "--no-index", project.copy(built(dist, WHEEL))])
@@ -115,15 +119,13 @@ def _other_tools(project: Project, scripts: Path, wheel: Path) -> None:
     project.run([scripts / "python", "-S", "-c", "import ottla; ottla.Broker().start().stop()"], {"PYTHONPATH": "flat"})
     passed("python: the executable is found after `pip install --target`")
 
-    # These tools need Python 3.10.
-    if project.run([scripts / "python", "-c", "import sys; print(sys.version_info >= (3, 10))"]).strip() == "True":
-        tag = wheel.stem.split("-")[-1]
-        verdict = " ".join(project.run([scripts / "auditwheel", "show", wheel]).split())
-        require(f'platform tag: "{tag}"' in verdict, f"auditwheel does not confirm {tag}: {verdict}")
-        passed(f"python: auditwheel confirms {tag}")
-        findings = project.run([scripts / "mypy", "--strict", project.write("mistyped.py", MISTYPED)], status=1)
-        require("[arg-type]" in findings and "Found 1 error" in findings, findings)
-        passed("python: mypy sees the types of the installed package")
+    tag = wheel.stem.split("-")[-1]
+    verdict = " ".join(project.run([scripts / "auditwheel", "show", wheel]).split())
+    require(f'platform tag: "{tag}"' in verdict, f"auditwheel does not confirm {tag}: {verdict}")
+    passed(f"python: auditwheel confirms {tag}")
+    findings = project.run([scripts / "mypy", "--strict", project.write("mistyped.py", MISTYPED)], status=1)
+    require("[arg-type]" in findings and "Found 1 error" in findings, findings)
+    passed("python: mypy sees the types of the installed package")
 
     project.run([scripts / "pip", "uninstall", "--yes", "ottla"])
     # The .pyc files that pytest writes for a plugin are unknown to pip.

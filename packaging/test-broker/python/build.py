@@ -26,7 +26,7 @@ License-File: LICENSE
 License-File: THIRD-PARTY-NOTICES
 Classifier: Framework :: Pytest
 Classifier: Typing :: Typed
-Requires-Python: >=3.9
+Requires-Python: >=3.14
 Description-Content-Type: text/markdown
 
 """

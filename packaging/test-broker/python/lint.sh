@@ -10,7 +10,7 @@ clients=target/lint/python-clients
 target/lint/bin/pip --python $clients/bin/python install --quiet --requirement $package/tests/requirements.txt
 
 target/lint/bin/shellcheck $package/lint.sh
-target/lint/bin/ruff check --no-cache --target-version py39 $package "${acceptance[@]}"
+target/lint/bin/ruff check --no-cache --target-version py314 $package "${acceptance[@]}"
 target/lint/bin/mypy --cache-dir $clients/cache --python-executable $clients/bin/python --strict $package/{build.py,src/ottla,examples,tests}
 # A run of its own, since the directory interop/kafka would hide kafka-python.
 target/lint/bin/mypy --cache-dir $clients/cache --follow-imports silent --strict "${acceptance[@]}"
