@@ -16,8 +16,8 @@ from .image import Container, Image
 from .machines import PATIENCE_S, Network, Volume, require
 from .testcontainers import HOST, PUBLISHED
 
-PYTHON_VERSION = "4.15.0"
-NODE_VERSION = "11.14.0"
+PYTHON_VERSION = "4.16.0"
+NODE_VERSION = "12.2.0"
 # Both libraries take the tag for a version of Confluent Platform.
 IMAGE = "ottla:8.0.0"
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from .common import SOURCES, Project, built, passed, require
 
 PACKAGE = SOURCES / "node"
-TOOLS = ["kafkajs@2.2.4", "jest@30.5.2", "vitest@4.1.12", "vite@8.4.6", "typescript@5.9.3", "@types/node@20.19.43"]
+TOOLS = ["kafkajs@2.2.4", "jest@30.5.2", "vitest@5.1.2", "vite@8.4.6", "typescript@7.1.2", "@types/node@26.6.13"]
 NODE_TEST = ["node", "--test", "--test-reporter=tap"]
 JEST = ["node", "node_modules/jest/bin/jest.js"]
 VITEST = ["node", "node_modules/vitest/vitest.mjs", "run"]
@@ -127,17 +127,17 @@ def check_examples(project: Project) -> None:
 
 
 def check_types(project: Project) -> None:
-    tsc = ["node", "node_modules/typescript/bin/tsc", "--strict", "--target", "es2022", "--esModuleInterop"]
+    tsc = ["node", "node_modules/typescript/bin/tsc", "--strict", "--target", "es2026"]
     project.copy(PACKAGE / "test/types/consumer.mts", "test/types/consumer.cts")
-    project.run([*tsc, "--module", "node16", "--types", "node", "--outDir", "compiled", "test/types/consumer.mts", "test/types/consumer.cts"])
+    project.run([*tsc, "--module", "nodenext", "--types", "node", "--outDir", "compiled", "test/types/consumer.mts", "test/types/consumer.cts"])
     for script in ("compiled/consumer.mjs", "compiled/consumer.cjs"):
         output = project.run(["node", script])
         require(output == "orders exists: true\nThe test broker has been stopped.\n", f"{script} printed:\n{output}")
     passed("TypeScript consumers compile and run as ESM and as CommonJS, with `await using`")
     project.write("bare.ts", 'import { start } from "ottla";\nexport const brokers: Promise<string[]> = start().then((b) => b.brokers);\n')
-    for module, resolution in (("commonjs", "node10"), ("esnext", "bundler")):
-        project.run([*tsc, "--noEmit", "--module", module, "--moduleResolution", resolution, "--typeRoots", "none", "bare.ts"])
-    passed("the types resolve with node10 and bundler, and need no @types/node")
+    for module in ("commonjs", "esnext"):
+        project.run([*tsc, "--noEmit", "--module", module, "--moduleResolution", "bundler", "--typeRoots", "none", "bare.ts"])
+    passed("the types resolve as a bundler does it, for CommonJS and ESM, and need no @types/node")
 
 
 def check_requests_and_errors(project: Project) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 from .. import process
 from ..process import Failure, Skipped
 
-MINIO, MINIO_CLIENT, AZURITE = "2025.01.20.14.49.07", "2025.08.13.08.35.41", "3.37.0"
+MINIO, MINIO_CLIENT, AZURITE = "2025.01.20.14.49.07", "2025.08.13.08.35.41", "3.38.0"
 
 
 def plugin(cache: Path) -> Path:

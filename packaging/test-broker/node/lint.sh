@@ -10,10 +10,10 @@ NODE_PATH=$tools "$tools/.bin/eslint" --config .ci/eslint.config.cjs "$source"
 
 # The types that the examples import. tsc finds them, and the package by its own name, from a copy of the sources.
 npm install --silent --no-audit --no-fund --ignore-scripts --prefer-offline --save-exact --prefix "$work" \
-  kafkajs@2.2.4 @jest/globals@30.5.2 vitest@4.1.12
+  kafkajs@2.2.4 @jest/globals@30.5.2 vitest@5.1.2
 rm -rf "$work/package"
 cp -R "$source" "$work/package"
-options=(--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module node16 --resolveJsonModule
+options=(--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2026 --module nodenext --resolveJsonModule
   --typeRoots "$tools/@types" --types node)
 # The files are named one by one, since a pattern in a tsconfig.json would skip index.js in favour of index.d.ts.
 files=$(find "$work/package" -name '*.*js' -o -name '*.*ts')

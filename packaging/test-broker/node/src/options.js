@@ -7,7 +7,10 @@ const DEFAULT_TIMEOUT_SECONDS = 60;
 /** The wait beyond the broker's own time limit, so that its more precise error comes first. */
 const GRACE_SECONDS = 5;
 
-/** @type {(value: unknown) => value is object} */
+/**
+ * @param {unknown} value
+ * @returns {value is object}
+ */
 const isRecord = (value) => Object.prototype.toString.call(value) === "[object Object]";
 /** @type {(value: unknown) => boolean} */
 const isScalar = (value) => ["string", "number", "bigint", "boolean"].includes(typeof value);
@@ -22,7 +25,7 @@ const KINDS = {
   "an array of integers": (value) => Array.isArray(value) && value.every(Number.isInteger),
   "an object of strings, numbers or booleans": (value) => isRecord(value) && Object.values(value).every(isScalar),
 };
-const SETTINGS = "an object of strings, numbers or booleans";
+const SETTINGS = /** @type {const} */ ("an object of strings, numbers or booleans");
 
 /**
  * Refuses unknown options and wrong types, which plain JavaScript would pass over in silence.

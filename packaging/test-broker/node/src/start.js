@@ -18,7 +18,7 @@ function describeExit({ code, signal, cause }) {
 }
 
 /**
- * @param {Child} child
+ * @param {InstanceType<typeof Child>} child
  * @param {string} binary
  * @param {number} limitMs
  * @param {(line: string) => void} receiveLater The receiver of all lines but the first.
@@ -43,8 +43,8 @@ function readFirstLine(child, binary, limitMs, receiveLater) {
 }
 
 /**
- * @param {Child} child
- * @param {Channel} channel
+ * @param {InstanceType<typeof Child>} child
+ * @param {InstanceType<typeof Channel>} channel
  * @param {import("./description.js").FirstLine} firstLine
  * @param {number} limitMs
  * @returns {import("./index.js").StartedBroker}
@@ -81,7 +81,7 @@ async function start(options = {}) {
   const binary = findBinary();
   const child = await Child.spawn(binary, command);
   try {
-    /** @type {Channel | undefined} */
+    /** @type {InstanceType<typeof Channel> | undefined} */
     let channel = undefined;
     const line = await child.waitFor(readFirstLine(child, binary, limitMs, (answer) => channel?.receive(answer)));
     const firstLine = parseFirstLine(line, `The output of ${binary}`);
