@@ -112,6 +112,6 @@ def _prepared(release: str) -> Path:
 
 
 def check_programs() -> None:
-    for program, package in {"java": "a JDK, 17 or later", "javac": "a JDK, 17 or later", "mvn": "Maven", "ip": "iproute2", "unshare": "util-linux"}.items():
+    for program, package in {"java": "a JDK, 25 or later", "javac": "a JDK, 25 or later", "mvn": "Maven", "ip": "iproute2", "unshare": "util-linux"}.items():
         if shutil.which(program) is None:
             raise Failure(f"there is no {program} on the PATH; install {package}")

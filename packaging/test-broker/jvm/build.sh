@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Packs a binary into the test broker's jar, and prints the names of the jar and its POM. Needs a JDK (17 or later) and Maven.
+# Packs a binary into the test broker's jar, and prints the names of the jar and its POM. Needs a JDK (25 or later) and Maven.
 set -euo pipefail
 if [[ $# -ne 6 || ! $4 =~ ^[0-9A-Za-z.+-]+$ || ! $5 =~ ^(linux|macos)$ || ! $6 =~ ^(x86_64|aarch64)$ ]]; then
   echo "usage: build.sh BINARY NOTICES DIST VERSION linux|macos x86_64|aarch64" >&2
@@ -7,7 +7,7 @@ if [[ $# -ne 6 || ! $4 =~ ^[0-9A-Za-z.+-]+$ || ! $5 =~ ^(linux|macos)$ || ! $6 =
 fi
 binary=$1 notices=$2 dist=$3 version=$4 platform=$5-$6
 for tool in javac jar mvn; do
-  command -v "$tool" >/dev/null || { echo "The jar needs $tool. Install a JDK (17 or later) and Maven." >&2; exit 1; }
+  command -v "$tool" >/dev/null || { echo "The jar needs $tool. Install a JDK (25 or later) and Maven." >&2; exit 1; }
 done
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 name=ottla-test-broker-$version
@@ -17,7 +17,7 @@ root=$work/jar
 
 sed "s/@VERSION@/$version/" "$here/pom.xml" >"$work/pom.xml"
 mvn -B -q -f "$work/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath -Dmdep.outputFile="$work/classpath" >&2
-javac --release 17 -g -parameters -proc:none -encoding UTF-8 -cp "$(cat "$work/classpath")" -d "$root" \
+javac --release 25 -g -parameters -proc:none -cp "$(cat "$work/classpath")" -d "$root" \
   "$here"/src/ottla/test/*.java "$here"/src/ottla/test/*/*.java >&2
 
 bin=$root/ottla/test/bin/$platform

@@ -12,5 +12,5 @@ if ! cmp -s "$here/tests/pom.xml" "$out/pom.xml"; then
 fi
 rm -rf "$out/classes"
 find "$here" -name '*.java' -not -path '*/target/*' -not -path '*/build/*' >"$out/sources"
-javac --release 17 -Xlint:all -Xdoclint:all,-missing -Werror -proc:none -cp "$out/libraries/*" -d "$out/classes" \
+javac --release 25 -Xlint:all -Xdoclint:all,-missing -Werror -proc:none -cp "$out/libraries/*" -d "$out/classes" \
   "@$out/sources" interop/bench/FirstRecord.java

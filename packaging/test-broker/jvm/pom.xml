@@ -10,14 +10,14 @@
     <license><name>Apache-2.0</name></license>
   </licenses>
   <properties>
-    <spring.version>7.1.0</spring.version>
+    <spring.version>7.1.1</spring.version>
   </properties>
   <!-- The jar is compiled against these. A project gets none of them from it, and uses its own versions. -->
   <dependencies>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
-      <version>5.14.5</version>
+      <version>6.1.3</version>
       <scope>provided</scope>
       <optional>true</optional>
     </dependency>
@@ -38,7 +38,7 @@
     <dependency>
       <groupId>org.springframework.kafka</groupId>
       <artifactId>spring-kafka-test</artifactId>
-      <version>4.2.0</version>
+      <version>4.2.1</version>
       <scope>provided</scope>
       <optional>true</optional>
       <exclusions>

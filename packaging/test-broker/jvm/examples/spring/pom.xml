@@ -4,13 +4,14 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>example</groupId>
   <artifactId>shop</artifactId>
   <version>1</version>
   <properties>
+    <java.version>25</java.version>
     <ottla.version>0.1.3</ottla.version>
   </properties>
   <dependencies>

@@ -274,8 +274,6 @@ final class BrokerProcess {
     }
 
     private static Thread daemon(String pipe, Runnable task) {
-        Thread thread = new Thread(task, "ottla-test-broker-" + pipe);
-        thread.setDaemon(true);
-        return thread;
+        return Thread.ofPlatform().daemon().name("ottla-test-broker-" + pipe).unstarted(task);
     }
 }
