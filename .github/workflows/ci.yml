@@ -19,15 +19,32 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The API check needs the commit of the latest release.
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: actions/setup-go@v6
         with:
           go-version-file: interop/lab/matrix/drivers/go/go.mod
           cache: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "26"
+      - name: Install GCC 16
+        run: |
+          micromamba create --yes --quiet --prefix "$RUNNER_TEMP/gcc" --channel conda-forge gcc=16 gxx=16
+          echo "$RUNNER_TEMP/gcc/bin" >>"$GITHUB_PATH"
       - run: rustup toolchain install
       - name: Let the tests of full disks mount a tmpfs
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -41,7 +58,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup toolchain install
@@ -53,12 +70,22 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that the tag names the version in Cargo.toml
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - run: rustup toolchain install
       - run: sudo apt-get update && sudo apt-get install --yes dpkg-dev qemu-user
       - run: cargo xtask release
