@@ -1,6 +1,6 @@
 # From the root of the repository: docker build -f packaging/docker/Dockerfile -t ottla .
 # `--build-context dist=DIRECTORY` takes the archive from that directory, and compiles nothing.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 # For `ottla --version`, since the build context has no Git history.

@@ -126,7 +126,7 @@ fn millis(time: Duration) -> u64 {
 impl SharedTopics {
     fn take(&self) -> bool {
         let more = |taken| (taken < SHARED_TOPICS).then_some(taken + 1);
-        self.0.fetch_update(Relaxed, Relaxed, more).is_ok()
+        self.0.try_update(Relaxed, Relaxed, more).is_ok()
     }
 
     /// Gives back the share of a connection whose number of topics has fallen from `before` to `after`.

@@ -30,17 +30,12 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     // The hash uses the low 32 bits of the length.
     let len = u32::try_from(bytes.len() & 0xffff_ffff).unwrap_or(0);
     let mut hash = SEED ^ len;
-    let mut words = bytes.chunks_exact(4);
-    for word in &mut words {
-        let mut k = word
-            .iter()
-            .rev()
-            .fold(0, |k, byte| (k << 8) | u32::from(*byte));
-        k = k.wrapping_mul(MIX);
+    let (words, tail) = bytes.as_chunks();
+    for word in words {
+        let mut k = u32::from_le_bytes(*word).wrapping_mul(MIX);
         k ^= k >> 24;
         hash = hash.wrapping_mul(MIX) ^ k.wrapping_mul(MIX);
     }
-    let tail = words.remainder();
     if !tail.is_empty() {
         hash ^= tail
             .iter()

@@ -25,7 +25,7 @@ impl<'a> Value<'a> {
 
     /// The elements of a sequence, a set or an explicit tag.
     pub(crate) fn elements(&self) -> Option<Vec<Self>> {
-        let mut rest = Some(self.any.data).filter(|_| self.any.header.is_constructed())?;
+        let mut rest = self.any.header.is_constructed().then_some(self.any.data)?;
         let mut elements = Vec::new();
         while !rest.is_empty() {
             let element = Self::parse(rest)?;

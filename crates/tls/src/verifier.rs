@@ -145,7 +145,7 @@ impl ServerCertVerifier for Verifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let host = Some(host).filter(|_| self.verify_host_name);
+        let host = self.verify_host_name.then_some(host);
         self.verify(own, intermediates, Role::Server, host, now)?;
         Ok(ServerCertVerified::assertion())
     }

@@ -32,34 +32,41 @@ macro_rules! id {
 
 id!(
     /// Position of a record in a partition, from 0. `NONE` is -1.
-    Offset(i64), none = -1
+    Offset(i64),
+    none = -1
 );
 id!(
     /// Epoch of a partition's leader, or of the metadata quorum's leader, from 0. Each newly
     /// elected leader has a higher one. `NONE` is -1.
-    LeaderEpoch(i32), none = -1
+    LeaderEpoch(i32),
+    none = -1
 );
 id!(
     /// Node id of a broker or controller, at least 0. `NONE` is -1.
-    BrokerId(i32), none = -1
+    BrokerId(i32),
+    none = -1
 );
 id!(
     /// Epoch of a broker's registration: the offset of the registration's record in the metadata
     /// log. A broker has a new one after each restart. `NONE` is -1.
-    BrokerEpoch(i64), none = -1
+    BrokerEpoch(i64),
+    none = -1
 );
 id!(
     /// Index of a partition within its topic, from 0. `NONE` is -1.
-    PartitionIndex(i32), none = -1
+    PartitionIndex(i32),
+    none = -1
 );
 id!(
     /// Id of an idempotent or transactional producer, from 0. `NONE` is -1.
-    ProducerId(i64), none = -1
+    ProducerId(i64),
+    none = -1
 );
 id!(
     /// Epoch of a producer id, 0 to 32767. The newest producer with an id has the highest epoch;
     /// brokers refuse the older ones. `NONE` is -1.
-    ProducerEpoch(i16), none = -1
+    ProducerEpoch(i16),
+    none = -1
 );
 
 /// Id of a topic. A topic that is deleted and created again under the same name has a new id.

@@ -71,7 +71,7 @@ impl Permits {
             let shard = shard % shards;
             let (held, part) = (&self.0.0[shard].0, (limit - shard).div_ceil(SHARDS));
             let add = |count| (count < part).then(|| count + 1);
-            let added = held.fetch_update(Ordering::SeqCst, Ordering::SeqCst, add);
+            let added = held.try_update(Ordering::SeqCst, Ordering::SeqCst, add);
             added.is_ok().then(|| Permit(held))
         })
     }

@@ -14,7 +14,7 @@ use crate::steps::{StepError, cargo, io_error, output};
 const NAME: &str = "cargo-semver-checks";
 
 /// Must support the rustdoc JSON format of the toolchain in `rust-toolchain.toml` (57 for Rust 1.95).
-const VERSION: &str = "0.51.0";
+const VERSION: &str = "0.52.0";
 
 /// The exit code for breaking changes. The tool's own errors have other codes.
 const INCOMPATIBLE: i32 = 100;

@@ -5,3 +5,6 @@
 //! `cargo run` without `-p`. `cargo xtask tidy` reports a feature that is missing here.
 //!
 //! Nothing depends on this crate, so `cargo build --release -p ottla` has none of these features.
+
+// Without these imports, Cargo warns of unused dependencies.
+use {getrandom as _, ottla_raft as _, tokio as _, zerocopy as _};

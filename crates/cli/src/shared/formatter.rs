@@ -299,7 +299,7 @@ impl DefaultFormatter {
         let deserializer = |key: &str| {
             let class = properties.get(key)?;
             let is_decoded = key != "headers.deserializer" && is_schema_deserializer(class);
-            deserializer(Some(class).filter(|_| !is_decoded)?, err)
+            deserializer((!is_decoded).then_some(class)?, err)
         };
         Self {
             timestamp: is_set("print.timestamp", false),

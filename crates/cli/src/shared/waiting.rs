@@ -24,7 +24,7 @@ pub(crate) async fn explain(
     mut cause: impl AsyncFnMut() -> Option<String>,
 ) -> Infallible {
     if !err.is_ottla() {
-        return pending().await;
+        pending::<()>().await;
     }
     let (mut seen, mut quiet) = (progress(), 0);
     loop {

@@ -37,7 +37,7 @@ impl Alarm {
         let clear = |due| (due <= now.0).then_some(NEVER);
         let cleared = self
             .0
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, clear);
+            .try_update(Ordering::AcqRel, Ordering::Acquire, clear);
         cleared.is_ok()
     }
 }

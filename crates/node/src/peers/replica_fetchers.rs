@@ -160,7 +160,6 @@ impl FetcherGroup {
     }
 
     /// The partitions whose logs the group may change.
-    #[must_use]
     pub fn partitions(&self) -> impl ExactSizeIterator<Item = &Arc<Partition>> {
         self.owned.values()
     }

@@ -35,8 +35,8 @@ pub(crate) fn shares(data: &[u8]) {
 
 fn run(data: &[u8], queue: QueueConfig) {
     let mut world = World::new(queue);
-    for step in data.chunks_exact(2) {
-        world.step(step[0], step[1]);
+    for &[action, argument] in data.as_chunks().0 {
+        world.step(action, argument);
         world.partition.check_invariants();
         world.coordinator.check_invariants();
     }

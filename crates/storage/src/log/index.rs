@@ -107,11 +107,8 @@ impl Entry for TxnEntry {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut fields = bytes.get(2..)?.chunks_exact(8).map(|field| {
-            let mut bytes = [0; 8];
-            bytes.copy_from_slice(field);
-            i64::from_be_bytes(bytes)
-        });
+        let (fields, _) = bytes.get(2..)?.as_chunks();
+        let mut fields = fields.iter().copied().map(i64::from_be_bytes);
         Some(Self {
             producer_id: fields.next()?,
             first_offset: fields.next()?,

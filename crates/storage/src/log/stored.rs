@@ -32,10 +32,10 @@ impl<'a> StoredSegments<'a> {
             .fs
             .read(&file_names::path(self.dir, base, Kind::OffsetIndex));
         let index = index.unwrap_or_default();
-        let entries = index
-            .chunks_exact(OffsetEntry::SIZE)
-            .filter_map(OffsetEntry::decode);
+        let (entries, _) = index.as_chunks::<{ OffsetEntry::SIZE }>();
         let floor = entries
+            .iter()
+            .filter_map(|it| OffsetEntry::decode(it))
             .map(|it| u64::from(it.position))
             .filter(|it| *it < position)
             .max();

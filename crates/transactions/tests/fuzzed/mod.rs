@@ -25,8 +25,8 @@ use ottla_types::{
 /// Each step takes two bytes: what happens, and to whom or how much.
 pub(crate) fn transactions(data: &[u8]) {
     let mut world = World::new();
-    for step in data.chunks_exact(2) {
-        world.step(step[0], step[1]);
+    for &[action, argument] in data.as_chunks().0 {
+        world.step(action, argument);
         world.coordinator.check_invariants();
     }
     world.settle();

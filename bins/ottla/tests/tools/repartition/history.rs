@@ -72,8 +72,8 @@ impl History {
                 let (key, text) = (format!("key-{}", number % KEYS), number.to_string());
                 let record = ProduceRecord {
                     topic: &self.topic,
-                    key: Some(key.as_bytes()).filter(|_| number % KEYS != 0),
-                    value: Some(text.as_bytes()).filter(|_| number % 7 != 0),
+                    key: (number % KEYS != 0).then_some(key.as_bytes()),
+                    value: (number % 7 != 0).then_some(text.as_bytes()),
                     headers: &[Header {
                         key: b"number",
                         value: Some(text.as_bytes()),

@@ -125,7 +125,8 @@ async fn partitions(
     let pattern = match topics {
         Topics::Named(name) => return Partitions::default().look_up(admin, name).await,
         Topics::Partition(name, index, _) => {
-            return Partitions(vec![*index..=*index]).look_up(admin, name).await;
+            let only = *index..=*index;
+            return Partitions(vec![only]).look_up(admin, name).await;
         }
         Topics::Selected(it) => return it.partitions.look_up(admin, &it.topic).await,
         Topics::Matching(pattern) => pattern,

@@ -171,7 +171,7 @@ pub(super) fn dump_transactions(path: &Path, out: &Sink) -> Result<(), Exception
         Ok(false) => Vec::new(),
         _ => read(path, &absolute_path(path))?,
     };
-    for entry in bytes.chunks_exact(TXN_ENTRY) {
+    for entry in bytes.as_chunks::<TXN_ENTRY>().0 {
         let number = |at: usize| int64(entry, at);
         print(
             out,
@@ -238,8 +238,9 @@ fn int64(bytes: &[u8], at: usize) -> i64 {
 }
 
 fn offset_entries(bytes: &[u8], base: i64) -> Vec<OffsetEntry> {
-    bytes
-        .chunks_exact(OFFSET_ENTRY)
+    let (entries, _) = bytes.as_chunks::<OFFSET_ENTRY>();
+    entries
+        .iter()
         .map(|entry| OffsetEntry {
             offset: base.saturating_add(i64::from(int32(entry, 0))),
             position: int32(entry, 4).saturate(),
@@ -248,8 +249,9 @@ fn offset_entries(bytes: &[u8], base: i64) -> Vec<OffsetEntry> {
 }
 
 fn time_entries(bytes: &[u8], base: i64) -> Vec<TimeEntry> {
-    bytes
-        .chunks_exact(TIME_ENTRY)
+    let (entries, _) = bytes.as_chunks::<TIME_ENTRY>();
+    entries
+        .iter()
         .map(|entry| TimeEntry {
             timestamp: int64(entry, 0),
             offset: base.saturating_add(i64::from(int32(entry, 8))),

@@ -139,7 +139,7 @@ impl Directories {
         let holders = self.online().filter(|it| !it.is_unconfirmed());
         let outdated = holders.filter(|it| it.history.as_ref() != Some(&history));
         let mut paths: BTreeSet<&Path> = outdated.map(Directory::path).collect();
-        paths.extend(Some(&**metadata_path).filter(|_| history != *stored));
+        paths.extend((history != *stored).then_some(&**metadata_path));
         for path in paths {
             if let Err(error) = history.write(&*self.fs, path) {
                 warn!(

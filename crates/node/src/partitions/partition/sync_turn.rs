@@ -54,7 +54,7 @@ impl SyncTurn {
     fn step(&self, next: impl Fn(u8) -> u8) -> u8 {
         let stepped = self
             .0
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, |state| {
+            .try_update(Ordering::AcqRel, Ordering::Acquire, |state| {
                 Some(next(state))
             });
         stepped.unwrap_or(IDLE)

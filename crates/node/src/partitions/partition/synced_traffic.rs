@@ -25,7 +25,7 @@ pub(super) struct SyncedTraffic {
 impl SyncedTraffic {
     pub(super) fn note(&self, now: Mono) {
         let advance = |last| (now.since(Mono(last)) >= MIN_GAP).then_some(now.0);
-        if let Ok(last) = self.last.fetch_update(Relaxed, Relaxed, advance) {
+        if let Ok(last) = self.last.try_update(Relaxed, Relaxed, advance) {
             if now.since(Mono(last)) >= MAX_GAP {
                 self.writes.store(0, Relaxed);
             }

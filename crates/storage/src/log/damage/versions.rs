@@ -32,7 +32,7 @@ fn corrected(path: &Path, mut bytes: Vec<u8>) -> Option<Vec<u8>> {
         None if name == epochs::FILE_NAME => restore(0, b'0')? && Epochs::parse(&bytes).is_some(),
         Some(Kind::Snapshot) => restore(1, 1)? && snapshot::decode(&bytes, 0, i64::MAX).is_some(),
         Some(Kind::TxnIndex) if bytes.len().is_multiple_of(TxnEntry::SIZE) => {
-            let entries = bytes.chunks_exact_mut(TxnEntry::SIZE);
+            let entries = bytes.as_chunks_mut::<{ TxnEntry::SIZE }>().0.iter_mut();
             let versions = Vec::from_iter(entries.map(|it| std::mem::take(&mut it[1])));
             match versions[..] {
                 [only] => is_flipped(only, 0),

@@ -28,7 +28,7 @@ pub(super) async fn run(client: &Client, number: u32) {
     while client.phase() != Phase::Rest {
         let batch = Batch::new(client, number, index, None);
         let (bug, mut tries) = (client.world().bug, 0);
-        let identity = Some(sequence).filter(|_| bug != Some(Bug::ForgetsProducers));
+        let identity = (bug != Some(Bug::ForgetsProducers)).then_some(sequence);
         let offset = loop {
             tries += 1;
             if let Ok(offset) = batch.send(client, PRODUCE, identity, None).await {

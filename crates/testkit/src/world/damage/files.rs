@@ -95,7 +95,7 @@ pub(super) fn journal_commits(journal: &[u8]) -> Vec<Range<usize>> {
             .iter()
             .fold(0, |sum, it| (sum << 8) | usize::from(*it))
     };
-    let blocks = (0..).step_by(BLOCK).zip(journal.chunks_exact(BLOCK));
+    let blocks = (0..).step_by(BLOCK).zip(journal.as_chunks::<BLOCK>().0);
     let mut commits: Vec<_> = blocks
         .filter(|(_, block)| block.starts_with(b"OTJC"))
         .map(|(at, block)| (number(&block[12..20]), at..at + number(&block[8..12])))
