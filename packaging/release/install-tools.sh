@@ -6,7 +6,8 @@ home=$2
 here=$(cd "$(dirname "$0")" && pwd)
 
 linux() {
-  local packages=(gcc_impl_linux-{64,aarch64}"=15" sysroot_linux-{64,aarch64}"=2.28" kubernetes-helm=4)
+  # GCC 16 has not been tried as the cross compiler.
+  local packages=(gcc_impl_linux-64=16 gcc_impl_linux-aarch64=15 sysroot_linux-{64,aarch64}"=2.28" kubernetes-helm=4)
   [[ ! -f $home/installed || $(<"$home/installed") != "${packages[*]}" ]] || return 0
   micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge "${packages[@]}"
   # These files would make each program search this directory for its libraries. Without them, GCC uses its defaults.
