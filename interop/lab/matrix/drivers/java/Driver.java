@@ -7,6 +7,10 @@ import java.util.Properties;
 import java.util.Scanner;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
+import javax.security.auth.callback.Callback;
+import javax.security.auth.callback.NameCallback;
+import javax.security.auth.callback.PasswordCallback;
+import javax.security.auth.login.AppConfigurationEntry;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -15,6 +19,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
+import org.apache.kafka.common.security.auth.AuthenticateCallbackHandler;
 import org.apache.kafka.common.security.plain.PlainLoginModule;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -49,8 +54,30 @@ public final class Driver {
             config.put("security.protocol", "SASL_PLAINTEXT");
             config.put("sasl.mechanism", "PLAIN");
             config.put("sasl.jaas.config", PlainLoginModule.class.getName() + " required username=" + user + " password=" + user + ";");
+            config.put("sasl.client.callback.handler.class", Login.class);
         }
         return config;
+    }
+
+    /** Replaces the client's own handler, which calls Subject.getSubject. That method always throws in Java 25. */
+    public static final class Login implements AuthenticateCallbackHandler {
+        private Map<String, ?> options;
+
+        @Override
+        public void configure(Map<String, ?> config, String mechanism, List<AppConfigurationEntry> entries) {
+            options = entries.getFirst().getOptions();
+        }
+
+        @Override
+        public void handle(Callback[] callbacks) {
+            for (Callback callback : callbacks) {
+                if (callback instanceof NameCallback name) name.setName((String) options.get("username"));
+                if (callback instanceof PasswordCallback password) password.setPassword(((String) options.get("password")).toCharArray());
+            }
+        }
+
+        @Override
+        public void close() { }
     }
 
     private static void produce(Map<String, String> job) {
