@@ -131,7 +131,8 @@ def check_types(project: Project) -> None:
     project.copy(PACKAGE / "test/types/consumer.mts", "test/types/consumer.cts")
     project.run([*tsc, "--module", "nodenext", "--types", "node", "--outDir", "compiled", "test/types/consumer.mts", "test/types/consumer.cts"])
     for script in ("compiled/consumer.mjs", "compiled/consumer.cjs"):
-        output = project.run(["node", script])
+        # KafkaJS sets a timer with a negative delay.
+        output = project.run(["node", "--disable-warning=TimeoutNegativeWarning", script])
         require(output == "orders exists: true\nThe test broker has been stopped.\n", f"{script} printed:\n{output}")
     passed("TypeScript consumers compile and run as ESM and as CommonJS, with `await using`")
     project.write("bare.ts", 'import { start } from "ottla";\nexport const brokers: Promise<string[]> = start().then((b) => b.brokers);\n')

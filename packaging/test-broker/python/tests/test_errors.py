@@ -64,7 +64,8 @@ def test_a_taken_port() -> None:
 
 
 def test_an_unsupported_platform() -> None:
-    script = "import os, subprocess, sys; sys.platform = 'win32'; del os.fork, os.register_at_fork; import ottla; ottla.Broker().start()"
+    # shutil and subprocess choose their own imports by the platform, so they come first.
+    script = "import os, shutil, subprocess, sys; sys.platform = 'win32'; del os.fork, os.register_at_fork; import ottla; ottla.Broker().start()"
     errors = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=60, check=False).stderr
     assert errors.count("Traceback") == 1 and "Ottla runs on Linux and macOS, not on win32" in errors
 
@@ -81,7 +82,7 @@ def test_a_lost_execute_bit(other: Path) -> None:
 
 @pytest.mark.parametrize("old, new, cause", [
     (b"/ld-linux-", b"/ld-other-", "needs the loader of glibc"),
-    (b"GLIBC_2.28\0", b"GLIBC_9.99\0", "needs a newer glibc"),
+    (b"GLIBC_2.17\0", b"GLIBC_9.99\0", "needs a newer glibc"),
     (b"libgcc_s.so.1\0", b"libnone_.so.1\0", "needs a library that this system lacks.*libnone_"),
     (b"\x7fELF", b"\xcf\xfa\xed\xfe", "was not built for linux"),
 ], ids=["loader", "glibc", "library", "format"])
