@@ -1,6 +1,10 @@
 //! The offsets of groups.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::atomic::{AtomicUsize, Ordering},
+    time::Duration,
+};
 
 use ottla_client::{
     Admin, Consumer, ConsumerConfig, ErrorCode, GroupMetadata, OffsetAndMetadata, Producer,
@@ -42,10 +46,14 @@ pub(crate) fn wait_for_offset(side: &Side, group: &str, offset: i64) {
 }
 
 /// Waits for a round that began after this call, by a group of its own.
+///
+/// Each call has a new group, because a target that restarts right after a call may not have recorded the last offset.
 fn pass_a_round(source: &Side, target: &Side) {
+    static CALLS: AtomicUsize = AtomicUsize::new(0);
+    let group = format!("probe-{}", CALLS.fetch_add(1, Ordering::Relaxed));
     for offset in [1, 0] {
-        commit(source, "probe", offset);
-        wait_for_offset(target, "probe", offset);
+        commit(source, &group, offset);
+        wait_for_offset(target, &group, offset);
     }
 }
 
