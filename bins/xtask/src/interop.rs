@@ -87,7 +87,7 @@ fn script_command(root: &Path, script: &str, args: &[String]) -> Result<Command,
         .find(|name| is_python(name))
     else {
         return Err(start_error(
-            "Python 3.9 or later",
+            "Python 3.14 or later",
             io::ErrorKind::NotFound.into(),
         ));
     };
