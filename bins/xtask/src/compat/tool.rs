@@ -13,7 +13,7 @@ use crate::steps::{StepError, cargo, io_error, output};
 
 const NAME: &str = "cargo-semver-checks";
 
-/// Must support the rustdoc JSON format of the toolchain in `rust-toolchain.toml` (57 for Rust 1.95).
+/// Must support the rustdoc JSON format of the toolchain in `rust-toolchain.toml` (61 for Rust 1.100).
 const VERSION: &str = "0.52.0";
 
 /// The exit code for breaking changes. The tool's own errors have other codes.
