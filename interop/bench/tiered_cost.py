@@ -213,16 +213,17 @@ def measure_start(ottla: Path, work: Path, count: int) -> list[float]:
     with Cluster(Apache(cache_folder()), ottla, work, [OTTLA], settings).started() as cluster:
         cluster.create(COLD, [[1]])
         folder, end = cluster.data(1) / f"{COLD}-0", count * catalogue.OFFSETS_PER_SEGMENT
+        topic_id = base64.urlsafe_b64decode((folder / "partition.metadata").read_text().split()[-1] + "==")
+        # The records come first, since a node raises its log start past offsets that are neither local nor listed.
+        for records in catalogue.batches(COLD, topic_id, range(count)):
+            cluster.ask(partial(Admin.append, topic=catalogue.TOPIC, index=0, batch=records), (catalogue.TOPIC, 0))
         # Leaves the files of a replica whose records are all in the bucket.
         cluster.stop(1)
         for path in [*folder.glob("0*")]:
             path.unlink()
         (folder / f"{end:020}.log").touch()
         (folder / "leader-epoch-checkpoint").write_text("0\n1\n0 0\n")
-        topic_id = base64.urlsafe_b64decode((folder / "partition.metadata").read_text().split()[-1] + "==")
         cluster.start(1)
-        for records in catalogue.batches(COLD, topic_id, range(count)):
-            cluster.ask(partial(Admin.append, topic=catalogue.TOPIC, index=0, batch=records), (catalogue.TOPIC, 0))
         runs = [timed_restart(cluster, end - 1) for _ in range(ROUNDS)]
         if start := cluster.offset(COLD, 0, EARLIEST):
             raise Failure(f"the log starts at {start}, after some of the remote segments")
