@@ -6,6 +6,7 @@ import json
 import os
 import re
 from collections import Counter
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ CHAINS = 2000
 
 # The kinds of chains that only Ottla may refuse: their rows in the page of differences, and parts of their refusals.
 OUTSIDE_ITS_DATES = "A certificate that is itself in the trust store"
-PERMITTED_AND_EXCLUDED = "A subtree that one issuer permits and another excludes"
+PERMITTED_AND_EXCLUDED = "One issuer permits a subtree of names that another issuer excludes"
 WILDCARD_COMMON_NAME = "A common name with a wildcard"
 ONLY_OTTLA = {
     WILDCARD_COMMON_NAME: (),
@@ -35,6 +36,9 @@ ONLY_OTTLA = {
 
 # The row of the chains on which the JDK fails with an internal error, so that it has no verdict.
 MIXED_FAMILIES = "Name constraints with both IPv4 and IPv6 ranges"
+# The row of the chains that Ottla admits as JDK 17 does, and parts of the refusals of JDK 25.
+NEWER_JDK = "A trusted certificate with a malformed URI"
+NEWER_REFUSALS = ("invalid URI name", "RFC822Name may not", "exceeds the maximum allowed length (8)")
 
 Record = dict[str, Any]
 
@@ -59,7 +63,7 @@ def run(apache: Apache, work: Path, seed: int, table: Table) -> None:
 def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
     """Returns the counts, or fails. `report` gets every case that fails."""
     documented = (ROOT / "docs" / "reference" / "security.md").read_text()
-    for kind in (MIXED_FAMILIES, *ONLY_OTTLA):
+    for kind in (MIXED_FAMILIES, NEWER_JDK, *ONLY_OTTLA):
         if f"| {kind}" not in documented:
             raise Failure(f"the page of differences has no row that begins with {kind!r}")
 
@@ -67,7 +71,7 @@ def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
     wrong = [
         {"fault": found, "jdk": verdict, **case}
         for found, case, verdict in zip(outcomes, cases, verdicts)
-        if found not in ("admitted", "refused", MIXED_FAMILIES, *ONLY_OTTLA)
+        if found not in ("admitted", "refused", MIXED_FAMILIES, NEWER_JDK, *ONLY_OTTLA)
     ]
     report.write_text("".join(json.dumps(case) + "\n" for case in wrong))
     if wrong:
@@ -80,19 +84,23 @@ def compare(cases: list[Record], verdicts: list[Record], report: Path) -> str:
             raise Failure(f"the chains about {topic} are all admitted or all refused")
     counts = Counter(outcomes)
     admitted, refused, unjudged = counts.pop("admitted"), counts.pop("refused"), counts.pop(MIXED_FAMILIES, 0)
+    newer = counts.pop(NEWER_JDK, 0)
     return (
         f"of {len(cases)} chains, both admit {admitted} and both refuse {refused}; "
-        f"only Ottla refuses {sum(counts.values())}, of {len(counts)} documented kinds; Ottla admits {unjudged} on which the JDK fails"
+        f"only Ottla refuses {sum(counts.values())}, of {len(counts)} documented kinds; "
+        f"Ottla admits {unjudged} on which the JDK fails, and {newer} that only newer JDKs refuse"
     )
 
 
 def outcome(case: Record, verdict: Record) -> str:
-    """`admitted` or `refused` by both, MIXED_FAMILIES, a key of ONLY_OTTLA, or a fault."""
+    """`admitted` or `refused` by both, MIXED_FAMILIES, NEWER_JDK, a key of ONLY_OTTLA, or a fault."""
     constraints = [change for change in case["description"] if "constraints " in change]
     if "refusal" in verdict:
         families = {":" in address for address in re.findall("ip:([^/]+)/", " ".join(constraints))}
         if not case["refusal"] and len(families) == 2 and "ArrayIndexOutOfBoundsException" in verdict["refusal"]:
             return MIXED_FAMILIES
+        if not case["refusal"] and is_newer_refusal(case, verdict["refusal"]):
+            return NEWER_JDK
         return "refused" if case["refusal"] else "admitted only by Ottla"
     if case["refusal"]:
         kinds = (kind for kind, parts in ONLY_OTTLA.items() if any(part in case["refusal"] for part in parts))
@@ -110,3 +118,13 @@ def outcome(case: Record, verdict: Record) -> str:
     # Releases of the JDK differ in how they decode these string types.
     has_old_strings = any("=b:" in change or "=t:" in change for change in case["description"])
     return "admitted" if has_old_strings or case["subject"] == verdict["subject"] else "another principal"
+
+
+def is_newer_refusal(case: Record, refusal: str) -> bool:
+    """Whether JDK 25 has refused the chain by a rule that JDK 17 lacks."""
+    if any(part in refusal for part in NEWER_REFUSALS):
+        return True
+    leaf = " ".join(change for change in case["description"] if change.startswith("0: "))
+    inner_wildcards = re.findall(r"(?:dns:|CN=(?:\w:)?)([^\s,/]*\.[^\s,/]*\*[^\s,/]*)", leaf)
+    is_host_refusal = "No subject alternative DNS name matching" in refusal or "No name matching" in refusal
+    return is_host_refusal and any(fnmatchcase(case["host"].lower(), name.lower()) for name in inner_wildcards)
