@@ -31,13 +31,19 @@ from lab.process import Failure
 from recordings.wire import batch
 
 BASELINE = Path(__file__).resolve().parents[2] / "benches" / "results" / "request-cost.json"
-TOPIC, REQUESTS = "t", 1000
+TOPIC = "t"
+# Each path is measured in ROUNDS rounds of REQUESTS requests. The fetches begin within the first FETCHED batches.
+ROUNDS, REQUESTS, FETCHED = 10, 120, 1000
 # The allowed growth of each figure: a share of the baseline, and an amount.
 TOLERANCES = {"instructions": (0.03, 0.0), "allocations": (0.0, 0.5), "system_calls": (0.0, 0.5)}
+# A worker hands its tasks over whenever a sync is slow, so the cost of a synced request depends on the disk.
+SYNCED_TOLERANCES = TOLERANCES | {"instructions": (0.1, 0.0), "allocations": (0.0, 2.5)}
 ALLOCATION = re.compile(r"^cfn=(?:malloc|calloc|realloc|posix_memalign)\ncalls=(\d+)", re.MULTILINE)
 SYSTEM_CALL = re.compile(r"^SYSCALL\[\d+,(\d+)\]\(\d+\) sys_(\w+)", re.MULTILINE)
 # The runtime wakes its poller with `write`.
 SCHEDULING = {"futex", "epoll_wait", "epoll_pwait", "sched_yield", "clock_gettime", "write"}
+# Valgrind counts `rep stosb` as one instruction per byte, so that clearing a buffer would outweigh real work. This makes glibc use a loop instead.
+NO_REP_STOSB = f"GLIBC_TUNABLES=glibc.cpu.x86_rep_stosb_threshold={1 << 30}"
 Figures = dict[str, float]
 
 
@@ -68,19 +74,23 @@ def paths(client: Client) -> dict[str, Callable[[int], object]]:
         "produce-1k": lambda _: client.append(0, small, 1),
         "produce-16k": lambda _: client.append(1, large, 1),
         "produce-1k-synced": lambda _: client.append(2, small, -1),
-        "fetch-64k": lambda number: client.read(1, number * 4 % REQUESTS, 64 << 10),
-        "fetch-256k": lambda number: client.read(1, number * 16 % REQUESTS, 256 << 10),
+        "fetch-64k": lambda number: client.read(1, number * 4 % FETCHED, 64 << 10),
+        "fetch-256k": lambda number: client.read(1, number * 16 % FETCHED, 256 << 10),
         "metadata": lambda _: client.metadata(),
     }
 
 
-def count(node: servers.OttlaNode, request: Callable[[int], object]) -> Figures:
+def cheapest(node: servers.OttlaNode, request: Callable[[int], object]) -> Figures:
+    """The lowest value of each figure in any round. Other rounds include extra work after a slow write or an eviction from the page cache."""
+    rounds = [count(node, request, number * REQUESTS) for number in range(ROUNDS)]
+    return {key: min(figures[key] for figures in rounds) for key in TOLERANCES}
+
+
+def count(node: servers.OttlaNode, request: Callable[[int], object], first: int) -> Figures:
     log = node.home / "valgrind.log"
-    for number in range(REQUESTS // 4):
-        request(number)
     process.run(["vgdb", f"--pid={node.pid}", "zero"], PATIENCE_S)
     start = log.stat().st_size
-    for number in range(REQUESTS):
+    for number in range(first, first + REQUESTS):
         request(number)
     calls = SYSTEM_CALL.findall(log.read_bytes()[start:].decode(errors="replace"))
     process.run(["vgdb", f"--pid={node.pid}", "dump"], PATIENCE_S)
@@ -102,19 +112,20 @@ def count(node: servers.OttlaNode, request: Callable[[int], object]) -> Figures:
 def measure(ottla: Path, home: Path) -> dict[str, Figures]:
     valgrind.hide_vdso()
     node = servers.OttlaNode(ottla, home, ["ottla.journal.bytes=16777216"])
-    node.run_through(["valgrind", "--tool=callgrind", "--separate-threads=yes", "--compress-strings=no", "--trace-syscalls=yes",
+    node.run_through(["env", NO_REP_STOSB, "valgrind", "--tool=callgrind", "--separate-threads=yes", "--compress-strings=no", "--trace-syscalls=yes",
                       f"--callgrind-out-file={home}/profile", f"--log-file={home}/valgrind.log"])
     node.start(PATIENCE_S)
     with closing(Client(node.bootstrap, PATIENCE_S)) as client:
         client.create_topic(TOPIC, [[1]] * 3, {})
-        return {name: count(node, request) for name, request in paths(client).items()}
+        return {name: cheapest(node, request) for name, request in paths(client).items()}
 
 
 def regressions(results: dict[str, Figures], baseline: dict[str, Figures]) -> list[str]:
     if results.keys() != baseline.keys():
         return ["the baseline has other paths"]
     return [f"{name}: {figures[key]} {key}, and {baseline[name][key]} in the baseline"
-            for name, figures in results.items() for key, (share, amount) in TOLERANCES.items()
+            for name, figures in results.items()
+            for key, (share, amount) in (SYNCED_TOLERANCES if name.endswith("-synced") else TOLERANCES).items()
             if figures[key] > baseline[name][key] * (1 + share) + amount]
 
 
