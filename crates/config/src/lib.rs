@@ -33,6 +33,7 @@ mod dynamic;
 mod effect;
 mod error;
 mod load;
+mod near_miss;
 mod node;
 #[doc(hidden)]
 pub mod patterns;
@@ -65,6 +66,7 @@ pub use load::{
     Inspection, Loaded, Refused, Sources, Warning, credential_files, default_log_dir,
     parse_override,
 };
+pub use near_miss::near_miss;
 pub use node::{
     broker::BrokerConfig,
     directories::{absolute_dir, is_same_dir},
