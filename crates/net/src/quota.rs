@@ -58,6 +58,7 @@ impl ConnectionQuota {
         Self {
             shared: Arc::new(Shared {
                 counts: Mutex::new(Counts {
+                    controller_limits: limits.clone(),
                     limits,
                     descriptors: usize::MAX,
                     ..Counts::default()
@@ -76,7 +77,8 @@ impl ConnectionQuota {
         Self::new(QuotaLimits::default())
     }
 
-    /// Changes the limits. Connections that exist stay.
+    /// Changes the limits. Connections that exist stay. Controller listeners keep the first limits, so that an operator can
+    /// take a wrong change back through them.
     pub fn set_limits(&self, limits: QuotaLimits) {
         self.shared.counts.lock().limits = limits;
         self.shared.changed.notify_waiters();
@@ -201,7 +203,10 @@ impl ConnectionQuota {
             .get(&address)
             .copied()
             .unwrap_or(0);
-        let limits = &counts.limits;
+        let limits = match role {
+            ListenerRole::Controller => &counts.controller_limits,
+            ListenerRole::Client | ListenerRole::InterBroker => &counts.limits,
+        };
         let per_address = limits.overrides.get(&address);
         let limit = *per_address.unwrap_or(&limits.per_address);
         if from_address >= limit {
@@ -296,6 +301,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Counts {
     limits: QuotaLimits,
+    controller_limits: QuotaLimits,
     descriptors: usize,
     budget: Option<Arc<dyn DescriptorBudget>>,
     broker: Count,
@@ -381,6 +387,21 @@ mod tests {
             Answer::Permit(permit) => permit,
             full => panic!("{full:?}"),
         }
+    }
+
+    #[test]
+    fn a_change_of_the_limits_cannot_close_a_controller_listener() {
+        let quota = ConnectionQuota::unlimited();
+        quota.set_limits(QuotaLimits {
+            connections: 0,
+            per_address: 0,
+            overrides: BTreeMap::new(),
+        });
+        assert!(matches!(
+            quota.try_acquire(address(1), Client),
+            Answer::AddressFull { .. }
+        ));
+        permit(quota.try_acquire(address(1), Controller));
     }
 
     #[test]
