@@ -43,7 +43,7 @@ def is_synced(options: argparse.Namespace) -> bool:
 
 
 def refuse_unknown_settings(running: Running) -> None:
-    """A server only warns about a misspelt setting, which would then seem to have no effect."""
+    """A server only warns about a setting that resembles none of its own, which would then seem to have no effect."""
     for log in running.home.glob("node-*.log"):
         if unknown := re.findall(r"\S+ is not a known configuration", log.read_text(errors="replace")):
             raise Failure(", ".join(unknown))

@@ -128,10 +128,7 @@ fn start(
         warn!(target: "ottla::log", "{mistake}");
     }
     let loaded = loaded?;
-    // The stored configuration may add listeners, and is known only after the start.
-    let is_deferred = |it: &&Warning| matches!(it, Warning::NoSecureListener { .. });
-    let (deferred, certain): (Vec<_>, Vec<_>) = loaded.warnings.iter().partition(is_deferred);
-    for warning in certain {
+    for warning in &loaded.warnings {
         warn!("{warning}");
     }
     for warning in system.warnings() {
@@ -159,9 +156,6 @@ fn start(
             chain(&error)
         },
     })?;
-    for warning in deferred.iter().filter(|it| it.holds_with(&broker.config())) {
-        warn!("{warning}");
-    }
     for (name, address) in broker.addresses() {
         info!("Listening on {name}://{address}");
     }

@@ -151,6 +151,7 @@ impl Broker {
     ) -> Result<Self, StartError> {
         let (config, owns_process) = (&options.config, guest.is_none());
         check_protections(config)?;
+        check_mistakes(&options)?;
         let (metrics, clock) = (NodeMetrics::default(), Clock::start());
         let fs = TimedFileSystem::wrap(fs, &metrics, clock);
         let (sasl, tls, providers) = load_security(config, clock)?;
@@ -651,6 +652,19 @@ fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
         return Ok(());
     }
     let reasons: Vec<String> = missing.iter().map(|it| it.explanation()).collect();
+    Err(StartError::Unsupported(reasons.join(" ")))
+}
+
+/// Refuses settings that probably mean something else than they do.
+fn check_mistakes(options: &Options) -> Result<(), StartError> {
+    let mut mistakes = options.config.mistakes();
+    if mistakes.iter().any(|mistake| mistake.depends_on_listeners) {
+        mistakes = crate::dry_run::with_stored_settings(options).mistakes();
+    }
+    if mistakes.is_empty() {
+        return Ok(());
+    }
+    let reasons = Vec::from_iter(mistakes.iter().map(ToString::to_string));
     Err(StartError::Unsupported(reasons.join(" ")))
 }
 

@@ -59,7 +59,8 @@ pub struct DryRunScope {
 #[non_exhaustive]
 pub struct DryRun {
     /// The errors that would stop the start, or keep a listener from being served as configured. Of the log
-    /// directories, only the first is found. [`BrokerConfig::missing_protections`] lists further ones.
+    /// directories, only the first is found. [`BrokerConfig::missing_protections`] and [`BrokerConfig::mistakes`]
+    /// list further ones.
     pub obstacles: Vec<StartError>,
     /// The errors that end when the server which has locked the log directories stops.
     pub in_use: Vec<StartError>,
@@ -201,6 +202,21 @@ fn unusable(listener: &str, reason: &str) -> StartError {
     StartError::Unsupported(format!(
         "Listener {listener} would stay closed, since the broker's dynamic configuration cannot be used for it: {reason}"
     ))
+}
+
+/// The node's configuration with the dynamic settings of its metadata log, or without them if the log cannot be read. No file
+/// is changed.
+pub(crate) fn with_stored_settings(options: &Options) -> BrokerConfig {
+    let (config, mut run) = (&options.config, DryRun::default());
+    let is_formatted = Layout::of(config)
+        .metadata()
+        .join(METADATA_DIRECTORY)
+        .exists();
+    if is_formatted && let Err(error) = run.open(options, Clock::start()) {
+        tracing::warn!("The dynamic settings of this node may be unknown: {error}");
+    }
+    run.image
+        .map_or_else(|| config.clone(), |image| with_dynamic(config, &image))
 }
 
 fn with_dynamic(config: &BrokerConfig, image: &Image) -> BrokerConfig {

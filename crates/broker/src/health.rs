@@ -16,8 +16,8 @@ pub(crate) fn attach(dispatch: &Dispatch, providers: Providers) {
         // `listeners` reports the limits and the failed changes.
         connections: _,
         config_changed: _,
-        // The tools check the certificates and the log directories.
-        tls: _,
+        tls,
+        // The tools check the log directories.
         disks: _,
         // A failed node closes its listeners.
         failed: _,
@@ -35,6 +35,7 @@ pub(crate) fn attach(dispatch: &Dispatch, providers: Providers) {
         owns_process: _,
     } = dispatch;
     node.add_health_source(Arc::new(providers));
+    node.add_health_source(tls.clone());
 }
 
 impl HealthSource for Providers {

@@ -1,16 +1,17 @@
 //! Keys that are accepted for compatibility but have no effect.
 
 use crate::{
-    dynamic::listeners::listener_in,
+    mistakes::is_cluster_note,
     node::{
         broker::BrokerConfig,
+        listeners::SecurityProtocol,
         protection,
         sasl::{is_login_key, is_sasl_key},
         tls::is_tls_key,
     },
     schema::{
         key::Key,
-        table::{base_name, find},
+        table::{base_name, find, listener_in},
     },
     terms::Scope,
 };
@@ -56,11 +57,7 @@ pub(crate) fn no_effect(scope: Scope, name: &str) -> Option<&'static str> {
 #[must_use]
 pub fn no_dynamic_effect(scope: Scope, name: &str) -> Option<&'static str> {
     no_effect(scope, name).or_else(|| match find(scope, base_name(name)) {
-        // The controller keeps the highest schema id of a deleted topic under this prefix.
-        None if name.starts_with(ottla_types::system_topics::HIGHEST_SCHEMA_ID) => None,
-        None if name.starts_with(ottla_types::system_topics::RESTORE_DONE) => None,
-        None if name.starts_with(ottla_types::extensions::cluster_settings::LOSS) => None,
-        None if name.starts_with(ottla_types::extensions::cluster_settings::ROLLBACK) => None,
+        None if is_cluster_note(name) => None,
         None => (scope == Scope::Broker).then_some("it is not a known configuration"),
         Some(key) if is_login_key(key.name) && (key.is_dynamic() || key.name != name) => None,
         Some(key) if key.name.starts_with("max.connection") && key.name != name => None,
@@ -90,8 +87,23 @@ impl BrokerConfig {
             false if name.starts_with("prometheus.metrics.reporter.") => {
                 Some("metric.reporters does not name Strimzi's metrics reporter")
             }
-            _ => no_effect(Scope::Broker, name),
+            _ => no_effect(Scope::Broker, name).or_else(|| self.no_listener_reads(name)),
         }
+    }
+
+    /// The reason why no listener reads a key of TLS or SASL.
+    fn no_listener_reads(&self, name: &str) -> Option<&'static str> {
+        let key = base_name(name);
+        let is_read = match listener_in(name) {
+            _ if !is_tls_key(key) && !is_sasl_key(key) => true,
+            Some(listener) if is_tls_key(key) => self.reads_tls_keys_of(listener),
+            Some(listener) => self
+                .listeners
+                .protocol_of(listener)
+                .is_some_and(SecurityProtocol::uses_sasl),
+            None => self.admin.tls || self.uses_protocol(SecurityProtocol::is_secure),
+        };
+        (!is_read).then_some("no listener of the static configuration uses it")
     }
 
     /// Like [`no_dynamic_effect`], for a key of this node's dynamic configuration. It considers the node's listeners.
@@ -107,6 +119,9 @@ impl BrokerConfig {
         let mut own = self.listeners.listeners.iter();
         let own = own.find(|it| it.listener.to_lowercase() == listener);
         match own {
+            _ if is_tls_key(key) && !self.reads_tls_keys_of(listener) => {
+                Some("it names no SSL or SASL_SSL listener in lower case")
+            }
             Some(_) if is_tls_key(key) && self.is_added_listener(listener) => {
                 no_effect(Scope::Broker, name)
             }

@@ -3,6 +3,7 @@
 //! Operators search for these texts, and clients get them in AlterConfigs answers.
 
 mod listener;
+mod mistake;
 mod protection;
 mod quorum;
 mod requirement;
@@ -11,7 +12,10 @@ use ottla_types::ErrorCode;
 use thiserror::Error;
 
 pub use self::{
-    listener::ListenerError, protection::MissingProtection, quorum::QuorumError,
+    listener::ListenerError,
+    mistake::{Mistake, Origin},
+    protection::MissingProtection,
+    quorum::QuorumError,
     requirement::Requirement,
 };
 use crate::terms::{AlterOp, RACK_AWARE_SELECTOR, Scope, Type};
@@ -260,6 +264,9 @@ pub enum ConfigError {
     /// Dynamic configuration asks for a protection that this version does not have.
     #[error(transparent)]
     MissingProtection(#[from] MissingProtection),
+    /// A dynamic setting probably means something else than it would do.
+    #[error(transparent)]
+    Mistake(Box<Mistake>),
     /// A dynamic configuration of brokers is refused.
     #[error(transparent)]
     OfBroker(Box<Self>),
@@ -349,6 +356,12 @@ pub const MULTI_NODE_ADVICE: &str = "For a multi-node cluster, give each node \
     process.roles=broker,controller, a unique node.id, controller.listener.names=CONTROLLER, CONTROLLER://:9093 in \
     listeners, and the same controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; then run \
     `ottla storage format` on each with the same cluster id. See config/cluster-node.properties";
+
+impl From<Mistake> for ConfigError {
+    fn from(mistake: Mistake) -> Self {
+        Self::Mistake(Box::new(mistake))
+    }
+}
 
 impl ConfigError {
     pub(crate) fn invalid(key: &str, value: &str, reason: Reason) -> Self {

@@ -33,6 +33,7 @@ mod dynamic;
 mod effect;
 mod error;
 mod load;
+mod mistakes;
 mod near_miss;
 mod node;
 #[doc(hidden)]
@@ -59,13 +60,14 @@ pub use dynamic::{
 };
 pub use effect::no_dynamic_effect;
 pub use error::{
-    ConfigError, ListenerError, MULTI_NODE_ADVICE, MissingProtection, QuorumError, Reason,
-    Requirement, ThreadBound,
+    ConfigError, ListenerError, MULTI_NODE_ADVICE, MissingProtection, Mistake, Origin, QuorumError,
+    Reason, Requirement, ThreadBound,
 };
 pub use load::{
     Inspection, Loaded, Refused, Sources, Warning, credential_files, default_log_dir,
     parse_override,
 };
+pub use mistakes::dynamic_mistakes;
 pub use near_miss::near_miss;
 pub use node::{
     broker::BrokerConfig,

@@ -1,15 +1,16 @@
 //! From file, environment and command line to the configuration of a node.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use ottla_security::sasl::Host;
 
 use crate::{
-    error::ConfigError,
-    node::broker::BrokerConfig,
+    error::{ConfigError, Origin},
+    mistakes::AUTHORIZER_KEYS,
+    node::broker::{BrokerConfig, Written},
     properties::{
         Properties,
-        providers::{Providers, is_secret, next_reference},
+        providers::{Providers, is_secret},
     },
     terms::ConfigMap,
 };
@@ -18,7 +19,7 @@ mod bitnami;
 mod environment;
 mod inspection;
 mod paths;
-mod removed;
+mod slips;
 mod standalone;
 mod unhonoured;
 mod variable;
@@ -92,7 +93,8 @@ impl Sources {
         environment::read(&self.environment).map(|it| (it.keys, it.warnings))
     }
 
-    /// Merges the sources. The environment takes precedence over the file, and the command line over both.
+    /// Merges the sources. The environment takes precedence over the file, and the command line over both. A result with
+    /// [`BrokerConfig::mistakes`] is returned too, but no node starts with it.
     ///
     /// # Errors
     /// The first error, in Apache Kafka's order of checks and with its message.
@@ -132,6 +134,8 @@ impl Sources {
             former_paths.remove(key);
         }
         errors.variables.clone_from(&variables);
+        let origins = origins(file, &variables, &self.overrides);
+        let mut mistakes = slips::repeated_overrides(&self.overrides);
         let (mut literal, mut references) = (file.to_literal_map(), file.references.clone());
         for (key, value) in keys.into_iter().chain(self.overrides) {
             references.remove(&key);
@@ -147,6 +151,13 @@ impl Sources {
             host,
             errors,
         )?);
+        // Such a variable holds a value for another key.
+        given.retain(|key, _| {
+            environment::is_known(key)
+                || !variables
+                    .get(key)
+                    .is_some_and(|name| is_referenced(name, &references))
+        });
         warnings.extend(paths::resolve(&mut given, &literal, file.is_latin_1));
         let names_dirs = given.contains_key("log.dirs") || given.contains_key("log.dir");
         if self.file.is_none() && !names_dirs && !self.default_log_dir.is_empty() {
@@ -166,9 +177,10 @@ impl Sources {
             errors.drop_key(&mut given, "broker.id", error)?;
         }
         let config = errors.config_of(&given, &references)?;
+        mistakes.extend(slips::find_all(&config, file, &origins, &references));
+        let config = config.with_written(Written { origins, mistakes });
         let unhonoured = unhonoured::Variables {
             all: &self.environment,
-            of_keys: &variables,
             references: &references,
             has_file,
             config: &config,
@@ -184,17 +196,14 @@ impl Sources {
             warnings.push(Warning::BeforeKRaft { node_id });
         }
         warnings.extend(Warning::of(&config, &variables));
-        let is_known = |key: &String| {
-            config.unknown_keys().into_iter().all(|it| it != key)
-                || warning::AUTHORIZER.contains(&key.as_str())
-        };
+        let is_known =
+            |key: &String| !config.is_unknown_key(key) || AUTHORIZER_KEYS.contains(&key.as_str());
         warnings.extend(
             unlike_java
                 .into_iter()
                 .filter(is_known)
                 .map(|key| Warning::UnlikeJava { key }),
         );
-        Warning::hide_stray_lines(&mut warnings, file);
         Ok(Loaded {
             config,
             warnings,
@@ -219,6 +228,32 @@ pub fn parse_override(text: &str) -> Result<(String, String), ConfigError> {
             },
         }),
     }
+}
+
+/// The line or the variable that gives each key its value. The keys of `overrides` have neither.
+fn origins(
+    file: &Properties,
+    variables: &ConfigMap,
+    overrides: &[(String, String)],
+) -> BTreeMap<String, Origin> {
+    let lines = file
+        .iter()
+        .filter_map(|(key, _)| Some((key.to_owned(), Origin::Line(file.line_of(key)?))));
+    let variables = variables
+        .iter()
+        .map(|(key, name)| (key.clone(), Origin::Variable(name.clone())));
+    let mut origins = BTreeMap::from_iter(lines);
+    origins.extend(variables);
+    for (key, _) in overrides {
+        origins.remove(key);
+    }
+    origins
+}
+
+/// Whether a config provider reads the variable `name` for one of `references`.
+fn is_referenced(name: &str, references: &ConfigMap) -> bool {
+    let ending = format!(":{name}}}");
+    references.values().any(|text| text.contains(&ending))
 }
 
 /// The keys that have another value in Java's `literal` reading of the file. Data directories have their own warning.
@@ -266,7 +301,7 @@ fn resolve_references(
     };
     let reason = "Ottla does not load Java plugins, and no value refers to this provider";
     let unused = providers.unavailable_keys();
-    let mut warnings = Vec::from_iter(unused.map(|key| Warning::NoEffect { key, reason }));
+    let warnings = Vec::from_iter(unused.map(|key| Warning::NoEffect { key, reason }));
     for (key, text) in given.clone() {
         if references.contains_key(&key) {
             continue;
@@ -275,9 +310,6 @@ fn resolve_references(
             Ok(Some(value)) => {
                 given.insert(key.clone(), value);
                 references.insert(key, text);
-            }
-            Ok(None) if next_reference(&text).is_some() => {
-                warnings.push(Warning::NoProvider { key });
             }
             Ok(None) => {}
             Err(error) => errors.drop_unresolved(given, &key, error)?,

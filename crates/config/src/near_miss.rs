@@ -29,24 +29,48 @@ const UNITS: &[&str] = &[
     "time",
 ];
 
+/// Words that share this many first letters are forms of one word, such as `authorizer` and `authorization`.
+const STEM_BYTES: usize = 4;
+
 /// Returns the key among `known` that `typed` was probably meant to be, or `None` if it resembles none.
 ///
 /// Case, separators and invisible characters do not count. Apart from those, a near miss has one wrong letter, or two in a
 /// long key. Or it has the known key's words in another order, with one word left out, with one word added after the first,
-/// or with another unit.
+/// with another form of one word, or with another unit.
 #[must_use]
 pub fn near_miss<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let typed = Spelling::of(typed);
-    let rated = known
-        .into_iter()
-        .filter_map(|key| Some((typed.distance_to(&Spelling::of(key))?, key)));
-    rated.min().map(|(_, key)| key)
+    Dictionary::of(known).near_miss(typed)
+}
+
+/// Known keys, prepared for many calls of [`near_miss`].
+pub(crate) struct Dictionary<'a>(Vec<(&'a str, Spelling)>);
+
+impl<'a> Dictionary<'a> {
+    pub(crate) fn of(known: impl IntoIterator<Item = &'a str>) -> Self {
+        Self(
+            known
+                .into_iter()
+                .map(|key| (key, Spelling::of(key)))
+                .collect(),
+        )
+    }
+
+    pub(crate) fn near_miss(&self, typed: &str) -> Option<&'a str> {
+        let typed = Spelling::of(typed);
+        let rated = self
+            .0
+            .iter()
+            .filter_map(|(key, known)| Some((typed.distance_to(known)?, *key)));
+        rated.min().map(|(_, key)| key)
+    }
 }
 
 /// A key in lower case and without separators.
 struct Spelling {
     words: Vec<String>,
     letters: String,
+    /// One bit for each letter that occurs. A wrong letter changes at most two bits.
+    alphabet: u64,
 }
 
 impl Spelling {
@@ -54,7 +78,14 @@ impl Spelling {
         let words = key.split(|character: char| !character.is_alphanumeric());
         let words = Vec::from_iter(words.filter(|word| !word.is_empty()).map(str::to_lowercase));
         let letters = words.concat();
-        Self { words, letters }
+        let alphabet = letters
+            .chars()
+            .fold(0, |bits, letter| bits | 1 << (u32::from(letter) % 64));
+        Self {
+            words,
+            letters,
+            alphabet,
+        }
     }
 
     /// The number of wrong letters, if this spelling is a near miss of `known`.
@@ -66,16 +97,24 @@ impl Spelling {
         };
         let distance = || strsim::osa_distance(&self.letters, &known.letters);
         if self.has_nearly_the_words_of(known) {
-            return Some(distance());
+            let is_reordered = known.words.len() == self.words.len()
+                && known.words.iter().all(|word| self.words.contains(word));
+            return Some(if is_reordered { 0 } else { distance() });
         }
-        // The length rules out most keys, and all very long input, before the costly comparison.
-        (self.letters.len().abs_diff(known.letters.len()) <= allowed)
+        // The length and the alphabet rule out most keys before the costly comparison.
+        let other_letters = (self.alphabet ^ known.alphabet).count_ones() as usize;
+        (self.letters.len().abs_diff(known.letters.len()) <= allowed
+            && other_letters <= 2 * allowed)
             .then(distance)
             .filter(|distance| *distance <= allowed)
     }
 
     fn has_nearly_the_words_of(&self, known: &Self) -> bool {
-        if self.words.len() < 2 || self.words.len() > known.words.len() + 1 {
+        let mut foreign = self.words.iter().filter(|word| !known.words.contains(word));
+        if self.words.len() < 2
+            || self.words.len().abs_diff(known.words.len()) > 1
+            || foreign.nth(1).is_some()
+        {
             return false;
         }
         let mut missing = Vec::from_iter(&known.words);
@@ -90,7 +129,11 @@ impl Spelling {
             ([], [] | [_]) => true,
             // Another first word is the prefix of a vendor or a plugin.
             ([word], []) => known.words.len() >= 2 && **word != self.words[0],
-            ([word], [unit]) => UNITS.contains(&word.as_str()) && UNITS.contains(&unit.as_str()),
+            ([word], [other]) => {
+                let stem = word.get(..STEM_BYTES);
+                stem.is_some_and(|stem| other.starts_with(stem))
+                    || UNITS.contains(&word.as_str()) && UNITS.contains(&other.as_str())
+            }
             _ => false,
         }
     }
@@ -120,6 +163,7 @@ mod tests {
             ("retention.log.ms", "log.retention.ms"),
             ("log.retention.time.ms", "log.retention.ms"),
             ("authorizer.class", "authorizer.class.name"),
+            ("authorization.class.name", "authorizer.class.name"),
             ("ISOLATION_LEVEL", "isolation.level"),
             ("isolationLevel", "isolation.level"),
             ("min.in-sync.replicas", "min.insync.replicas"),

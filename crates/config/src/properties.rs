@@ -25,6 +25,8 @@ pub struct Properties {
     pub(crate) is_latin_1: bool,
     /// The keys that the file has more than once.
     repeated: Vec<String>,
+    /// The entries of the file that a later line has replaced.
+    replaced: Vec<Entry>,
 }
 
 /// Leaves out the values, which may be passwords.
@@ -125,8 +127,9 @@ impl Properties {
     fn of_text(text: &str, syntax: Syntax) -> Result<Self, ConfigError> {
         let mut properties = Self::default();
         properties::parse(text, syntax, |key, value, line| {
-            if properties.positions.contains_key(&key) {
+            if let Some(earlier) = properties.entry(&key).cloned() {
                 properties.repeated.push(key.clone());
+                properties.replaced.push(earlier);
             }
             properties.put(key, value, line);
         })
@@ -177,6 +180,12 @@ impl Properties {
     #[must_use]
     pub fn repeated_keys(&self) -> &[String] {
         &self.repeated
+    }
+
+    /// The key, the value and the line of each entry that a later line of the file has replaced.
+    pub fn replaced(&self) -> impl Iterator<Item = (&str, &str, usize)> {
+        let entries = self.replaced.iter();
+        entries.map(|entry| (entry.key.as_str(), entry.value.as_str(), entry.line))
     }
 
     /// The properties as the text of a file, escaped so that [`Properties::parse`] gives them back.

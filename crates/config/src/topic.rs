@@ -26,7 +26,7 @@ use crate::{
     },
     schema::{
         key::Key,
-        table::keys,
+        table::{find, keys},
         value::{Typed, Value},
     },
     terms::{ConfigMap, Scope, Type},
@@ -368,6 +368,25 @@ impl TimestampType {
             Self::CreateTime
         }
     }
+}
+
+/// Topic keys that determine which records retention and compaction delete.
+pub(crate) const DELETION_KEYS: [&str; 6] = [
+    "cleanup.policy",
+    "delete.retention.ms",
+    "max.compaction.lag.ms",
+    "min.compaction.lag.ms",
+    "retention.bytes",
+    "retention.ms",
+];
+
+/// The entry of [`DELETION_KEYS`] that a topic's or a broker's key is, or is a synonym of.
+pub(crate) fn deletion_key(name: &str) -> Option<&'static str> {
+    let mut keys = DELETION_KEYS
+        .iter()
+        .filter_map(|key| find(Scope::Topic, key));
+    let key = keys.find(|key| key.name == name || key.synonyms.contains(&name))?;
+    Some(key.name)
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ mod maintenance_tasks;
 mod missing_topics;
 mod replies;
 mod state_machines;
+mod stored_mistakes;
 mod tick;
 mod tiering;
 

@@ -17,7 +17,7 @@ use crate::{
     keys::Keys,
     protocols::Protocols,
     revocation::RevocationFile,
-    settings::{CIPHER_SUITES, KEYSTORE_LOCATION},
+    settings::{CIPHER_SUITES, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
     store,
     stream::Session,
     trust::Trust,
@@ -34,6 +34,7 @@ pub struct Context {
     pub(crate) keys: Arc<Keys>,
     /// `None` for the system's trust store.
     pub(crate) trust: Option<Arc<Trust>>,
+    admits_public_certificates: bool,
     warnings: Vec<String>,
 }
 
@@ -55,7 +56,7 @@ impl Context {
             ..default_provider()
         });
         let algorithms = provider.signature_verification_algorithms;
-        let open = |path| RevocationFile::open(path, trust.clone(), settings.waits_for_crl_file);
+        let open = |path| RevocationFile::open(path, trust.clone(), settings.is_stored);
         let revocation = settings.crl_file.as_deref().map(open).transpose()?;
         let verifier = Arc::new(Verifier::new(
             settings,
@@ -88,6 +89,7 @@ impl Context {
             verifier,
             keys,
             trust,
+            admits_public_certificates: false,
             warnings,
         })
     }
@@ -95,7 +97,8 @@ impl Context {
     /// Reads the stores of a listener.
     ///
     /// # Errors
-    /// The errors of [`Self::load`], and a key store that is missing or has no private key.
+    /// The errors of [`Self::load`], a key store that is missing or has no private key, and client authentication without a
+    /// trust store.
     pub fn load_server(settings: &Settings) -> Result<Self, ConfigError> {
         let mut context = Self::load(settings)?;
         match context.keys.keys.as_slice() {
@@ -113,14 +116,22 @@ impl Context {
                 Quoted(&first.alias)
             )),
         }
-        if settings.client_auth != ClientAuth::None && context.trust.is_none() {
-            context.warnings.push(
-                "No trust store is set, so client certificates of every public authority are accepted. Set \
-                 ssl.truststore.location."
-                    .to_owned(),
+        context.admits_public_certificates =
+            settings.client_auth != ClientAuth::None && context.trust.is_none();
+        if context.admits_public_certificates && !settings.is_stored {
+            let error =
+                ConfigError::new(TRUSTSTORE_LOCATION, "ssl.client.auth needs a trust store");
+            return Err(
+                error.because("without one, a certificate of any public authority would log in")
             );
         }
         Ok(context)
+    }
+
+    /// Whether a listener accepts client certificates of the system's authorities. See [`Settings::is_stored`].
+    #[must_use]
+    pub const fn admits_public_certificates(&self) -> bool {
+        self.admits_public_certificates
     }
 
     /// Sentences about settings that were skipped, or are probably mistakes.

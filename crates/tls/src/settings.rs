@@ -55,8 +55,10 @@ pub struct Settings {
     /// A file of certificate revocation lists in PEM or DER (`ottla.ssl.crl.location`), which is read again when it
     /// changes. With it, every issuer in a peer's chain must have a current list in the file.
     pub crl_file: Option<PathBuf>,
-    /// Whether a context loads although [`Self::crl_file`] is unusable. It then refuses peers until the file is usable.
-    pub waits_for_crl_file: bool,
+    /// Whether the settings come from a cluster's metadata, which must not stop a start. A context then loads although
+    /// [`Self::crl_file`] is unusable, and refuses peers until the file is usable. It also asks for client certificates without
+    /// a trust store.
+    pub is_stored: bool,
     /// The protocol versions, `TLSv1.2` and `TLSv1.3` (`ssl.enabled.protocols`). Empty means both.
     pub enabled_protocols: Vec<String>,
     /// Whether a client offers TLS 1.3 if that is enabled. False for `ssl.protocol=TLSv1.2`.
@@ -141,7 +143,7 @@ impl Default for Settings {
             key_store: None,
             trust_store: None,
             crl_file: None,
-            waits_for_crl_file: false,
+            is_stored: false,
             enabled_protocols: Vec::new(),
             offer_tls13: true,
             cipher_suites: Vec::new(),
@@ -179,7 +181,7 @@ impl Settings {
             crl_file: get(CRL_LOCATION)
                 .filter(|it| !it.is_empty())
                 .map(PathBuf::from),
-            waits_for_crl_file: false,
+            is_stored: false,
             enabled_protocols: list(ENABLED_PROTOCOLS),
             cipher_suites: list(CIPHER_SUITES),
             offer_tls13: match choice(PROTOCOL, "TLS").as_str() {

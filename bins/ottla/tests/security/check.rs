@@ -57,7 +57,7 @@ fn a_listener_that_only_the_stored_configuration_has_is_named() {
         )
     };
     let server = Server::spawn(command(), directory);
-    server.wait_for("No listener uses");
+
     succeed(
         &path,
         &format!(
@@ -71,11 +71,41 @@ fn a_listener_that_only_the_stored_configuration_has_is_named() {
         Server::spawn(command(), directory).into_log(),
     ] {
         assert!(
-            said.contains("the dynamic setting listeners has it")
-                && !said.contains("No listener uses"),
+            said.contains("the dynamic setting listeners has it"),
             "{said}"
         );
     }
+}
+
+#[test]
+fn a_stored_listener_gives_static_security_settings_their_effect() {
+    let directory = TempDir::new().unwrap();
+    let (path, [plain, login]) = (directory.path().to_owned(), free_ports());
+    let listeners = format!("PLAINTEXT://127.0.0.1:{plain},CONTROLLER://127.0.0.1:0");
+    let fixed = format!("listeners={listeners}");
+    let with_mechanisms = || command(&path, &[&fixed, "sasl.enabled.mechanisms=PLAIN"]);
+    let output = server::refused(&mut with_mechanisms());
+    assert!(String::from_utf8_lossy(&output.stderr).contains("no listener uses SASL"));
+
+    let server = Server::spawn(command(&path, &[&fixed]), directory);
+    let added = format!(
+        "listeners={listeners},LOGIN://127.0.0.1:{login}\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         listener.name.login.sasl.enabled.mechanisms=PLAIN\n\
+         listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_a=b;"
+    );
+    let files = TempDir::new().unwrap();
+    std::fs::write(files.path().join("added"), added).unwrap();
+    let address = server.address();
+    succeed(
+        files.path(),
+        &format!(
+            "ottla configs --bootstrap-server {address} --alter --broker 1 --add-config-file added"
+        ),
+    );
+    let directory = server.stop();
+    assert_eq!(server::check(&with_mechanisms(), &[]).0, 0);
+    Server::spawn(with_mechanisms(), directory).stop();
 }
 
 #[test]

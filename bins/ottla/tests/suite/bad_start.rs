@@ -237,6 +237,32 @@ fn an_unknown_authorizer_stops_the_start() {
 }
 
 #[test]
+fn a_setting_that_is_probably_a_mistake_stops_the_start() {
+    let directory = TempDir::new().unwrap();
+    let data = directory.path().join("data");
+    for (arguments, reason) in [
+        (
+            &["log.retention.hour=-1"][..],
+            "Did you mean log.retention.hours?",
+        ),
+        (
+            &["super.users=User:admin"],
+            "every client may do everything",
+        ),
+        (
+            &["log.retention.ms=-1", "log.retention.ms=1"],
+            "log.retention.ms has two values",
+        ),
+    ] {
+        let mut command = server::command(&data, ANY_PORT);
+        let output = server::refused(command.args(server::overrides(arguments)));
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert!(said.contains(reason), "{said}");
+        assert!(!data.exists());
+    }
+}
+
+#[test]
 fn formatting_with_a_file_for_zookeeper_says_how_to_configure_a_cluster() {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("server.properties");

@@ -67,6 +67,30 @@ fn a_file_with_five_obstacles_gets_five_findings() {
 }
 
 #[test]
+fn every_mistaken_line_is_an_obstacle() {
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("server.properties");
+    let settings = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:0\n\
+         controller.listener.names=CONTROLLER\nlog.dirs={}/data\nottla.admin.listener=\n\
+         listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
+         retention.ms=-1\nauthorizer.class=a.B\nsuper.users=User:a\nottla.backup.enabled=true\nssl.client.auth=required\n\
+         num.partitions=many\nconfluent.balancer.enable=true\n",
+        directory.path().display()
+    );
+    fs::write(&file, settings).unwrap();
+    let (code, text) = ottla(&format!("check {}", file.display()));
+    assert_eq!(code, Some(3), "{text}");
+    for line in 8..=14 {
+        assert_eq!(
+            text.contains(&format!("line {line} of the file")),
+            line < 14,
+            "{line}\n{text}"
+        );
+    }
+}
+
+#[test]
 fn reporters_and_exporter_rules_that_stop_working_are_named() {
     let directory = TempDir::new().unwrap();
     let rules = directory.path().join("rules.yml");

@@ -147,6 +147,21 @@ fn a_setting_without_effect_is_logged() {
 }
 
 #[test]
+fn a_setting_that_is_probably_a_mistake_is_not_stored() {
+    let server = server::Server::start_new();
+    for (name, key, value) in [
+        ("", "retention.ms", "-1"),
+        ("", "min.insync.replica", "2"),
+        ("", "max.connections", "0"),
+        ("", "log.retention.ms", "-1\u{a0}"),
+        ("1", "listener.name.plaintext.ssl.client.auth", "required"),
+    ] {
+        let error = set(server.address(), (BROKERS.0, name), key, value);
+        assert_eq!(error, ErrorCode::INVALID_REQUEST, "{key}");
+    }
+}
+
+#[test]
 fn a_stored_setting_that_has_become_invalid_is_skipped_and_can_be_repaired() {
     let server = server::Server::start_new();
     assert_eq!(

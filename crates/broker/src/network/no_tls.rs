@@ -4,8 +4,12 @@ use std::{convert::Infallible, io, sync::Arc};
 
 use ottla_config::{BrokerConfig, SecurityProtocol};
 use ottla_net::{Listener, Server, Service};
-use ottla_node::ConfigCheck;
+use ottla_node::{
+    ConfigCheck,
+    health::{HealthSource, Problem},
+};
 use ottla_security::Principal;
+use ottla_types::Mono;
 use tokio::net::TcpStream;
 
 use crate::{clock::Clock, error::StartError};
@@ -84,6 +88,10 @@ impl Tls {
     pub(crate) const fn reload(&self, _: &BrokerConfig, _is_starting: bool) {}
 
     pub(crate) async fn watch_expiry(self: Arc<Self>) {}
+}
+
+impl HealthSource for Tls {
+    fn report(&self, _: Mono, _: &mut Vec<Problem>) {}
 }
 
 impl ConfigCheck for Tls {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
-use ottla_config::{BrokerConfig, ConfigMap, Endpoint, SecurityProtocol};
+use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
 use ottla_login::System;
 use ottla_security::{
     provider::Provider,
@@ -62,7 +62,6 @@ impl Sasl {
         let mut servers = BTreeMap::new();
         for endpoint in &listeners.listeners {
             if !endpoint.protocol.uses_sasl() {
-                warn_of_unused(endpoint, &settings.properties);
                 continue;
             }
             match Server::new(&endpoint.listener, &settings.properties, &host) {
@@ -195,19 +194,5 @@ impl Sasl {
             Ok((Current { server, dynamic }, client.transpose()?))
         };
         create().map_err(|error: ConfigError| error.to_string())
-    }
-}
-
-/// Warns about the SASL keys of a listener without SASL, whose operator may believe that it is protected.
-fn warn_of_unused(endpoint: &Endpoint, properties: &ConfigMap) {
-    let (name, protocol) = (&endpoint.listener, endpoint.protocol);
-    let prefix = format!("listener.name.{}.", name.to_lowercase());
-    for key in properties.keys() {
-        if key
-            .strip_prefix(&prefix)
-            .is_some_and(|it| it.contains("sasl."))
-        {
-            warn!("{key} has no effect: listener {name} uses {protocol}, and asks for no login.");
-        }
     }
 }

@@ -12,11 +12,14 @@ use std::{
 use ottla_config::{BrokerConfig, ConfigMap, SecurityProtocol};
 use ottla_login::{System, TlsRole};
 use ottla_net::{Listener, Server, Service, TlsOptions};
-use ottla_node::ConfigCheck;
+use ottla_node::{
+    ConfigCheck,
+    health::{HealthSource, Problem, Severity},
+};
 use ottla_security::{MappingRules, Principal};
 use ottla_tls::{ConfigError, Context, RotationRules, Settings};
 pub(crate) use ottla_tls::{SharedContext, TlsError};
-use ottla_types::text::Quoted;
+use ottla_types::{Mono, text::Quoted};
 use parking_lot::RwLock;
 use tracing::{error, info, warn};
 
@@ -294,7 +297,7 @@ impl ListenerTls {
     fn first_context(&self, config: &BrokerConfig, name: &str) -> Result<Context, ConfigError> {
         let load = |properties: &ConfigMap| {
             let mut settings = settings_of(properties, self.is_served)?;
-            settings.waits_for_crl_file = true;
+            settings.is_stored = true;
             context_of(&settings, self.is_served)
         };
         let dynamic = properties_of(config, name);
@@ -307,6 +310,25 @@ impl ListenerTls {
             fixed.insert(CRL_LOCATION.to_owned(), location.clone());
             load(&fixed)
         })
+    }
+}
+
+impl HealthSource for Tls {
+    fn report(&self, _: Mono, problems: &mut Vec<Problem>) {
+        for (name, listener) in self.all() {
+            if listener.is_served && listener.context.current().admits_public_certificates() {
+                let text = format!(
+                    "Listener {name} has a dynamic ssl.client.auth but no trust store, so a client can log in with a certificate \
+                     of any public authority. Set listener.name.{}.ssl.truststore.location with `ottla configs`.",
+                    name.to_lowercase()
+                );
+                problems.push(Problem::new(
+                    Severity::Degraded,
+                    "a listener lacks a trust store",
+                    text,
+                ));
+            }
+        }
     }
 }
 

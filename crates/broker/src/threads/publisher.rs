@@ -23,10 +23,7 @@ use ottla_config::{BrokerConfig, ConfigMap, Network};
 use ottla_metadata::{Image, topic_changes};
 use ottla_node::{ApplyFault, Node, Output};
 use ottla_quorum::{QuorumOutput, Summary};
-use ottla_types::{
-    Mono, Offset, Uuid,
-    text::{Escaped, counted},
-};
+use ottla_types::{Mono, Offset, Uuid, text::counted};
 use tracing::{info, warn};
 
 use super::{
@@ -75,7 +72,6 @@ impl Publisher {
         logs_created: Receiver<()>,
         started: Started,
     ) -> Result<(Self, JoinHandle<()>), StartError> {
-        report_misplaced_keys(&node.config());
         let (messages, received) = unbounded();
         let published = Arc::new(AtomicI64::new(Offset::NONE.0));
         let failure = dispatch.failed.clone();
@@ -281,9 +277,6 @@ impl PublisherThread {
         let is_rewritten =
             own.as_ref().map(Arc::as_ptr) != self.own_config.as_ref().map(Arc::as_ptr);
         if is_rewritten || !Arc::ptr_eq(&config, &self.tls_config) {
-            if config.misplaced_tls_keys() != self.tls_config.misplaced_tls_keys() {
-                report_misplaced_keys(&config);
-            }
             self.dispatch.tls.reload(&config, self.started.is_some());
             let limits = listener_limits(&config);
             self.dispatch.connections.set_listener_limits(limits);
@@ -349,17 +342,6 @@ fn changes_leaders(old: &Image, new: &Image) -> bool {
                 .zip(topic.partition(*index))
                 .is_some_and(|(before, after)| before.leader != after.leader)
         })
-}
-
-/// Warns of TLS settings for listeners that do not use TLS.
-fn report_misplaced_keys(config: &BrokerConfig) {
-    let keys = config.misplaced_tls_keys();
-    if !keys.is_empty() {
-        warn!(target: "ottla_broker::network::tls",
-            "These settings have no effect, since they name no SSL or SASL_SSL listener in lower case: {}",
-            Escaped(keys.join(", "))
-        );
-    }
 }
 
 /// Logs the partitions whose logs could not be created or opened, in one line for each cause.

@@ -15,7 +15,7 @@ use crate::{
         sasl::is_login_key,
     },
     properties::providers::next_reference,
-    schema::table::{base_name, find},
+    schema::table::{base_name, find, listener_in},
     terms::{ConfigMap, Scope, Type},
 };
 
@@ -28,12 +28,6 @@ const TOKEN_FILES: [&str; 2] = [
 /// Whether only the node that a key is for can tell whether it fits the other settings.
 pub(crate) fn is_checked_by_its_node(name: &str) -> bool {
     matches!(name, "listeners" | PROTOCOL_MAP) || is_login_key(base_name(name))
-}
-
-/// The name of the listener in a key's prefix, as it is written.
-pub(crate) fn listener_in(name: &str) -> Option<&str> {
-    let (listener, _) = name.strip_prefix("listener.name.")?.split_once('.')?;
-    Some(listener)
 }
 
 impl Listeners {

@@ -8,24 +8,15 @@ use std::fmt;
 use super::validate::group_bound;
 use crate::{
     error::ConfigError,
+    mistakes::{dynamic_mistake, is_closed_limit, without_invisible},
     node::{
         broker::BrokerConfig, protection::check_dynamic, threads::check_thread_limit,
         values::number,
     },
-    schema::table::{base_name, find},
+    schema::table::{base_name, find, listener_in},
     terms::{ConfigMap, Scope},
-    topic::{CleanupPolicy, Resolved, TopicConfig, inherited},
+    topic::{CleanupPolicy, Resolved, TopicConfig, deletion_key, inherited},
 };
-
-/// Topic keys that determine which records retention and compaction delete.
-const DELETION_KEYS: [&str; 6] = [
-    "cleanup.policy",
-    "delete.retention.ms",
-    "max.compaction.lag.ms",
-    "min.compaction.lag.ms",
-    "retention.bytes",
-    "retention.ms",
-];
 
 /// A stored key whose value is not applied.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,16 +32,7 @@ impl SkippedKey {
     /// Whether retention and compaction are suspended for the topics that depend on this key.
     #[must_use]
     pub fn suspends_deletion(&self) -> bool {
-        self.deletion_key().is_some()
-    }
-
-    /// The entry of [`DELETION_KEYS`] that this key is, or is a synonym of.
-    fn deletion_key(&self) -> Option<&'static str> {
-        let mut keys = DELETION_KEYS
-            .iter()
-            .filter_map(|name| find(Scope::Topic, name));
-        let key = keys.find(|key| key.name == self.key || key.synonyms.contains(&&*self.key))?;
-        Some(key.name)
+        deletion_key(&self.key).is_some()
     }
 }
 
@@ -65,6 +47,10 @@ impl fmt::Display for SkippedKey {
 pub fn invalid_keys(scope: Scope, stored: &ConfigMap) -> Vec<SkippedKey> {
     let check = |(name, text): (&String, &String)| {
         let error = match scope {
+            // The limit would also lock out the operator who could remove it.
+            Scope::Broker if is_closed_limit(name, text) => {
+                dynamic_mistake(scope, name, text)?.into()
+            }
             Scope::Broker => find(scope, base_name(name))?.parse(text).err()?,
             _ => match find(scope, name) {
                 Some(key) => key.parse(text).err()?,
@@ -138,7 +124,7 @@ impl BrokerConfig {
         let not_overridden = of_all.iter().filter(|it| !own.contains_key(&it.key));
         let unknown = not_overridden
             .chain(of_this)
-            .filter_map(SkippedKey::deletion_key);
+            .filter_map(|skipped| deletion_key(&skipped.key));
         (
             config.with_stored(shared, own, unknown.collect()),
             skipped.concat(),
@@ -211,7 +197,7 @@ pub fn resolve_group_lenient(
 
 /// The entries of `next` that a change from `current` must validate. Invalid entries that it does not touch are
 /// left out, so that they neither block other changes nor have to be repaired all at once. So are those that this
-/// version would not have stored, such as a custom principal builder.
+/// version would not have stored, such as a custom principal builder or a misspelt key.
 #[must_use]
 pub fn entries_to_validate(
     node: &BrokerConfig,
@@ -225,9 +211,17 @@ pub fn entries_to_validate(
     };
     skipped.retain(|it| current.get(&it.key) == next.get(&it.key));
     let mut entries = without(next, &skipped);
+    entries.retain(|key, text| {
+        if current.get(key) != Some(&*text) {
+            return true;
+        }
+        *text = without_invisible(text);
+        // No condition on several keys involves the key of a listener.
+        dynamic_mistake(scope, key, text).is_none() && listener_in(key).is_none()
+    });
     if scope == Scope::Broker {
         entries.retain(|key, text| {
-            current.get(key) != Some(&*text)
+            current.get(key) != next.get(key)
                 || check_dynamic(&[(key.clone(), text.clone())].into()).is_ok()
                     && check_thread_limit(key, text).is_ok()
         });
@@ -239,7 +233,8 @@ pub fn entries_to_validate(
 mod tests {
     use super::*;
     use crate::{
-        Sources, describe_broker_defaults, describe_group, validate_dynamic_broker, validate_topic,
+        Sources, describe_broker_defaults, describe_group, topic::DELETION_KEYS,
+        validate_dynamic_broker, validate_topic,
     };
 
     fn map(text: &str) -> ConfigMap {

@@ -1,11 +1,9 @@
 //! Checks of dynamic configuration, before it is written.
 
-use super::{
-    listeners::{is_checked_by_its_node, listener_in},
-    stored::entries_to_validate,
-};
+use super::{listeners::is_checked_by_its_node, stored::entries_to_validate};
 use crate::{
     error::{ConfigError, ListenerError, Reason, ThreadBound},
+    mistakes::dynamic_mistakes,
     node::{
         broker::BrokerConfig,
         listeners::split_endpoint,
@@ -15,7 +13,7 @@ use crate::{
     },
     schema::{
         key::{Key, UpdateMode},
-        table::{base_name, find, keys},
+        table::{base_name, find, keys, listener_in},
         value::Value,
     },
     terms::{ConfigMap, Scope},
@@ -34,10 +32,16 @@ pub fn validate_topic(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
         return Err(ConfigError::CompactionLags { min, max });
     }
     if topic.remote_storage_enable {
-        check_remote(node, &topic)
-    } else {
-        Ok(())
+        check_remote(node, &topic)?;
     }
+    check_mistakes(Scope::Topic, configs)
+}
+
+/// Refuses settings that probably mean something else, or that Apache Kafka could not read. This check comes last, so that
+/// other errors keep Apache Kafka's messages.
+fn check_mistakes(scope: Scope, configs: &ConfigMap) -> Result<(), ConfigError> {
+    let first = dynamic_mistakes(scope, configs).into_iter().next();
+    first.map_or(Ok(()), |mistake| Err(mistake.into()))
 }
 
 /// Checks the conditions on a change of a topic's values from `current` to `next`. [`validate_topic`] checks the
@@ -168,7 +172,7 @@ pub fn validate_group(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), Co
     if dead_letter_topic.is_some_and(|name| name.trim().starts_with("__")) {
         return Err(ConfigError::InternalDeadLetterTopic);
     }
-    Ok(())
+    check_mistakes(Scope::Group, configs)
 }
 
 /// The key with which a streams group selects its assignor.
@@ -234,7 +238,7 @@ pub fn validate_client_metrics(name: &str, configs: &ConfigMap) -> Result<(), Co
             _ => {}
         }
     }
-    Ok(())
+    check_mistakes(Scope::ClientMetrics, configs)
 }
 
 /// Whether a condition is `attribute=pattern` with an attribute that clients have.
@@ -242,27 +246,8 @@ fn is_match_pattern(item: &str) -> bool {
     item.split_once('=').is_some_and(|(attribute, pattern)| {
         MATCH_ATTRIBUTES.contains(&attribute.trim())
             && !pattern.contains('=')
-            && is_balanced(pattern.trim())
+            && !pattern.trim().is_empty()
     })
-}
-
-/// Whether a regular expression is not empty and closes what it opens.
-fn is_balanced(pattern: &str) -> bool {
-    let (mut groups, mut in_class, mut escaped) = (0_i32, false, false);
-    for char in pattern.chars() {
-        match char {
-            _ if escaped => escaped = false,
-            '\\' => escaped = true,
-            ']' => in_class = false,
-            _ if in_class => {}
-            '[' => in_class = true,
-            '(' => groups += 1,
-            ')' if groups == 0 => return false,
-            ')' => groups -= 1,
-            _ => {}
-        }
-    }
-    !pattern.is_empty() && groups == 0 && !in_class && !escaped
 }
 
 /// Checks dynamic configuration of this broker, or of all when not `per_broker`, also against the other settings of
@@ -320,13 +305,19 @@ fn check_values(
     }
     let is_own =
         |name: &str, key: &Key| key.mode == UpdateMode::PerBroker || is_checked_by_its_node(name);
-    if let Some(keys) = those(&is_own).filter(|_| !per_broker) {
+    let is_of_listener = |name: &&String| {
+        listener_in(name).is_some() && !SHARED_PER_LISTENER.contains(&base_name(name))
+    };
+    let of_listeners = Vec::from_iter(configs.keys().filter(is_of_listener).cloned());
+    let own = those(&is_own).or_else(|| (!of_listeners.is_empty()).then_some(of_listeners));
+    if let Some(keys) = own.filter(|_| !per_broker) {
         return Err(ConfigError::OnlyPerBroker { keys });
     }
     protection::check_dynamic(configs)?;
     check_listeners(configs)?;
     let alone = node.with_dynamic_unchecked(&ConfigMap::new(), &without_listeners(configs))?;
-    rules::check_single_values(&alone)
+    rules::check_single_values(&alone)?;
+    check_mistakes(Scope::Broker, configs)
 }
 
 /// Checks the configuration that `node` would have with `configs` in place of one of its dynamic layers.
@@ -353,6 +344,7 @@ fn check_on_node(
         &next,
         keys.filter(|key| configs.contains_key(*key) && !is_excessive(*key)),
     )?;
+    check_listener_threads(node, &configs)?;
     check_default_retention(&current, &next)
 }
 
@@ -392,15 +384,7 @@ fn check_listeners(configs: &ConfigMap) -> Result<(), ListenerError> {
         let (all, entry) = (all.to_owned(), entry.to_owned());
         return Err(ListenerError::NotAnEndpoint { all, entry });
     }
-    let is_closed = |(name, text): &(&String, &String)| {
-        listener_in(name).is_some()
-            && base_name(name) == "max.connections"
-            && text.trim().parse() == Ok(0)
-    };
-    match configs.iter().find(is_closed) {
-        Some((key, _)) => Err(ListenerError::NoConnections { key: key.clone() }),
-        None => Ok(()),
-    }
+    Ok(())
 }
 
 /// A number of threads changes by a factor of two at most.
@@ -415,16 +399,44 @@ fn check_threads(
         else {
             continue;
         };
-        let reason = if value < current / 2 {
-            ThreadBound::Half(*current)
-        } else if value > current.saturating_mul(2) {
-            ThreadBound::Double(*current)
-        } else {
-            continue;
-        };
-        return Err(ConfigError::ThreadCount { key, value, reason });
+        check_thread_change(key, *current, value)?;
     }
     Ok(())
+}
+
+/// The threads of a listener have no effect in Ottla, but Apache Kafka limits their change too.
+fn check_listener_threads(node: &BrokerConfig, configs: &ConfigMap) -> Result<(), ConfigError> {
+    let count = |text: &String| {
+        i32::try_from(number(
+            &find(Scope::Broker, NETWORK_THREADS)?.parse(text).ok()?,
+        )?)
+        .ok()
+    };
+    let layers = node.layers();
+    for (name, text) in configs {
+        if base_name(name) == NETWORK_THREADS
+            && listener_in(name).is_some()
+            && let Some(value) = count(text)
+        {
+            let given = [&layers.own, &layers.shared, &layers.fixed]
+                .into_iter()
+                .find_map(|layer| count(layer.get(name)?));
+            let current = given.unwrap_or_else(|| node.values().get(NETWORK_THREADS));
+            check_thread_change(NETWORK_THREADS, current, value)?;
+        }
+    }
+    Ok(())
+}
+
+fn check_thread_change(key: &'static str, current: i32, value: i32) -> Result<(), ConfigError> {
+    let reason = if value < current / 2 {
+        ThreadBound::Half(current)
+    } else if value > current.saturating_mul(2) {
+        ThreadBound::Double(current)
+    } else {
+        return Ok(());
+    };
+    Err(ConfigError::ThreadCount { key, value, reason })
 }
 
 fn check_names(scope: Scope, configs: &ConfigMap) -> Result<(), ConfigError> {
@@ -458,6 +470,15 @@ const MATCH_ATTRIBUTES: &[&str] = &[
     "client_software_version",
     "client_source_address",
     "client_source_port",
+];
+
+const NETWORK_THREADS: &str = "num.network.threads";
+
+/// The only keys that the default of all brokers can set for a single listener.
+const SHARED_PER_LISTENER: [&str; 3] = [
+    "max.connection.creation.rate",
+    "max.connections",
+    NETWORK_THREADS,
 ];
 
 /// Keys that can only change for a single listener, with the prefix `listener.name.NAME.`.

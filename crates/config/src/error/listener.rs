@@ -126,10 +126,4 @@ pub enum ListenerError {
         /// The key.
         key: String,
     },
-    /// Dynamic configuration allows a listener no connections.
-    #[error("Invalid {key} 0: a listener needs at least one connection")]
-    NoConnections {
-        /// The key.
-        key: String,
-    },
 }

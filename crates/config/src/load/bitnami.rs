@@ -9,7 +9,7 @@ use crate::{
 };
 
 pub(super) const PREFIX: &str = "KAFKA_CFG_";
-pub(super) const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
+const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
 const PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
 
 /// The key of a variable without its [`PREFIX`]. Two names of listeners keep their underscore.
@@ -71,7 +71,7 @@ reason: format!("it gives {key} another value than the configuration file does. 
 }
 
 /// Whether the variables were written for this image. Beside a file, they must define the listeners for that.
-pub(super) fn is_origin(variables: &ConfigMap, has_file: bool) -> bool {
+fn is_origin(variables: &ConfigMap, has_file: bool) -> bool {
     variables.iter().any(|(key, name)| {
         let counts = !has_file || ["listeners", PROTOCOL_MAP].contains(&key.as_str());
         counts && (name.starts_with(PREFIX) || tls_keys(name).is_some())

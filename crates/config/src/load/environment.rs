@@ -2,12 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::{Warning, bitnami, variable, warning::AUTHORIZER};
+use super::{Warning, bitnami, variable};
 use crate::{
     error::ConfigError,
+    mistakes::AUTHORIZER_KEYS,
     schema::table::{base_name, find},
     terms::{ConfigMap, Scope},
 };
+
+/// The words before the name of a variable, for a key on one of its further lines.
+pub(super) const FURTHER_LINE: &str = "a further line of ";
 
 /// The configuration in the environment.
 #[derive(Default)]
@@ -63,7 +67,8 @@ pub(super) fn is_known(key: &str) -> bool {
 /// Whether a key is a known setting of authentication or authorization.
 pub(super) fn is_security_key(key: &str) -> bool {
     let parts = ["ssl.", "sasl.", "security.", "authorizer.", "principal."];
-    AUTHORIZER.contains(&key) || is_known(key) && parts.iter().any(|it| base_name(key).contains(it))
+    AUTHORIZER_KEYS.contains(&key)
+        || is_known(key) && parts.iter().any(|it| base_name(key).contains(it))
 }
 
 impl Settings {
@@ -105,7 +110,7 @@ impl Settings {
             // A further line may be part of a secret, so warnings must not show its key.
             let source = match index {
                 0 => name.to_owned(),
-                _ => format!("a further line of {name}"),
+                _ => format!("{FURTHER_LINE}{name}"),
             };
             if let Some(other) = self.variables.get(&key)
                 && *other != source

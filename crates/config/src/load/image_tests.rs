@@ -104,17 +104,11 @@ fn a_security_variable_that_is_not_honoured_is_refused_by_name() {
         "CUSTOM_INIT_SCRIPT=hush",
         "JAVA_TOOL_OPTIONS_FILE=hush",
         "KAFKA_CFG_SASL_ENABLED_MECHANISMS_FILE=hush",
-        "KAFKA_CFG_TLS_CLIENT_AUTH=hush",
         "KAFKA_CLIENT_PASSWORDS_FILE=hush",
         "KAFKA_CLIENT_USERS=hush",
-        "KAFKA_CONFLUENT_AUTHORIZER_ACCESS_RULE_PROVIDERS=hush",
         "KAFKA_CONTROLLER_PASSWORD=hush",
-        "KAFKA_ENABLE_FIPS=true",
-        "KAFKA_LDAP_JAVA_NAMING_PROVIDER_URL=hush",
-        "KAFKA_LISTENER_NAME_MY_TLS_SSL_CLIENT_AUTH=hush",
         "KAFKA_MOUNTED_CONF_DIR=hush",
         "KAFKA_OPTS_FILE=hush",
-        "KAFKA_SASL_ENABLED=true",
         "KAFKA_SSL_TRUSTSTORE_LOCATION=hush",
         "KAFKA_TLS_CLIENT_AUTH_FILE=hush",
     ] {
@@ -130,16 +124,24 @@ fn a_security_variable_that_is_not_honoured_is_refused_by_name() {
 }
 
 #[test]
-fn the_systems_authorities_do_not_replace_a_mounted_trust_store() {
-    let error = sources(&[NODE, SECURE, "~SSL_KEYSTORE_LOCATION=/key"])
-        .load()
-        .unwrap_err();
-    assert!(
-        error
-            .to_string()
-            .ends_with("KAFKA_CFG_SSL_TRUSTSTORE_LOCATION"),
-        "{error}"
-    );
+fn a_misspelt_security_variable_is_a_mistake() {
+    for variable in [
+        "KAFKA_CFG_TLS_CLIENT_AUTH=hush",
+        "KAFKA_ENABLE_FIPS=true",
+        "KAFKA_LISTENER_NAME_MY_TLS_SSL_CLIENT_AUTH=hush",
+        "KAFKA_SASL_ENABLED=true",
+    ] {
+        let mistakes = load(&[NODE, SECURE, STORES, variable]).config.mistakes();
+        let [mistake] = &mistakes[..] else {
+            panic!("{variable}: {mistakes:?}");
+        };
+        let (name, _) = variable.split_once('=').unwrap();
+        let text = mistake.to_string();
+        assert!(
+            text.starts_with(&format!("In {name}, ")) && !text.contains("hush"),
+            "{text}"
+        );
+    }
 }
 
 #[test]
@@ -153,10 +155,10 @@ fn variables_that_protect_no_listener_do_not_stop_the_start() {
         "KAFKA_SASL_USERNAME=a",
         "KAFKA_SECURITY_PROTOCOL=SSL",
         "KAFKA_ZOOKEEPER_SET_ACL=true",
-        "KAFKA_AUTH_RACK=a ~BROKER_RACK=${e:KAFKA_AUTH_RACK} ~CONFIG_PROVIDERS=e \
+        "KAFKA_BROKER_RACKS=a ~BROKER_RACK=${e:KAFKA_BROKER_RACKS} ~CONFIG_PROVIDERS=e \
          ~CONFIG_PROVIDERS_E_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
     ] {
-        assert_eq!(sources(&[NODE, variable]).load().err(), None);
+        assert_eq!(load(&[NODE, variable]).config.mistakes(), []);
     }
 }
 

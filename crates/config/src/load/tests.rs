@@ -231,8 +231,8 @@ fn warnings_name_the_variables_that_are_at_fault() {
             ("KAFKA_NUM_PARTITIONS", "3"),
             ("KAFKA_NUM_IO_THREADS", "2"),
             ("KAFKA_FOO_BAR", "1"),
-            ("KAFKA_CFG_SUPER_USERS", "User:admin"),
-            ("KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"),
+            ("KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND", "true"),
+            ("KAFKA_SSL_TRUSTSTORE_FILENAME", "trust.jks"),
         ]),
         overrides: pairs(&[("foo.baz", "1")]),
         ..Sources::default()
@@ -243,11 +243,11 @@ fn warnings_name_the_variables_that_are_at_fault() {
         lines,
         [
             "Environment variables that override the configuration file: KAFKA_NUM_PARTITIONS",
+            "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND has no effect: authorizer.class.name does not name the authorizer that reads it",
             "KAFKA_FOO_BAR is not a known configuration",
             "foo.baz is not a known configuration",
-            "KAFKA_CFG_SUPER_USERS has no effect: authorizer.class.name is not set, and everybody may do everything",
             "KAFKA_NUM_IO_THREADS has no effect: thread counts follow the number of processors and of busy disks",
-            "No listener uses TLS or SASL; without effect: KAFKA_SSL_KEYSTORE_FILENAME",
+            "KAFKA_SSL_TRUSTSTORE_FILENAME has no effect: no listener of the static configuration uses it",
         ]
     );
 }
@@ -508,6 +508,7 @@ fn sample_files_load_without_warnings() {
         let loaded = from_file(&std::fs::read_to_string(path).unwrap()).unwrap();
         assert_eq!(loaded.warnings, [], "{name}");
         assert_eq!(loaded.config.missing_protections(), []);
+        assert_eq!(loaded.config.mistakes(), []);
     }
 }
 
@@ -577,7 +578,7 @@ fn debug_output_has_keys_but_no_values() {
 fn ignored_sasl_settings_are_named_beside_a_secure_listener() {
     let used = "listener.name.controller.plain.sasl.jaas.config";
     let ignored = [
-        "listener.name.CONTROLLER.sasl.enabled.mechanisms",
+        "listener.name.controller.PLAIN.sasl.login.read.timeout.ms",
         "sasl.kerberos.kinit.cmd",
     ];
     let text = format!(
@@ -609,48 +610,9 @@ fn super_users_must_be_principals_separated_by_semicolons() {
         with_overrides(&[("authorizer.class.name", class), ("super.users", users)])
     };
     assert_eq!(with("User:CN=a,O=b; User:c;").unwrap().warnings, []);
-    let entry = "User:a,User:b".to_owned();
-    assert_eq!(
-        with("User:a,User:b").unwrap().warnings,
-        [Warning::JoinedSuperUsers { entry }]
-    );
     let error = with("User:a;admin").unwrap_err().to_string();
     assert!(
         error.starts_with("Invalid value admin for configuration super.users"),
         "{error}"
     );
-}
-
-#[test]
-fn client_auth_without_a_prefix_is_reported_for_sasl_listeners() {
-    let warnings = |key| {
-        let protocols = "PLAINTEXT:SASL_SSL,CONTROLLER:SSL";
-        let settings = [
-            ("listener.security.protocol.map", protocols),
-            ("inter.broker.listener.name", "PLAINTEXT"),
-            (key, "required"),
-        ];
-        with_overrides(&settings).unwrap().warnings
-    };
-    let listener = "PLAINTEXT".to_owned();
-    assert_eq!(
-        warnings("ssl.client.auth"),
-        [Warning::NoClientAuth { listener }]
-    );
-    assert_eq!(warnings("listener.name.plaintext.ssl.client.auth"), []);
-}
-
-#[test]
-fn the_lines_of_a_pasted_key_are_not_named() {
-    let text = "typo=1\nssl.keystore.key=-----BEGIN KEY-----\nAAAA\nBB==\n-----END KEY-----\nnum.partitons=1";
-    let sample = include_str!("../../samples/server.properties");
-    let warnings = from_file(&format!("{sample}{text}")).unwrap().warnings;
-    let named: Vec<&str> = warnings
-        .iter()
-        .filter_map(|warning| match warning {
-            Warning::UnknownKey { key } | Warning::StrayLines { key } => Some(key.as_str()),
-            _ => None,
-        })
-        .collect();
-    assert_eq!(named, ["num.partitons", "typo", "ssl.keystore.key"]);
 }

@@ -4,16 +4,11 @@ use std::{collections::BTreeMap, fmt};
 
 use ottla_types::{BrokerId, text::Quoted};
 
-use super::removed::is_removed;
 use crate::{
     error::MULTI_NODE_ADVICE,
-    node::{broker::BrokerConfig, listeners::SecurityProtocol},
-    properties::{Properties, providers::is_store_secret},
-    schema::{
-        key::Key,
-        table::{base_name, find},
-    },
-    terms::{ConfigMap, Scope},
+    mistakes::{AUTHORIZER_KEYS, is_removed},
+    node::broker::BrokerConfig,
+    terms::ConfigMap,
 };
 
 /// A warning about a configuration that is accepted. Keys that came as environment variables are
@@ -21,7 +16,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Warning {
-    /// The key is unknown.
+    /// The key is unknown, and probably belongs to another program.
     UnknownKey {
         /// The key.
         key: String,
@@ -30,16 +25,6 @@ pub enum Warning {
     RemovedKey {
         /// The key.
         key: String,
-    },
-    /// An authorizer key is set, but no authorizer is configured.
-    NoAuthorizer {
-        /// The key.
-        key: String,
-    },
-    /// Keys of TLS and SASL, while no listener uses either.
-    NoSecureListener {
-        /// The keys.
-        keys: Vec<String>,
     },
     /// Variables that replace values of the configuration file.
     OverriddenFile {
@@ -88,26 +73,6 @@ pub enum Warning {
         /// The reason.
         reason: &'static str,
     },
-    /// A value looks like a reference, but its provider is not declared.
-    NoProvider {
-        /// The key.
-        key: String,
-    },
-    /// Lines after a secret look like the rest of its value, but were read as keys.
-    StrayLines {
-        /// The key of the secret.
-        key: String,
-    },
-    /// An entry of `super.users` looks like several principals.
-    JoinedSuperUsers {
-        /// The entry.
-        entry: String,
-    },
-    /// `ssl.client.auth` is set, but does not apply to a SASL_SSL listener.
-    NoClientAuth {
-        /// The listener.
-        listener: String,
-    },
     /// The value of a variable differs from its text, which earlier releases used as written.
     ChangedVariable {
         /// The variable.
@@ -135,14 +100,6 @@ pub enum Warning {
 }
 
 impl Warning {
-    /// Whether the warning is still true with the node's dynamic configuration, which may add listeners.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn holds_with(&self, dynamic: &BrokerConfig) -> bool {
-        !matches!(self, Self::NoSecureListener { .. })
-            || !dynamic.uses_protocol(SecurityProtocol::is_secure)
-    }
-
     /// The variables among `variables` whose keys have another value in the configuration file.
     pub(super) fn overridden_file(
         file: &ConfigMap,
@@ -158,51 +115,13 @@ impl Warning {
         (!variables.is_empty()).then_some(Self::OverriddenFile { variables })
     }
 
-    /// Replaces the warnings that would print the rest of a secret, such as the lines of a pasted PEM key.
-    pub(super) fn hide_stray_lines(warnings: &mut Vec<Self>, file: &Properties) {
-        let mut secret: Option<&str> = None;
-        let mut keys: Vec<&str> = file.iter().map(|(key, _)| key).collect();
-        keys.sort_by_key(|key| file.line_of(key));
-        for key in keys {
-            let is_unknown =
-                |it: &Self| matches!(it, Self::UnknownKey { key: name } if name == key);
-            // Neither Base64 nor the name of a JAAS option has a dot, while real keys do.
-            match (secret, warnings.iter().position(is_unknown)) {
-                (Some(secret), Some(index)) if !key.contains('.') => {
-                    warnings.remove(index);
-                    let stray = Self::StrayLines {
-                        key: secret.to_owned(),
-                    };
-                    if !warnings.contains(&stray) {
-                        warnings.push(stray);
-                    }
-                }
-                _ => {
-                    let is_secret = find(Scope::Broker, base_name(key))
-                        .is_some_and(Key::is_sensitive)
-                        || is_store_secret(key);
-                    secret = is_secret.then_some(key);
-                }
-            }
-        }
-    }
-
     /// The warnings about security settings that do less than they seem to.
     fn of_security(config: &BrokerConfig) -> Vec<Self> {
         let super_users = config.text("super.users").unwrap_or_default();
-        let joined = super_users
-            .split(';')
-            .map(str::trim)
-            .filter(|entry| entry.matches("User:").count() > 1);
-        let mut warnings: Vec<Self> = joined
-            .map(|entry| Self::JoinedSuperUsers {
-                entry: entry.to_owned(),
-            })
-            .collect();
         let padded = super_users
             .split(';')
             .filter(|it| config.asks_opa() && *it != it.trim() && !it.trim().is_empty());
-        warnings.extend(padded.map(|entry| Self::NoEffect {
+        let mut warnings = Vec::from_iter(padded.map(|entry| Self::NoEffect {
             key: format!("The entry {} of super.users", Quoted(entry)),
             reason: "as in the OPA plugin, it must have no blanks around it",
         }));
@@ -214,71 +133,34 @@ impl Warning {
                     meaning: "StandardAuthorizer, which does not read the ACLs in ZooKeeper",
                 }),
         );
-        if config
-            .text("ssl.client.auth")
-            .is_some_and(|it| it != "none")
-        {
-            for endpoint in &config.listeners.listeners {
-                let listener = &endpoint.listener;
-                if endpoint.protocol == SecurityProtocol::SaslSsl
-                    && !config
-                        .tls_properties(listener)
-                        .contains_key("ssl.client.auth")
-                {
-                    warnings.push(Self::NoClientAuth {
-                        listener: listener.clone(),
-                    });
-                }
-            }
-        }
         warnings
     }
 
     /// The warnings about `config`. `variables` has the variable of each key that came from one.
     pub(super) fn of(config: &BrokerConfig, variables: &BTreeMap<String, String>) -> Vec<Self> {
         let given_as = |key: &str| variables.get(key).map_or(key, String::as_str).to_owned();
-        let has_authorizer = config
-            .text("authorizer.class.name")
-            .is_some_and(|class| !class.is_empty());
+        let mistakes = config.mistakes();
+        let is_harmless = |name: &&String| mistakes.iter().all(|mistake| mistake.key != **name);
         let mut warnings = Vec::new();
-        for name in config.unknown_keys() {
+        for name in config.layers().fixed.keys().filter(is_harmless) {
             let key = given_as(name);
-            warnings.push(match name {
-                _ if is_removed(name) => Self::RemovedKey { key },
-                _ if !AUTHORIZER.contains(&name) => Self::UnknownKey { key },
-                _ if has_authorizer => continue,
-                _ => Self::NoAuthorizer { key },
-            });
-        }
-        let is_secure = |name: &&String| {
-            ["ssl.", "ottla.ssl.", "sasl.", "connections.max.reauth.ms"]
-                .iter()
-                .any(|it| base_name(name).starts_with(it))
-        };
-        let has_secure_listener = config.uses_protocol(SecurityProtocol::is_secure);
-        // Without one, the keys of TLS and SASL share one warning.
-        for name in config
-            .layers()
-            .fixed
-            .keys()
-            .filter(|name| has_secure_listener || !is_secure(name))
-        {
-            let warning = |reason| Self::NoEffect {
-                key: given_as(name),
-                reason,
-            };
-            let is_idle = config.is_of_other_authorizer(name);
+            let is_of_authorizer = AUTHORIZER_KEYS.contains(&name.as_str());
+            if config.is_unknown_key(name) && !is_of_authorizer {
+                warnings.push(match is_removed(name) {
+                    true => Self::RemovedKey { key },
+                    false => Self::UnknownKey { key },
+                });
+                continue;
+            }
+            let is_idle =
+                config.is_of_other_authorizer(name) || is_of_authorizer && !config.has_authorizer();
             let idle = is_idle
                 .then_some("authorizer.class.name does not name the authorizer that reads it");
-            let idle = idle.or_else(|| config.no_tiering_effect(name));
-            warnings.extend(config.no_static_effect(name).or(idle).map(warning));
-        }
-        if !has_secure_listener {
-            let given = config.layers().fixed.keys().filter(is_secure);
-            let keys: Vec<String> = given.map(|key| given_as(key)).collect();
-            if !keys.is_empty() {
-                warnings.push(Self::NoSecureListener { keys });
-            }
+            let reason = config
+                .no_static_effect(name)
+                .or(idle)
+                .or_else(|| config.no_tiering_effect(name));
+            warnings.extend(reason.map(|reason| Self::NoEffect { key, reason }));
         }
         warnings.extend(Self::of_security(config));
         let identity = &config.identity;
@@ -291,9 +173,6 @@ impl Warning {
         warnings
     }
 }
-
-/// Keys that Apache Kafka's authorizer reads.
-pub(super) const AUTHORIZER: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -317,25 +196,6 @@ impl fmt::Display for Warning {
                     Quoted(path)
                 )
             }
-            Self::NoProvider { key } => write!(
-                f,
-                "{key} is used as written: it refers to a provider that config.providers does not list"
-            ),
-            Self::StrayLines { key } => write!(
-                f,
-                "The lines after {key} are ignored. If they are part of its value, end each but the last with a backslash"
-            ),
-            Self::JoinedSuperUsers { entry } => write!(
-                f,
-                "super.users has {} as one principal. Separate principals with semicolons",
-                Quoted(entry)
-            ),
-            Self::NoClientAuth { listener } => write!(
-                f,
-                "ssl.client.auth does not apply to the SASL_SSL listener {listener}. To ask for client certificates \
-                 there, set listener.name.{}.ssl.client.auth",
-                listener.to_lowercase()
-            ),
             Self::ChangedVariable { name, rule } => write!(
                 f,
                 "{name} is read as a line of a properties file, as in Apache Kafka's image: {rule}. Earlier releases \
@@ -356,15 +216,6 @@ impl fmt::Display for Warning {
             Self::RemovedKey { key } => {
                 write!(f, "{key} is no longer a configuration and has no effect")
             }
-            Self::NoAuthorizer { key } => write!(
-                f,
-                "{key} has no effect: authorizer.class.name is not set, and everybody may do everything"
-            ),
-            Self::NoSecureListener { keys } => write!(
-                f,
-                "No listener uses TLS or SASL; without effect: {}",
-                keys.join(", ")
-            ),
             Self::OverriddenFile { variables } => write!(
                 f,
                 "Environment variables that override the configuration file: {}",

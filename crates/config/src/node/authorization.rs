@@ -140,7 +140,7 @@ impl BrokerConfig {
         }
     }
 
-    fn has_authorizer(&self) -> bool {
+    pub(crate) fn has_authorizer(&self) -> bool {
         self.text("authorizer.class.name")
             .is_some_and(|class| !class.is_empty())
     }

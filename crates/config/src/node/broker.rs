@@ -1,6 +1,6 @@
 //! The configuration of a node.
 
-use std::{fmt, sync::Arc};
+use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use super::{
     listeners::Listeners,
@@ -14,7 +14,7 @@ use super::{
     values::Values,
 };
 use crate::{
-    error::ConfigError,
+    error::{ConfigError, Mistake, Origin},
     properties::providers::{is_provider_key, is_secret},
     schema::{
         table::{base_name, find, is_dynamic_only},
@@ -72,9 +72,19 @@ pub(crate) struct Layers {
     /// File, environment and command line, unknown keys included.
     pub(crate) fixed: Arc<ConfigMap>,
     fixed_values: Arc<Values>,
+    pub(crate) written: Arc<Written>,
     topic_policy: Arc<TopicPolicy>,
     /// Topic keys that govern deletion and whose dynamic broker default was skipped.
     pub(crate) unknown_defaults: Vec<&'static str>,
+}
+
+/// The facts about the static settings that only their sources show.
+#[derive(Default)]
+pub(crate) struct Written {
+    /// The origin of each key that the file or a variable sets.
+    pub(crate) origins: BTreeMap<String, Origin>,
+    /// Broken lines, repeated lines and unresolved references.
+    pub(crate) mistakes: Vec<Mistake>,
 }
 
 impl BrokerConfig {
@@ -94,6 +104,7 @@ impl BrokerConfig {
             shared: Arc::default(),
             fixed: Arc::new(fixed),
             fixed_values: Arc::clone(&values),
+            written: Arc::default(),
             topic_policy: Arc::new(TopicPolicy::of(&values)?),
             unknown_defaults: Vec::new(),
         };
@@ -145,6 +156,11 @@ impl BrokerConfig {
             ..self.layers.clone()
         };
         Self::assemble(Arc::new(values), layers)
+    }
+
+    pub(crate) fn with_written(mut self, written: Written) -> Self {
+        self.layers.written = Arc::new(written);
+        self
     }
 
     /// Records the stored dynamic configuration, so that DescribeConfigs lists skipped keys too.
@@ -221,9 +237,14 @@ impl BrokerConfig {
     /// Unknown keys of file, environment and command line.
     pub fn unknown_keys(&self) -> impl Iterator<Item = &str> {
         let names = self.layers.fixed.keys().map(String::as_str);
-        let names = names.filter(|name| !is_provider_key(&self.layers.fixed, name));
-        let names = names.filter(|name| !self.is_tiering_plugin_key(name));
-        names.filter(|name| find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
+        names.filter(|name| self.is_unknown_key(name))
+    }
+
+    /// Whether the static configuration cannot set a key.
+    pub(crate) fn is_unknown_key(&self, name: &str) -> bool {
+        (find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
+            && !is_provider_key(&self.layers.fixed, name)
+            && !self.is_tiering_plugin_key(name)
     }
 
     /// The settings of tiered storage.

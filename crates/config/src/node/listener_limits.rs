@@ -36,7 +36,7 @@ impl BrokerConfig {
             .into_iter()
             .skip(if is_dynamic { 0 } else { 2 })
             .flatten();
-        let limit = limits.find_map(|text| text.trim().parse().ok().filter(|it| *it >= 0));
+        let limit = limits.find_map(|text| text.trim().parse().ok().filter(|it| *it > 0));
         limit.unwrap_or(i32::MAX)
     }
 

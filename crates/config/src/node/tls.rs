@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// The admin listener's name in keys with a listener prefix.
-const ADMIN_LISTENER: &str = "admin";
+pub(crate) const ADMIN_LISTENER: &str = "admin";
 
 /// Whether a key without a listener prefix configures TLS.
 pub(crate) fn is_tls_key(name: &str) -> bool {
@@ -71,23 +71,12 @@ impl BrokerConfig {
         properties
     }
 
-    /// The static and dynamic `listener.name.NAME.ssl.*` keys of listeners that do not use TLS.
-    #[must_use]
-    pub fn misplaced_tls_keys(&self) -> Vec<&str> {
-        let is_misplaced = |name: &&str| {
-            let parts = name.strip_prefix("listener.name.").and_then(|it| {
-                it.split_once(".ottla.ssl.")
-                    .or_else(|| it.split_once(".ssl."))
-            });
-            parts.is_some_and(|(listener, _)| {
-                let protocol = self.listeners.protocol_of(&listener.to_uppercase());
-                let is_admin = self.admin.tls && listener == ADMIN_LISTENER;
-                listener != listener.to_lowercase()
-                    || !(is_admin || protocol.is_some_and(SecurityProtocol::uses_tls))
-            })
-        };
-        let names = self.layers().fixed.keys().chain(self.layers().own.keys());
-        names.map(String::as_str).filter(is_misplaced).collect()
+    /// Whether a listener with TLS reads the keys that have the prefix `listener.name.LISTENER.`.
+    pub(crate) fn reads_tls_keys_of(&self, listener: &str) -> bool {
+        let protocol = self.listeners.protocol_of(listener);
+        let is_admin = self.admin.tls && listener == ADMIN_LISTENER;
+        listener == listener.to_lowercase()
+            && (is_admin || protocol.is_some_and(SecurityProtocol::uses_tls))
     }
 }
 
@@ -140,8 +129,8 @@ mod tests {
             map(&[("ssl.keystore.location", "all")])
         );
         assert_eq!(
-            config.misplaced_tls_keys(),
-            ["listener.name.plaintext.ssl.protocol"]
+            ["a", "A", "plaintext"].map(|name| config.reads_tls_keys_of(name)),
+            [true, false, false]
         );
     }
 }

@@ -101,7 +101,7 @@ impl<'a> Providers<'a> {
             let reference = format!("${{{name}:{target}}}");
             let value = match self.by_name.get(name) {
                 Some(provider) => provider.get(target, self),
-                // A password may look like a reference.
+                // A client's password may look like a reference. A server reports it as a mistake.
                 None if is_secret(key) => Ok(reference.clone()),
                 None => Err(format!("{name} is not listed in {PROVIDERS}")),
             };

@@ -155,3 +155,9 @@ pub(crate) fn base_name(name: &str) -> &str {
         _ => rest,
     }
 }
+
+/// The name of the listener in a key's prefix, as it is written.
+pub(crate) fn listener_in(name: &str) -> Option<&str> {
+    let (listener, _) = name.strip_prefix("listener.name.")?.split_once('.')?;
+    Some(listener)
+}

@@ -4,7 +4,8 @@
 use std::{fmt, sync::Arc};
 
 use ottla_config::{
-    BrokerConfig, ConfigMap, Scope, SkippedKey, entries_to_validate, validate_dynamic_broker,
+    BrokerConfig, ConfigMap, Mistake, Scope, SkippedKey, entries_to_validate,
+    validate_dynamic_broker,
 };
 use ottla_metadata::{ConfigKind, Refusal};
 use ottla_types::ErrorCode;
@@ -70,7 +71,13 @@ impl Node {
         config
             .check_listener_change(&proposed)
             .map_err(|error| refuse(error.to_string()))?;
-        check.check(&proposed, &keys).map_err(refuse)
+        check.check(&proposed, &keys).map_err(refuse)?;
+        let is_changed = |mistake: &Mistake| own.get(&mistake.key) != next.get(&mistake.key);
+        let unmet = proposed
+            .unmet_dynamic_protections()
+            .into_iter()
+            .find(is_changed);
+        unmet.map_or(Ok(()), |mistake| Err(refuse(mistake.to_string())))
     }
 }
 

@@ -108,6 +108,7 @@ impl Node {
         self.report_missing_topics(now, &mut problems);
         self.report_missing_listeners(&mut problems);
         problems.extend(self.missing_backup());
+        self.report_stored_mistakes(&mut problems);
         for it in system_topics::deviations(&self.image(), &self.config()) {
             let problem = Problem::new(
                 Severity::Degraded,

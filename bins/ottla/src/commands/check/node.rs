@@ -96,8 +96,13 @@ pub(super) fn check(arguments: &Arguments, report: &mut Report) -> Option<Node> 
         .and_then(|it| Stored::of(&options.config, it));
     let [shared, own] = stored.map(|it| it.broker_settings).unwrap_or_default();
     let (dynamic, _) = options.config.with_dynamic_lenient(&shared, &own);
-    for warning in loaded.warnings.iter().filter(|it| it.holds_with(&dynamic)) {
-        report_warning(warning, &inspection, report);
+    for mistake in dynamic.mistakes() {
+        if inspection.has_listeners || !mistake.depends_on_listeners {
+            report.advise(Kind::Obstacle, mistake.finding(), mistake.correction);
+        }
+    }
+    for warning in &loaded.warnings {
+        report_warning(warning, report);
     }
     super::reporters::check(&dynamic, report);
     report_run(&run, &inspection, report);
@@ -146,13 +151,10 @@ fn report_errors(inspection: &Inspection, sources: &Sources, report: &mut Report
     }
 }
 
-fn report_warning(warning: &Warning, inspection: &Inspection, report: &mut Report) {
+fn report_warning(warning: &Warning, report: &mut Report) {
     let kind = match warning {
-        Warning::NoSecureListener { .. } if !inspection.has_listeners => return,
         Warning::UnknownKey { .. }
         | Warning::RemovedKey { .. }
-        | Warning::NoAuthorizer { .. }
-        | Warning::NoSecureListener { .. }
         | Warning::JavaVariable { .. }
         | Warning::NoEffect { .. } => Kind::NoEffect,
         _ => Kind::Warning,

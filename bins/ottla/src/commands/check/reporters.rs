@@ -19,7 +19,7 @@ pub(super) fn check(config: &BrokerConfig, report: &mut Report) {
         {
             if let Some((effect, remedy)) = loss(class) {
                 let text = format_args!(
-                    "The reporter {} in {key} is not loaded, so {effect}.",
+                    "The reporter {} in {key} is not loaded, so {effect}. After a switch back, Apache Kafka needs that class.",
                     Quoted(class)
                 );
                 report.advise(Kind::Warning, text, remedy);

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_config::{BrokerConfig, ConfigMap, Scope, invalid_keys, no_dynamic_effect};
+use ottla_config::{
+    BrokerConfig, ConfigMap, Scope, dynamic_mistakes, invalid_keys, no_dynamic_effect,
+};
 use ottla_metadata::{ConfigKind, Image, MetadataVersion};
 use ottla_types::{
     TopicId,
@@ -28,6 +30,8 @@ pub(super) struct Stored {
     pub(super) topics: BTreeMap<String, Topic>,
     /// The settings of each group that has some.
     pub(super) groups: BTreeMap<String, ConfigMap>,
+    /// The settings of each client metrics subscription. Only the node's own log has them.
+    pub(super) subscriptions: BTreeMap<String, ConfigMap>,
     /// The host of each ACL.
     pub(super) acl_hosts: Vec<String>,
 }
@@ -69,12 +73,16 @@ impl Stored {
                     partition.replicas.len() == 1 && partition.replicas.contains(&id);
             }
         }
-        let (features, groups) = (
-            image.features().iter(),
-            configs.resources(ConfigKind::GROUP),
-        );
+        let settings_of = |kind| {
+            let resources = configs.resources(kind);
+            resources
+                .map(|(name, settings)| (name.to_string(), copy(Some(settings))))
+                .collect()
+        };
         let stored = Self {
-            features: features
+            features: image
+                .features()
+                .iter()
                 .map(|(name, level)| (name.to_owned(), level))
                 .collect(),
             broker_count: image.cluster().brokers().count(),
@@ -86,9 +94,8 @@ impl Stored {
             is_own_log: true,
             broker_settings: [configs.broker_default(), configs.broker(id)].map(copy),
             topics,
-            groups: groups
-                .map(|(name, it)| (name.to_string(), copy(Some(it))))
-                .collect(),
+            groups: settings_of(ConfigKind::GROUP),
+            subscriptions: settings_of(ConfigKind::CLIENT_METRICS),
             acl_hosts: image
                 .acls()
                 .iter()
@@ -111,6 +118,7 @@ impl Stored {
         self.check_queues(report);
         self.check_linked_topics(report);
         self.check_losses(report);
+        self.check_mistakes(report);
         if config.identity.roles.broker {
             self.check_topics(report);
             self.check_dead_letters(config, report);
@@ -196,6 +204,45 @@ impl Stored {
                 let text = format_args!("The dynamic broker setting {key} has no effect: {reason}");
                 report.add(Kind::NoEffect, text);
             }
+        }
+    }
+
+    /// Names the settings that this release would refuse to store. Some of them stop Apache Kafka after a switch back.
+    fn check_mistakes(&self, report: &mut Report) {
+        let [shared, own] = &self.broker_settings;
+        let mut all = vec![
+            (Scope::Broker, "all brokers".to_owned(), shared),
+            (Scope::Broker, "this broker".to_owned(), own),
+        ];
+        let topics = self.topics.iter();
+        all.extend(
+            topics.map(|(name, topic)| (Scope::Topic, format!("topic {name}"), &topic.settings)),
+        );
+        for (scope, noun, resources) in [
+            (Scope::Group, "group", &self.groups),
+            (Scope::ClientMetrics, "subscription", &self.subscriptions),
+        ] {
+            all.extend(
+                resources
+                    .iter()
+                    .map(|(name, settings)| (scope, format!("{noun} {name}"), settings)),
+            );
+        }
+        let mut owners = BTreeMap::<_, Vec<&String>>::new();
+        for (scope, owner, settings) in &all {
+            for mistake in dynamic_mistakes(*scope, settings) {
+                owners
+                    .entry((mistake.finding(), mistake.correction))
+                    .or_default()
+                    .push(owner);
+            }
+        }
+        for ((finding, correction), owners) in owners {
+            report.advise(
+                Kind::Warning,
+                format_args!("A stored setting of {} needs a correction: {finding}", some_of(&owners)),
+                format_args!("{correction} Change it with ottla configs, at the latest before a switch back to Apache Kafka."),
+            );
         }
     }
 

@@ -76,6 +76,17 @@ fn the_trust_store_of_the_jvm_is_the_default() {
 }
 
 #[test]
+fn client_authentication_needs_a_trust_store() {
+    let directory = TempDir::new().unwrap();
+    let output = crate::server::refused(&mut server(&directory));
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        said.contains("needs a trust store") && said.contains("ssl.truststore.location"),
+        "{said}"
+    );
+}
+
+#[test]
 fn a_restriction_that_is_not_honoured_stops_the_start() {
     for (variable, option, expected) in [
         ("EXTRA_ARGS", REVOCATION, "ottla.ssl.crl.location"),

@@ -140,7 +140,7 @@ fn client_metrics_are_refused_in_known_words() {
         ),
         (
             check("match", "client_id=("),
-            "Illegal client matching pattern: client_id=(",
+            "Illegal client matching pattern: client_id=(. Correct it, using only the basic syntax of Java's regular expressions.",
             ErrorCode::INVALID_CONFIG,
         ),
         (
