@@ -323,6 +323,10 @@ def test_users_and_their_passwords(
     assert can_log_in("hunter2")
     again = {"name": name, "mechanism": "SCRAM-SHA-512", "password": "x", "repeated": "x"}
     assert post(page, "/security/users/edit", **again).status == 400
+    for mistyped, advice in (("User:bob", "type of a principal"), ("jörg", "never log in")):
+        refused = post(page, "/security/users/edit", **{**again, "name": mistyped})
+        assert refused.status == 400
+        assert advice in refused.text()
 
     row.get_by_role("link", name="Change password").click()
     submit("hunter4", "hunter4")
@@ -339,6 +343,9 @@ def test_setting_and_removing_quotas(page: Page, cluster: Cluster, screenshot: S
         return cluster.run("configs", "--describe", "--entity-type", "users", "--entity-type", "clients")
 
     page.goto("/security/quotas")
+    refused = post(page, "/security/quotas/edit", user="User:bob", producer_byte_rate="1")
+    assert refused.status == 400
+    assert "type of a principal" in refused.text()
     page.get_by_role("link", name="Set quotas").click()
     page.get_by_label("User: default").check()
     page.get_by_label("Client id", exact=True).fill(AWKWARD)

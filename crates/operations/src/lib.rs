@@ -13,3 +13,5 @@ pub mod schemas;
 #[doc(hidden)]
 pub mod topic_use;
 pub mod units;
+#[doc(hidden)]
+pub mod user_names;

@@ -2,7 +2,8 @@
 
 use askama::Template;
 use axum::response::Response;
-use ottla_client::admin::quotas::QuotaEntity;
+use ottla_client::admin::quotas::{EntityType, QuotaEntity};
+use ottla_operations::user_names;
 
 use super::quota_fields::{self, KEYS, PARTS, shown, title};
 use crate::{
@@ -154,6 +155,12 @@ async fn change(
 ) -> Result<Response> {
     if changes.is_empty() {
         return Err(Error::invalid("No quota would change."));
+    }
+    // Quotas that exist under a mistyped name can still be removed.
+    if let Some(Some(user)) = entity.names.get(&EntityType::User)
+        && changes.iter().any(|(_, value)| value.is_some())
+    {
+        user_names::check(user).map_err(Error::invalid)?;
     }
     let rows = changes.iter().map(|(key, value)| {
         vec![

@@ -3,6 +3,7 @@
 use askama::Template;
 use axum::{http::StatusCode, response::Response};
 use ottla_client::admin::credentials::{ScramChange, ScramMechanism};
+use ottla_operations::user_names;
 
 use super::lockout;
 use crate::{
@@ -196,6 +197,7 @@ pub(super) async fn save(visit: Visit, form: Fields) -> Result<Response> {
 async fn set_password(visit: &Visit, form: &Fields) -> Result<Response> {
     let password = password(form)?;
     let (name, credentials, message) = if let Some(name) = edited(visit) {
+        user_names::check_for_scram(name).map_err(Error::invalid)?;
         // Each mechanism has its own credential. One that stayed would still accept the old password.
         let credentials = existing_credentials(visit, name).await?;
         if lockout::of_user(visit, name).is_some() && form.text("phrase") != name {
@@ -210,6 +212,7 @@ async fn set_password(visit: &Visit, form: &Fields) -> Result<Response> {
         let name = form.get("name").filter(|it| it.len() <= MAX_LENGTH);
         let name =
             name.ok_or_else(|| Error::invalid(format!("A name has 1 to {MAX_LENGTH} bytes.")))?;
+        user_names::check_for_scram(name).map_err(Error::invalid)?;
         let mechanism = ScramMechanism::of_mechanism(form.text("mechanism"));
         let mechanism = mechanism.ok_or_else(|| Error::invalid("Choose a mechanism."))?;
         if !credentials_of(visit, name).await?.is_empty() {
