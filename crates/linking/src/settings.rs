@@ -121,13 +121,11 @@ impl Settings {
     /// Checks the contents of a file.
     ///
     /// # Errors
-    /// When a key is unknown, a list is given twice, a value is invalid, or a secret is given instead of a reference to it.
+    /// When a key is unknown, a key is given twice, a value is invalid, or a secret is given instead of a reference to it.
     pub fn of(properties: &Properties) -> Result<Self, Failure> {
-        // A second line looks as if it added to a list, but replaces it.
-        let is_list = |key: &&String| matches!(key.rsplit('.').next(), Some("include" | "exclude"));
-        if let Some(key) = properties.repeated_keys().iter().find(is_list) {
-            let reason =
-                "the file has it more than once. Give it once, and separate patterns by commas";
+        // A second line replaces the first, although it may look as if it added to a list.
+        if let Some(key) = properties.repeated_keys().first() {
+            let reason = "the file has it more than once. Give it once, and separate the items of a list by commas";
             return Err(invalid(key, reason));
         }
         for (key, value) in properties.iter() {
