@@ -213,13 +213,19 @@ public final class TestBroker implements AutoCloseable {
 
         /** Sets a setting, such as {@code cleanup.policy}, of a topic that this builder creates. */
         public Builder topicConfig(String topic, String key, Object value) {
-            repeated.add("--topic-config=" + without(':', topic) + ":" + without('=', key) + "=" + value.toString());
-            return this;
+            return setting("--topic-config=" + without(':', topic) + ":" + without('=', key) + "=", value);
         }
 
         /** Sets a broker setting on all nodes. Unknown keys, node ids, roles, listeners, voters and directories fail the start. */
         public Builder set(String key, Object value) {
-            repeated.add("--set=" + without('=', key) + "=" + value.toString());
+            return setting("--set=" + without('=', key) + "=", value);
+        }
+
+        /** A later call replaces the value, whereas the command refuses a key with two values. */
+        private Builder setting(String prefix, Object value) {
+            String option = prefix + value.toString();
+            repeated.removeIf(earlier -> earlier.startsWith(prefix));
+            repeated.add(option);
             return this;
         }
 
