@@ -12,7 +12,7 @@ mod signals;
 use std::{ffi::OsString, process::ExitCode};
 
 use clap::{CommandFactory as _, Parser};
-use ottla_cli::{Io, expand_profile, respell, tool_for};
+use ottla_cli::{Io, expand_profile, parse_arguments, respell, tool_for};
 use ottla_types::text::Escaped;
 
 use crate::{
@@ -128,6 +128,9 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>, io: Io) 
             io.out.styled(catalog::help(io.interactive));
             Ok(())
         }
+        "version" if arguments.iter().any(|it| it != "--help") => {
+            Err("`ottla version` takes no arguments".to_owned())
+        }
         "version" | "--version" | "-V" => {
             io.out.line(format_args!(
                 "ottla {} ({COMMIT})",
@@ -194,7 +197,7 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>, io: Io) 
 
 /// Parses the arguments of a command that uses clap. After the help or a mistake, the process ends.
 fn parse<T: Parser>(arguments: Vec<OsString>) -> T {
-    T::parse_from(std::iter::once("ottla".into()).chain(arguments))
+    parse_arguments(&arguments).unwrap_or_else(|error| error.exit())
 }
 
 /// `topics` for `kafka-topics.sh`.

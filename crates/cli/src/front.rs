@@ -1,5 +1,5 @@
-//! The steps before every tool: its profile, obsolete options, help and suggestions in plain words, and the default for
-//! `--bootstrap-server`.
+//! The steps before every tool: its profile, obsolete options, help and suggestions in plain words, the refusal of slips,
+//! and the default for `--bootstrap-server`.
 
 pub(crate) mod bootstrap;
 mod help;
@@ -7,11 +7,10 @@ mod obsolete;
 mod operands;
 pub(crate) mod profile;
 mod rights;
+pub(crate) mod slips;
 pub(crate) mod verbs;
 
 use std::ffi::OsString;
-
-use ottla_types::text::{Quoted, joined};
 
 use crate::{
     args::{
@@ -89,8 +88,9 @@ impl Definition {
             self.print_help(&words, &io);
             return i32::from(is_bare);
         }
-        if let Some(code) = self.report_operands(&words, &io) {
-            return code;
+        if let Err(slip) = slips::check(self, &words, io.err.is_ottla()) {
+            report::on_terminal(&io.err, &slip.message, Some(&slip.remedy));
+            return 1;
         }
         if let Some(default) = bootstrap::default() {
             bootstrap::add_default(self, &words, default, &mut arguments);
@@ -140,67 +140,6 @@ impl Definition {
             Some(&remedy),
         );
         Some(1)
-    }
-
-    /// Tells a person about words that the tool would ignore. Returns an exit code if it cannot run without them.
-    fn report_operands(&self, words: &[String], io: &Io) -> Option<i32> {
-        let (Syntax::Jopt(usage), true) = (self.syntax, io.err.is_plain()) else {
-            return None;
-        };
-        let stray = operands::find(self.name, usage, words)?;
-        let word = Quoted(&stray.word);
-        let remedy = stray.correction.map_or_else(
-            || report::SEE_HELP.to_owned(),
-            |line| format!("Did you mean `{line}`?"),
-        );
-        let verbs = if io.err.is_ottla() {
-            verbs::of(self.name)
-        } else {
-            &[]
-        };
-        let parsed = usage.parse(words).ok()?;
-        let is_offline = parsed.count(&["validate-regex", "version"]) > 0;
-        if !verbs.is_empty() && !is_offline && !verbs.iter().any(|it| parsed.has(it.flag)) {
-            let known = || verbs.iter().map(|it| it.word);
-            let remedy = match closest(&stray.word, known()) {
-                Some(verb) => format!("Did you mean `ottla {} {verb}`?", self.name),
-                None => format!("Its commands are: {}", joined(known())),
-            };
-            let message = format!("`ottla {}` has no command {word}", self.name);
-            report::on_terminal(&io.err, &message, Some(&remedy));
-            return Some(1);
-        }
-        if stray.lacks_action {
-            report::on_terminal(
-                &io.err,
-                &format!("{word} is not an option; this tool's actions start with --"),
-                Some(&remedy),
-            );
-            return Some(1);
-        }
-        // The word may be an address, so it rules out the local server. The tool would only ask for an address.
-        if io.err.is_ottla() && !is_offline && self.lacks_address(usage, words) {
-            let message = format!("{word} belongs to no option");
-            report::on_terminal(&io.err, &message, Some(&remedy));
-            return Some(1);
-        }
-        io.err.line(format_args!(
-            "warning: {word} is ignored, since it belongs to no option. {remedy}"
-        ));
-        None
-    }
-
-    /// Whether the tool needs an address, and has none.
-    fn lacks_address(&self, usage: &Usage, words: &[String]) -> bool {
-        let line = profile::Line::of(&self.command(), words);
-        // The variable applies only to a line that starts with an option.
-        let has_default =
-            bootstrap::default().is_some() && words.first().is_some_and(|it| it.starts_with('-'));
-        line.is_some_and(|line| {
-            let mut options = usage.options.iter();
-            !line.has_address && options.any(|it| it.name == line.address_option)
-        }) && !has_default
-            && self.name != "streams-application-reset"
     }
 
     /// Prints the help of the sub-command in `words`, or else of the tool. Without any words, it is an error message.

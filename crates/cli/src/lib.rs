@@ -27,7 +27,11 @@ mod spelling;
 mod tools;
 
 #[doc(hidden)]
-pub use args::{suggest::closest, syntax::profile_option};
+pub use args::{
+    own::{check_arguments, parse_arguments},
+    suggest::closest,
+    syntax::profile_option,
+};
 pub use controller::{Probe, active_controller, is_serving};
 #[doc(hidden)]
 pub use front::profile::expand_profile;

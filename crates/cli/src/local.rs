@@ -186,7 +186,7 @@ fn lacks_address(command: &Command, syntax: Option<Syntax>, line: &Line, words: 
         Some(Syntax::Jopt(_) | Syntax::Argparse(_)) if words.is_empty() => {
             command.get_name() == "broker-api-versions"
         }
-        // These tools ignore operands, such as an address whose option was forgotten.
+        // An operand may be an address whose option was forgotten. It is refused later.
         Some(Syntax::Jopt(usage)) => usage.parse(words).is_ok_and(|parsed| {
             parsed.operands().is_empty()
                 && words.iter().all(|it| it != "--")

@@ -8,14 +8,18 @@
 
 mod completion;
 mod lookup;
+#[cfg(test)]
+mod tests;
 
 use std::ffi::OsString;
 
-use ottla_types::text::Quoted;
+use ottla_types::text::{Quoted, joined};
 
 use crate::{
     args::{
         options::{Opt, Takes},
+        slips::{self, Slip},
+        suggest::closest,
         syntax::{PROFILE, Syntax},
     },
     front::verbs::{self, GROUP_TOOLS, LETTERS, Operand, Verb},
@@ -52,8 +56,8 @@ pub fn respell<'a>(
         return Ok((tool, arguments));
     }
     let line = Line::read(tool, &lossy(arguments));
-    let mut words = line.in_options().map_err(|message| {
-        report::on_terminal(err, &message, Some(report::SEE_HELP));
+    let mut words = line.in_options().map_err(|slip| {
+        report::on_terminal(err, &slip.message, Some(&slip.remedy));
         1
     })?;
     if tool == "groups" && line.needs_group_tool() {
@@ -110,6 +114,8 @@ struct Line<'a> {
     /// The options and their values among `words`.
     options: Vec<String>,
     operands: Vec<String>,
+    /// The number of operands after `--`, which are names in any form.
+    verbatim: usize,
     /// The names of the known options.
     given: Vec<&'static str>,
     has_unknown: bool,
@@ -128,6 +134,7 @@ impl<'a> Line<'a> {
             if word == "--" {
                 line.words.push(word);
                 line.words.extend(rest.clone());
+                line.verbatim = rest.len();
                 line.operands.extend(rest);
                 break;
             }
@@ -194,16 +201,44 @@ impl<'a> Line<'a> {
         given.any(|name| options_of("groups").iter().all(|it| it.name != name))
     }
 
-    /// The words with options in place of the verb and the name. The error is a sentence for the user.
-    fn in_options(&self) -> Result<Vec<String>, String> {
+    /// Refuses an operand that is an option with altered dashes, or that stands in the place of the verb.
+    fn check_operands(&self) -> Result<(), Slip> {
+        // The value of an unknown option may be among the operands.
+        if self.has_unknown || self.has("help") {
+            return Ok(());
+        }
+        let checked = &self.operands[..self.operands.len() - self.verbatim];
+        checked.iter().try_for_each(|it| slips::check_operand(it))?;
+        let known = || verbs::of(self.tool).iter().map(|it| it.word);
+        let lacks_verb = known().next().is_some() && self.verb.is_none() && !self.has_action();
+        let Some(word) = self.operands.first().filter(|_| lacks_verb) else {
+            return Ok(());
+        };
+        let tool = self.tool;
+        Err(Slip {
+            message: format!("`ottla {tool}` has no command {}", Quoted(word)),
+            remedy: match closest(word, known()) {
+                Some(verb) => format!("Did you mean `ottla {tool} {verb}`?"),
+                None => format!("Its commands are: {}", joined(known())),
+            },
+        })
+    }
+
+    /// The words with options in place of the verb and the name.
+    fn in_options(&self) -> Result<Vec<String>, Slip> {
+        self.check_operands()?;
         let is_short = self.verb.is_some() || !self.names().is_empty();
         let Some(subject) = verbs::subject(self.tool).filter(|_| is_short) else {
             return Ok(self.words.clone());
         };
         let mut words = Vec::from_iter(self.verb.map(|it| format!("--{}", it.flag)));
         let operand = self.verb.map_or(Operand::Existing, |it| it.operand);
+        let refuse = |message| {
+            let remedy = report::SEE_HELP.to_owned();
+            Err(Slip { message, remedy })
+        };
         let unexpected = |word: &String, count: &str| {
-            Err(format!(
+            refuse(format!(
                 "{} is unexpected, since this command takes {count} {subject} name",
                 Quoted(word)
             ))
@@ -224,11 +259,11 @@ impl<'a> Line<'a> {
                 more.extend(names[count..].iter().map(|it| format!("--config={it}")));
                 names = &names[..count];
             }
-            // A number is more likely meant as the count of partitions.
+            // A number or the name of a properties file is more likely a value whose option was forgotten.
             ("topics", Some("create"), [_, others @ ..])
-                if others
-                    .iter()
-                    .all(|it| is_name(it) && it.contains(char::is_alphabetic)) =>
+                if others.iter().all(|it| {
+                    is_name(it) && it.contains(char::is_alphabetic) && !is_properties_file(it)
+                }) =>
             {
                 more.extend(others.iter().map(|it| format!("--topic={it}")));
                 names = &names[..1];
@@ -242,7 +277,7 @@ impl<'a> Line<'a> {
             [word, ..] if operand == Operand::None => return unexpected(word, "no"),
             [_, word, ..] => return unexpected(word, "one"),
             [word] if self.has(subject) || self.has("topic-id") => return unexpected(word, "one"),
-            [word] if word.is_empty() => return Err(format!("The {subject} name is empty")),
+            [word] if word.is_empty() => return refuse(format!("The {subject} name is empty")),
             [word] => words.push(format!("--{subject}={word}")),
         }
         words.extend(more.into_iter().filter(|_| !self.has_unknown));
@@ -254,6 +289,10 @@ impl<'a> Line<'a> {
         words.extend(self.options.iter().cloned());
         Ok(words)
     }
+}
+
+fn is_properties_file(word: &str) -> bool {
+    word.ends_with(".properties") && std::path::Path::new(word).is_file()
 }
 
 /// `--partitions` for `-p`, and `--partitions=3` for `-p3` or `-p=3`.

@@ -227,14 +227,13 @@ mod tests {
         }
     }
 
-    /// The error output of a tool on a terminal.
+    /// The error output of `ottla LINE`.
     fn complaint(line: &str) -> String {
-        let (mut io, captured) = Io::captured(b"");
-        io.err = io.err.with_terminal(true);
+        let (io, captured) = Io::captured(b"");
         let mut words = line.split(' ');
         let tool = words.next().and_then(tool_for).expect("a tool");
         assert_ne!(
-            (tool.run)(words.map(OsString::from).collect(), io),
+            io.run_as_ottla(|io| (tool.run)(words.map(OsString::from).collect(), io)),
             0,
             "{line}"
         );
@@ -242,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_on_a_terminal_gets_the_corrected_command() {
+    fn a_mistake_gets_the_corrected_command() {
         for (line, advice) in [
             ("topics list", "`ottla topics --list`"),
             (

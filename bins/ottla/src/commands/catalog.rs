@@ -155,3 +155,6 @@ pub(crate) fn suggestion(typed: &str) -> Option<String> {
     let synonym = SYNONYMS.iter().find(|(word, _)| *word == near);
     Some(synonym.map_or(near, |(_, command)| command).to_owned())
 }
+
+#[cfg(test)]
+mod tests;

@@ -23,11 +23,8 @@ use std::{
     time::Duration,
 };
 
-use clap::{
-    Parser as _,
-    error::{ContextKind, ErrorKind},
-};
-use ottla_cli::Io;
+use clap::error::{ContextKind, ErrorKind};
+use ottla_cli::{Io, parse_arguments};
 use ottla_config::Properties;
 use ottla_types::text::{counted, shell_word};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
@@ -43,8 +40,7 @@ const MAX_PAUSES: u32 = 1500;
 
 /// Runs the command.
 pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
-    let line = std::iter::once("ottla".into()).chain(arguments.iter().cloned());
-    let options = match Options::try_parse_from(line) {
+    let options = match parse_arguments::<Options>(arguments) {
         Ok(options) => options,
         Err(ref error)
             if error.kind() == ErrorKind::InvalidSubcommand

@@ -15,7 +15,7 @@ use std::{
 
 use axum::{Router, http::header::CONTENT_TYPE, routing::get};
 use clap::{Parser, ValueHint};
-use ottla_cli::Io;
+use ottla_cli::{Io, parse_arguments};
 use ottla_mirror::{ConfigError, Flow, Mirror, MirrorConfig, MirrorError, Monitor, ParseOptions};
 use tokio::net::TcpListener;
 use tracing::{error, info, warn};
@@ -83,7 +83,7 @@ pub(crate) fn run(script: Option<&str>, mut words: Vec<OsString>, io: &Io) -> Ex
     }
     let mut take = |option: &str| words.extract_if(.., |it| it == option).count() > 0;
     let (is_daemon, is_detached) = (take("-daemon"), take(DETACHED));
-    let arguments = match Arguments::try_parse_from([NAME.into()].iter().chain(&words)) {
+    let arguments = match parse_arguments::<Arguments>(&words) {
         Ok(arguments) => arguments,
         Err(help) if !help.use_stderr() => help.exit(),
         Err(mistake) => {

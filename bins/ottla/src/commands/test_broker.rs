@@ -20,11 +20,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use clap::{
-    Parser as _,
-    error::{ContextKind, ErrorKind},
-};
-use ottla_cli::Io;
+use clap::error::{ContextKind, ErrorKind};
+use ottla_cli::{Io, parse_arguments};
 use ottla_types::text::Escaped;
 use rustix::{
     fs,
@@ -43,8 +40,7 @@ pub(crate) const NAME: &str = "test-broker";
 type Shared = Arc<Mutex<Option<Session>>>;
 
 pub(crate) fn run(arguments: &[OsString], io: &Io) -> ExitCode {
-    let line = std::iter::once("ottla".into()).chain(arguments.iter().cloned());
-    let outcome = match Options::try_parse_from(line) {
+    let outcome = match parse_arguments::<Options>(arguments) {
         Ok(options) if options.command.is_empty() && arguments.iter().any(|it| it == "--") => {
             Err("there is no command after --".to_owned())
         }

@@ -56,7 +56,10 @@ pub(crate) fn parse(arguments: Vec<OsString>) -> Parsed {
             DETACHED => parsed.place = Place::Detached,
             // An option for the Java virtual machine, which has no effect.
             "-loggc" => {}
-            "-name" => match value() {
+            "-name" => match value().filter(|it| !it.starts_with('-')) {
+                Some(name) if parsed.name.as_ref().is_some_and(|first| *first != name) => {
+                    return Parsed::Wrong("-name is given twice, with different names".to_owned());
+                }
                 Some(name) => parsed.name = Some(name),
                 None => return Parsed::Wrong("-name needs a name".to_owned()),
             },
@@ -114,6 +117,8 @@ mod tests {
             ("a.properties b.properties", "b.properties"),
             ("--override", "--override"),
             ("-name", "-name"),
+            ("-name -daemon", "-name"),
+            ("-name a -name b", "-name"),
         ] {
             let Parsed::Wrong(reason) = parsed(arguments) else {
                 panic!("{arguments} is understood");

@@ -33,6 +33,7 @@ mod schemas;
 mod search;
 #[path = "../server/mod.rs"]
 mod server;
+mod slips;
 mod spellings;
 mod storage;
 mod system_topics;

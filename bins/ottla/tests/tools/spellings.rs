@@ -42,9 +42,6 @@ fn verbs_do_what_the_options_do() {
             "kafka-share-groups.sh --describe --group workers --state",
         ),
         ("cluster-links --list", "cluster-mirrors --list"),
-        // Beside the flag of an action, a verb is ignored like any other word.
-        ("topics delete list --list", "kafka-topics.sh --list"),
-        ("groups --list delete billing", "kafka-groups.sh --list"),
     ] {
         assert_eq!(run(short).ok(), run(long).ok(), "{short}");
     }
@@ -92,6 +89,7 @@ fn a_misplaced_word_is_named_and_no_address_is_demanded() {
         ),
         ("topics delete a b", "\"b\" is unexpected"),
         ("topics delete a --topic b", "\"a\" is unexpected"),
+        ("topics delete a --list", "\"delete\" belongs to no option"),
         ("topics list a", "\"a\" is unexpected"),
         (
             "topics create a --partitons 3",

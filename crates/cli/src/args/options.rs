@@ -4,7 +4,7 @@ mod help;
 mod parse;
 
 pub(crate) use help::words;
-pub(crate) use parse::{ParseError, Parsed};
+pub(crate) use parse::{Given, ParseError, Parsed};
 
 use crate::{io::Sink, java::KAFKA_VERSION, print::report};
 

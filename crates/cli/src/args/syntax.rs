@@ -1,15 +1,11 @@
 //! The option definitions of a tool, from which help, shell completion and man pages are derived.
 
-use std::{borrow::Cow, ffi::OsString};
-
 use clap::{Arg, ArgAction, Command, ValueHint};
 
-use crate::{
-    args::{
-        argparse::{Argument, Program, Stop},
-        options::{Kind, Opt, Takes, Usage},
-    },
-    io::{Io, printable},
+pub(crate) use super::own::parse_clap;
+use crate::args::{
+    argparse::{Argument, Program, Stop},
+    options::{Kind, Opt, Takes, Usage},
 };
 
 /// The option definitions of a tool, for the parser that the tool uses.
@@ -243,20 +239,4 @@ fn of_argparse(argument: &Argument) -> Arg {
         [] => arg,
         choices => arg.value_parser(choices.to_vec()),
     }
-}
-
-/// Parses the command line of a tool that only Ottla has. The error is the exit code, after the help or a mistake
-/// was printed.
-pub(crate) fn parse_clap<T: clap::Parser>(arguments: Vec<OsString>, io: &Io) -> Result<T, i32> {
-    T::try_parse_from(std::iter::once(OsString::from("ottla")).chain(arguments)).map_err(|error| {
-        let stream = if error.use_stderr() { &io.err } else { &io.out };
-        // A mistake repeats the user's words.
-        let is_harmless = matches!(printable(&error.to_string()), Cow::Borrowed(_));
-        if stream.is_terminal() && is_harmless {
-            stream.styled(error.render().ansi());
-        } else {
-            stream.text(error.render());
-        }
-        error.exit_code()
-    })
 }

@@ -1,47 +1,67 @@
-//! Advice on words that belong to no option, such as those of `topics --describe orders`. Kafka's tools ignore them.
+//! Refuses words that belong to no option, such as those of `topics --describe orders`, and guesses the correction.
 
-use ottla_types::text::shell_word;
+use ottla_types::text::{Quoted, shell_word};
 
-use crate::args::{
-    options::{Takes, Usage},
-    suggest::closest,
-    syntax::ACTIONS,
+use super::slips::repeat_of;
+use crate::{
+    args::{
+        options::{Parsed, Takes, Usage},
+        slips::{self, Repeat, Slip, has_secret},
+        suggest::closest,
+        syntax::ACTIONS,
+    },
+    print::report::SEE_HELP,
 };
 
-/// A command line with operands.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Stray {
-    /// The first operand.
-    pub(super) word: String,
-    /// Whether the only action on the line lacks its dashes, so that the tool would fail.
-    pub(super) lacks_action: bool,
-    /// The command line that was probably meant.
-    pub(super) correction: Option<String>,
-}
-
-fn is_address(word: &str) -> bool {
-    word.rsplit_once(':')
-        .is_some_and(|(_, port)| port.parse::<u16>().is_ok())
-}
-
-pub(super) fn find(tool: &str, usage: &Usage, words: &[String]) -> Option<Stray> {
-    // The old form of `e2e-latency` has only operands.
-    let parsed = usage.parse(words).ok().filter(|_| tool != "e2e-latency")?;
-    let word = words[*parsed.operands().first()?].clone();
-    let flags = usage.options.iter().filter(|it| it.takes == Takes::Nothing);
-    let actions = Vec::from_iter(flags.map(|it| it.name).filter(|it| ACTIONS.contains(it)));
-    // These flags only modify another action in the group tools.
-    let is_main = |action: &&str| {
-        !tool.ends_with("groups") || !["dry-run", "execute", "export"].contains(action)
+/// Fails if the command line `words` has an operand.
+pub(super) fn refuse(
+    tool: &str,
+    usage: &Usage,
+    parsed: &Parsed,
+    words: &[String],
+) -> Result<(), Slip> {
+    let Some(&first) = parsed.operands().first() else {
+        return Ok(());
     };
-    let needs_action = tool != "streams-application-reset"
-        && !actions
-            .iter()
-            .copied()
-            .filter(is_main)
-            .any(|it| parsed.has(it));
-    let mut action = closest(&word, actions.iter().copied()).filter(|_| needs_action);
-    let lacks_action = action.is_some();
+    slips::check_operand(&words[first])?;
+    let previous = option_before(parsed, first);
+    // The word may be the rest of a password that has a blank.
+    let message = match previous {
+        _ if !words[..=first].iter().any(|it| has_secret(it)) => {
+            format!("{} belongs to no option", Quoted(&words[first]))
+        }
+        Some(option) => format!("The word after the value of --{option} belongs to no option"),
+        None => "A word that may have a secret belongs to no option".to_owned(),
+    };
+    let is_private = words.iter().any(|it| has_secret(it));
+    let remedy = match (correction(tool, usage, parsed, words), previous) {
+        (Some(line), _) if !is_private => format!("Did you mean `{line}`?"),
+        (_, Some(option)) => {
+            format!("If it is a part of the value of --{option}, put the whole value in quotes.")
+        }
+        _ => SEE_HELP.to_owned(),
+    };
+    Err(Slip { message, remedy })
+}
+
+/// The option whose value is the last word before the operand at `index` that is no operand.
+fn option_before(parsed: &Parsed, index: usize) -> Option<&'static str> {
+    let before = (0..index).rfind(|it| !parsed.operands().contains(it))?;
+    let mut given = parsed.given().iter();
+    given.find_map(|it| (it.value_index == Some(before)).then_some(it.name))
+}
+
+/// Whether `word` is `HOST:PORT`, and not a time such as `14:30`.
+fn is_address(word: &str) -> bool {
+    word.rsplit_once(':').is_some_and(|(host, port)| {
+        port.parse::<u16>().is_ok() && host.contains(|it: char| !it.is_ascii_digit() && it != ':')
+    })
+}
+
+/// The command line that was probably meant, if an option can be guessed for each operand.
+fn correction(tool: &str, usage: &Usage, parsed: &Parsed, words: &[String]) -> Option<String> {
+    let flags = usage.options.iter().filter(|it| it.takes == Takes::Nothing);
+    let actions = flags.map(|it| it.name).filter(|it| ACTIONS.contains(it));
     let subject = if tool.ends_with("-groups") {
         "group"
     } else {
@@ -49,26 +69,23 @@ pub(super) fn find(tool: &str, usage: &Usage, words: &[String]) -> Option<Stray>
     };
     let mut subject = Some(subject)
         .filter(|name| !parsed.has(name) && usage.options.iter().any(|it| it.name == *name));
-    let corrected = words
-        .iter()
-        .enumerate()
-        .filter(|(_, word)| *word != "--")
-        .map(|(index, word)| {
-            if !parsed.operands().contains(&index) {
-                return Some(shell_word(word));
+    let mut corrected = Vec::new();
+    for (index, word) in words.iter().enumerate().filter(|(_, word)| *word != "--") {
+        if parsed.operands().contains(&index) {
+            let unused = actions.clone().filter(|it| !parsed.has(it));
+            if let Some(action) = closest(word, unused) {
+                corrected.push(format!("--{action}"));
+                continue;
             }
-            if is_address(word) && !parsed.has("bootstrap-server") {
-                return Some(format!("--bootstrap-server {}", shell_word(word)));
-            }
-            let flag = action.take().map(|action| format!("--{action}"));
-            flag.or_else(|| Some(format!("--{} {}", subject.take()?, shell_word(word))))
-        });
-    let correction = corrected
-        .collect::<Option<Vec<_>>>()
-        .map(|words| format!("ottla {tool} {}", words.join(" ")));
-    Some(Stray {
-        word,
-        lacks_action,
-        correction,
-    })
+            let repeated = option_before(parsed, index)
+                .filter(|option| repeat_of(tool, parsed, option) != Repeat::Single);
+            let option = match is_address(word) && !parsed.has("bootstrap-server") {
+                true => "bootstrap-server",
+                false => repeated.or_else(|| subject.take())?,
+            };
+            corrected.push(format!("--{option}"));
+        }
+        corrected.push(shell_word(word));
+    }
+    Some(format!("ottla {tool} {}", corrected.join(" ")))
 }

@@ -2,8 +2,10 @@
 
 mod options;
 mod selection;
+mod slips;
 
 use std::{
+    collections::BTreeSet,
     ffi::OsString,
     io::{BufRead as _, BufReader, Read},
     mem,
@@ -13,10 +15,15 @@ use ottla_client::{
     Admin,
     admin::acls::{AclFilter, PatternType},
 };
+use ottla_types::text::Escaped;
 use serde_json::json;
 
 use crate::{
-    args::{options::Parsed, principal::principals, syntax::Syntax},
+    args::{
+        options::Parsed,
+        principal::{self, principals},
+        syntax::Syntax,
+    },
     io::{Io, Sink, lossy},
     java::exception::Exception,
     print::{
@@ -26,7 +33,7 @@ use crate::{
     shared::{connect, runtime, tool_error::ToolError},
 };
 use options::USAGE;
-use selection::{Acls, Entry, by_resource};
+use selection::{Acls, Entry, Pattern, by_resource};
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
 
@@ -63,11 +70,11 @@ async fn execute(parsed: &Parsed, input: Box<dyn Read + Send>, io: &Io) -> Resul
     let format = Format::parse(parsed.value("output")?)?;
     let admin = connect::admin_of(parsed, &io.err)?;
     if parsed.has("list") {
-        return list(&admin, parsed, format, &io.out).await;
+        return list(&admin, parsed, format, io).await;
     }
     format.require_text("--list")?;
     if parsed.has("add") {
-        add(&admin, parsed, &io.out).await
+        add(&admin, parsed, io).await
     } else {
         remove(&admin, parsed, BufReader::new(input), io).await
     }
@@ -79,18 +86,25 @@ fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
     lines.join("\n")
 }
 
-async fn add(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result<(), ToolError> {
+async fn add(admin: &Admin, parsed: &Parsed, io: &Io) -> Result<(), ToolError> {
+    let out = &io.out;
     let pattern_type = selection::pattern_type(parsed)?;
     if !matches!(pattern_type, PatternType::LITERAL | PatternType::PREFIXED) {
         return Err(ToolError::usage(format!(
             "A '--resource-pattern-type' value of '{pattern_type}' is not valid when adding acls."
         )));
     }
-    let selected = selection::selected(parsed)?;
+    let selected = selection::selected(parsed, &io.err)?;
     if selected.values().any(|entries| entries.is_empty()) {
         return Err(ToolError::usage(
             "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.",
         ));
+    }
+    slips::check_options(parsed)?;
+    for (pattern, entries) in &selected {
+        for entry in entries {
+            slips::check_new(&pattern.acl(entry), io.err.is_ottla())?;
+        }
     }
     for (pattern, entries) in &selected {
         let existing = admin.describe_acls(&pattern.filter(None)).await?;
@@ -127,7 +141,14 @@ async fn remove(
     mut answers: Answers,
     io: &Io,
 ) -> Result<(), ToolError> {
-    for (pattern, entries) in &selection::selected(parsed)? {
+    let selected = selection::selected(parsed, &io.err)?;
+    slips::check_options(parsed)?;
+    if io.err.is_ottla() {
+        for (pattern, entries) in &selected {
+            require_matches(admin, pattern, entries, parsed.has("if-exists")).await?;
+        }
+    }
+    for (pattern, entries) in &selected {
         if !parsed.has("force") {
             io.out.line(if entries.is_empty() {
                 format!("Are you sure you want to delete all ACLs for resource filter `{pattern}`? (y/n)")
@@ -152,6 +173,37 @@ async fn remove(
     Ok(())
 }
 
+/// Fails unless each of `entries` matches an ACL of `pattern`. Without entries, the pattern must match one.
+///
+/// `--if-exists` does not excuse a mistyped principal, since the ACL that was meant would stay.
+async fn require_matches(
+    admin: &Admin,
+    pattern: &Pattern,
+    entries: &BTreeSet<Entry>,
+    if_exists: bool,
+) -> Result<(), ToolError> {
+    let existing = admin.describe_acls(&pattern.filter(None)).await?;
+    let mut absent = Vec::new();
+    for entry in entries {
+        let filter = pattern.filter(Some(entry));
+        if !existing.iter().any(|it| filter.matches(it)) {
+            principal::check(&entry.principal)?;
+            absent.push(entry);
+        }
+    }
+    let wanted = match absent.first() {
+        _ if if_exists => return Ok(()),
+        Some(entry) => format!("{entry} on {pattern}"),
+        None if existing.is_empty() => pattern.to_string(),
+        None => return Ok(()),
+    };
+    Err(ToolError::terse(format!(
+        "No ACL matches {}, so nothing was removed.\n`ottla acls --list` shows the ACLs. The operation, the host and the \
+         pattern type must match too. Add --if-exists to accept absent ACLs.",
+        Escaped(wanted)
+    )))
+}
+
 /// Reads one answer. As in Apache Kafka's tool, only a terminal can give it.
 async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, Answers), Exception> {
     if !is_interactive {
@@ -170,7 +222,8 @@ async fn confirm(mut answers: Answers, is_interactive: bool) -> Result<(bool, An
     read.map_err(|error| Exception::of_file("standard input", &error))
 }
 
-async fn list(admin: &Admin, parsed: &Parsed, format: Format, out: &Sink) -> Result<(), ToolError> {
+async fn list(admin: &Admin, parsed: &Parsed, format: Format, io: &Io) -> Result<(), ToolError> {
+    let out = &io.out;
     let mut filters: Vec<_> = selection::patterns(parsed)?
         .iter()
         .map(|it| it.filter(None))
@@ -178,12 +231,17 @@ async fn list(admin: &Admin, parsed: &Parsed, format: Format, out: &Sink) -> Res
     if filters.is_empty() {
         filters.push(AclFilter::default());
     }
-    let mut principals = principals(parsed, "principal")?;
+    let mut principals = principals(parsed, "principal", &io.err)?;
     principals.sort();
     principals.dedup();
     let mut acls = Vec::new();
     for filter in &filters {
         acls.extend(admin.describe_acls(filter).await?);
+    }
+    for principal in principals.iter().filter(|_| io.err.is_ottla()) {
+        if acls.iter().all(|acl| acl.principal != principal.as_str()) {
+            principal::check(principal.as_str())?;
+        }
     }
     if format == Format::Json {
         acls.retain(|acl| {

@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     args::{
         options::{HELP, OUTPUT, Parsed, Usage, VERSION, flag, text},
+        slips::check_entries,
         syntax::Syntax,
     },
     io::{Io, Sink, lossy},
@@ -126,6 +127,12 @@ fn check_action(parsed: &Parsed, io: &Io) -> Result<(), i32> {
 }
 
 fn check_values(parsed: &Parsed) -> Result<(), Exception> {
+    let selectors = parsed.separated("match").into_iter();
+    let selectors = selectors.filter_map(|it| it.split_once('='));
+    check_entries(
+        "--match",
+        selectors.map(|(key, pattern)| (key.trim(), pattern)),
+    )?;
     let interval = parsed.value("interval")?.unwrap_or_default();
     let message = if parsed.has("alter") && parsed.has("name") == parsed.has("generate-name") {
         "One of --name or --generate-name must be specified with --alter."

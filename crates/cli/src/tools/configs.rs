@@ -45,6 +45,9 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 
 async fn execute(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     let entities = Entities::of(parsed)?;
+    if io.err.is_ottla() {
+        entities.check_unambiguous(parsed)?;
+    }
     options::check_changes(parsed)?;
     let format = Format::parse(parsed.value("output")?)?;
     let admin = connect::admin_of(parsed, &io.err)?;
@@ -66,7 +69,12 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
             };
             resources::describe(&admin, &query, format, &io.out).await
         }
-        None => clients::describe(&admin, &entities, format, &io.out).await,
+        None => {
+            if io.err.is_ottla() {
+                clients::check_user(&admin, &entities, &Changes::default()).await?;
+            }
+            clients::describe(&admin, &entities, format, &io.out).await
+        }
     }
 }
 
@@ -82,9 +90,17 @@ async fn alter(
     match entity_type.resource_kind() {
         Some(kind) => {
             absent::announce_wait(admin, kind, name, &io.err).await?;
+            if io.err.is_ottla() {
+                resources::check_deleted(admin, kind, name, &changes).await?;
+            }
             resources::alter(admin, kind, name, &changes).await?;
         }
-        None => clients::alter(admin, entities, &changes).await?,
+        None => {
+            if io.err.is_ottla() {
+                clients::check_user(admin, entities, &changes).await?;
+            }
+            clients::alter(admin, entities, &changes).await?;
+        }
     }
     if name.is_empty() {
         let plural = entity_type.plural();

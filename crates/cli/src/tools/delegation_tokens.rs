@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::{
     args::{
         options::{HELP, Kind, OUTPUT, Parsed, Usage, VERSION, flag, text},
-        principal::principals,
+        principal::{self, principals},
         syntax::Syntax,
     },
     io::{Io, Sink, lossy},
@@ -150,13 +150,16 @@ async fn create(
     format: Format,
     out: &Sink,
 ) -> Result<(), Exception> {
-    let renewers = principals(parsed, "renewer-principal")?;
+    let renewers = principals(parsed, "renewer-principal", out)?;
+    let owners = principals(parsed, "owner-principal", out)?;
+    for principal in renewers.iter().chain(&owners).filter(|_| out.is_ottla()) {
+        principal::check(principal.as_str())?;
+    }
     let lifetime = period(parsed, "max-life-time-period")?;
     if format == Format::Text {
         let renewers = list(&renewers);
         out.line(format_args!("Calling create token operation with renewers :{renewers} , max-life-time-period :{lifetime}"));
     }
-    let owners = principals(parsed, "owner-principal")?;
     let token = admin.create_delegation_token(owners.first(), &renewers, lifetime);
     let token = token.await.map_err(Exception::of_call)?;
     match format {
@@ -178,7 +181,16 @@ async fn describe(
     format: Format,
     out: &Sink,
 ) -> Result<(), Exception> {
-    let owners = principals(parsed, "owner-principal")?;
+    let owners = principals(parsed, "owner-principal", out)?;
+    for owner in owners.iter().filter(|_| out.is_ottla()) {
+        // Tokens that exist under a mistyped name can still be listed.
+        if let Err(mistake) = principal::check(owner.as_str()) {
+            let tokens = admin.describe_delegation_tokens(std::slice::from_ref(owner));
+            if tokens.await.map_err(Exception::of_call)?.is_empty() {
+                return Err(mistake);
+            }
+        }
+    }
     match format {
         Format::Json => {}
         Format::Text if owners.is_empty() => {

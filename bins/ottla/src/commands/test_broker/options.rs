@@ -69,7 +69,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// The last value that `--set` gives to `key`.
+    /// The value that `--set` gives to `key`.
     pub(super) fn setting(&self, key: &str) -> Option<&str> {
         let found = self.settings.iter().rfind(|it| it.0 == key);
         found.map(|it| it.1.as_str())

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::definition::{Argument, Type};
+use crate::args::slips::Occurrence;
 
 /// A parsed command line. Arguments are named as in their definition: `--config`.
 #[derive(Clone, Debug, Default)]
@@ -11,6 +12,10 @@ pub(crate) struct Matches {
     pub(crate) command: &'static str,
     pub(super) values: BTreeMap<&'static str, Vec<String>>,
     pub(super) defaults: BTreeMap<&'static str, &'static str>,
+    /// The options with values, in the order of the command line.
+    pub(crate) occurrences: Vec<Occurrence>,
+    /// The positional arguments before `--`.
+    pub(crate) operands: Vec<String>,
 }
 
 impl Matches {

@@ -5,6 +5,7 @@ use super::{
     matches::{Matches, check},
     suggest,
 };
+use crate::args::slips::{Occurrence, Repeat};
 
 /// The reason why a command line yields no [`Matches`].
 #[derive(Debug)]
@@ -38,6 +39,17 @@ impl Mistake {
 impl Program {
     /// Parses a command line without printing anything.
     pub(crate) fn try_parse(&self, arguments: &[String]) -> Result<Matches, Stop> {
+        let (matches, missing) = self.read_all(arguments)?;
+        missing.map_or(Ok(matches), Err)
+    }
+
+    /// Like [`Self::try_parse`], but required options may be missing.
+    pub(crate) fn read(&self, arguments: &[String]) -> Result<Matches, Stop> {
+        Ok(self.read_all(arguments)?.0)
+    }
+
+    /// The matches, and the mistake of a missing option.
+    fn read_all(&self, arguments: &[String]) -> Result<(Matches, Option<Stop>), Stop> {
         let mut parser = Parser {
             program: self,
             command: None,
@@ -54,7 +66,7 @@ impl Program {
             parser.read()?;
             missing = missing.or_else(|| parser.missing());
         }
-        missing.map_or(Ok(parser.matches), Err)
+        Ok((parser.matches, missing))
     }
 }
 
@@ -89,6 +101,9 @@ impl<'a> Parser<'a> {
             } else if values.len() < capacity {
                 self.rest = rest;
                 values.push(word.as_str());
+                if !self.is_after_separator {
+                    self.matches.operands.push(word.clone());
+                }
             } else if expects_command && !self.is_after_separator {
                 break;
             } else {
@@ -186,9 +201,20 @@ impl<'a> Parser<'a> {
             return Err(self.mistake_in(argument, &message));
         }
         match (argument.action, attached) {
-            (Action::Store | Action::Append, Some(value)) => self.store(argument, &[value]),
-            (Action::Store | Action::Append, None) => {
-                let values = self.take_values(argument)?;
+            (Action::Store | Action::Append, _) => {
+                let values = match attached {
+                    Some(value) => vec![value],
+                    None => self.take_values(argument)?,
+                };
+                self.matches.occurrences.push(Occurrence {
+                    option: argument.name.trim_start_matches('-').to_owned(),
+                    values: values.iter().map(|it| (*it).to_owned()).collect(),
+                    is_joined: attached.is_some(),
+                    repeat: match argument.action {
+                        Action::Append => Repeat::List,
+                        _ => Repeat::Single,
+                    },
+                });
                 self.store(argument, &values)
             }
             (_, Some(value)) => {

@@ -36,11 +36,22 @@ impl From<ParseError> for Exception {
     }
 }
 
+/// One use of an option.
+#[derive(Clone, Debug)]
+pub(crate) struct Given {
+    pub(crate) name: &'static str,
+    pub(crate) value: Option<String>,
+    /// The index of the value among the arguments, if it is a word of its own.
+    pub(crate) value_index: Option<usize>,
+    /// Whether a flag has a value, as in `--list=false`. jopt-simple ignores that value.
+    pub(crate) has_ignored_value: bool,
+}
+
 /// A command line that was read. Values are converted when they are asked for.
 #[derive(Clone, Debug)]
 pub(crate) struct Parsed {
     options: &'static [Opt],
-    given: Vec<(&'static str, Option<String>)>,
+    given: Vec<Given>,
     operands: Vec<usize>,
     bare: bool,
 }
@@ -65,7 +76,7 @@ impl Parsed {
                 let opt = parsed
                     .opt(name)
                     .ok_or_else(|| ParseError::Unrecognized(name.to_owned()))?;
-                parsed.take(opt, value, &mut rest)?;
+                parsed.take(opt, value, arguments.len(), &mut rest)?;
             } else if let Some(body) = argument.strip_prefix('-')
                 && !body.is_empty()
             {
@@ -74,7 +85,7 @@ impl Parsed {
                     // jopt-simple reads it as several short options, and refuses the first one.
                     ParseError::Unrecognized(body.chars().take(1).collect())
                 })?;
-                parsed.take(opt, value, &mut rest)?;
+                parsed.take(opt, value, arguments.len(), &mut rest)?;
             } else {
                 parsed.operands.push(arguments.len() - rest.len() - 1);
             }
@@ -86,12 +97,16 @@ impl Parsed {
         self.options.iter().find(|opt| opt.name == name)
     }
 
+    /// Stores `opt` with its value. `rest` is the unread part of `count` arguments.
     fn take(
         &mut self,
         opt: &'static Opt,
         value: Option<&str>,
+        count: usize,
         rest: &mut std::slice::Iter<'_, String>,
     ) -> Result<(), ParseError> {
+        let unread = rest.len();
+        let has_ignored_value = opt.takes == Takes::Nothing && value.is_some();
         let value = match (opt.takes, value) {
             (Takes::Nothing, _) => None,
             (_, Some(value)) if !value.is_empty() => Some(value.to_owned()),
@@ -110,8 +125,18 @@ impl Parsed {
                 _ => None,
             },
         };
-        self.given.push((opt.name, value));
+        self.given.push(Given {
+            name: opt.name,
+            value,
+            value_index: (rest.len() < unread).then_some(count - unread),
+            has_ignored_value,
+        });
         Ok(())
+    }
+
+    /// The options, in the order of the command line.
+    pub(crate) fn given(&self) -> &[Given] {
+        &self.given
     }
 
     /// The indexes of the arguments that belong to no option.
@@ -126,7 +151,7 @@ impl Parsed {
 
     /// Whether the option was given.
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.given.iter().any(|(given, _)| *given == name)
+        self.given.iter().any(|it| it.name == name)
     }
 
     /// How many of the options were given.
@@ -136,9 +161,7 @@ impl Parsed {
 
     /// The options with their values, in the order of the command line.
     pub(crate) fn in_order(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
-        self.given
-            .iter()
-            .map(|(name, value)| (*name, value.as_deref()))
+        self.given.iter().map(|it| (it.name, it.value.as_deref()))
     }
 
     /// Every value of an option, split at commas. Empty elements are skipped.
@@ -149,11 +172,7 @@ impl Parsed {
 
     /// The value of an option, or its default.
     pub(crate) fn value(&self, name: &str) -> Result<Option<&str>, ParseError> {
-        let mut values = self
-            .given
-            .iter()
-            .filter(|(given, _)| *given == name)
-            .filter_map(|(_, value)| value.as_deref());
+        let mut values = self.values(name).into_iter();
         let first = values.next();
         if values.next().is_some() {
             return Err(ParseError::Multiple(name.to_owned()));
@@ -166,8 +185,8 @@ impl Parsed {
     pub(crate) fn values(&self, name: &str) -> Vec<&str> {
         self.given
             .iter()
-            .filter(|(given, _)| *given == name)
-            .filter_map(|(_, value)| value.as_deref())
+            .filter(|it| it.name == name)
+            .filter_map(|it| it.value.as_deref())
             .collect()
     }
 

@@ -31,6 +31,7 @@ pub(super) const USAGE: Usage = Usage {
         text("topic", "topic", "topic to which ACLs should be added or removed. A value of '*' indicates ACL should apply to all topics."),
         text("transactional-id", "transactional-id", "The transactionalId to which ACLs should be added or removed. A value of '*' indicates the ACLs should apply to all transactionalIds."),
         text("user-principal", "user-principal", "Specifies a user principal as a resource in relation with the operation. For instance one could grant CreateTokens or DescribeTokens permission on a given user principal."),
+        flag("if-exists", "With --remove, succeed although an ACL does not exist.").extension(),
         OUTPUT,
         HELP,
         VERSION,
@@ -69,6 +70,7 @@ pub(super) fn check(parsed: &Parsed, io: &Io) -> Result<(), i32> {
         "deny-principal",
     ];
     USAGE.exclude(parsed, "list", &entries, &io.err)?;
+    USAGE.exclude(parsed, "if-exists", &["add", "list"], &io.err)?;
     for role in ["producer", "consumer"] {
         USAGE.exclude(
             parsed,

@@ -15,6 +15,7 @@ use crate::{
         options::{ParseError, Parsed},
         principal::principals,
     },
+    io::Sink,
     java::exception::Exception,
     shared::tool_error::ToolError,
 };
@@ -30,7 +31,7 @@ pub(super) struct Pattern {
 /// An ACL without its resource.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
-    principal: String,
+    pub(super) principal: String,
     host: String,
     operation: Op,
     permission: Permission,
@@ -166,7 +167,7 @@ pub(super) fn patterns(parsed: &Parsed) -> Result<BTreeSet<Pattern>, ParseError>
 }
 
 /// The ACLs to add or remove. A resource has no entries if no principal was named.
-pub(super) fn selected(parsed: &Parsed) -> Result<Acls, ToolError> {
+pub(super) fn selected(parsed: &Parsed, err: &Sink) -> Result<Acls, ToolError> {
     let (is_producer, is_consumer) = (parsed.has("producer"), parsed.has("consumer"));
     let named = operations(parsed);
     let mut patterns = patterns(parsed)?;
@@ -190,7 +191,7 @@ pub(super) fn selected(parsed: &Parsed) -> Result<Acls, ToolError> {
             (ResourceType::CLUSTER, ..) if parsed.has("idempotent") => &[Op::IDEMPOTENT_WRITE],
             _ => continue,
         };
-        let entries = entries(parsed, operations)?;
+        let entries = entries(parsed, operations, err)?;
         let supported = supported_operations(pattern.resource_type);
         if entries.iter().any(|it| !supported.contains(&it.operation)) {
             let names: Vec<_> = supported.iter().map(Op::to_string).collect();
@@ -232,14 +233,14 @@ fn operations(parsed: &Parsed) -> Vec<Op> {
 }
 
 /// An entry for each combination of principal, host and operation.
-fn entries(parsed: &Parsed, operations: &[Op]) -> Result<BTreeSet<Entry>, ToolError> {
+fn entries(parsed: &Parsed, operations: &[Op], err: &Sink) -> Result<BTreeSet<Entry>, ToolError> {
     let mut entries = BTreeSet::new();
     for (prefix, permission) in [("allow", Permission::ALLOW), ("deny", Permission::DENY)] {
         let mut hosts = parsed.values(&format!("{prefix}-host"));
         if hosts.is_empty() {
             hosts.push("*");
         }
-        for principal in principals(parsed, &format!("{prefix}-principal"))? {
+        for principal in principals(parsed, &format!("{prefix}-principal"), err)? {
             for host in &hosts {
                 entries.extend(operations.iter().map(|operation| Entry {
                     principal: principal.to_string(),

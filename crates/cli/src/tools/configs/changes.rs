@@ -1,14 +1,22 @@
 //! The keys that `--alter` sets and deletes.
 
 use ottla_operations::units;
-use ottla_types::java::sort_like_hash_map;
+use ottla_types::{java::sort_like_hash_map, text::Quoted};
 
 use super::entities::EntityType;
-use crate::{args::options::Parsed, java::exception::Exception, properties};
+use crate::{
+    args::{
+        options::Parsed,
+        slips::{check_entries, has_secret},
+    },
+    java::exception::Exception,
+    properties,
+};
 
 const BAD_FORMAT: &str = "requirement failed: Invalid entity config: all configs to be added must be in the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain commas.";
 
 /// The changes to one entity. Values may be passwords, so there is no `Debug`.
+#[derive(Default)]
 pub(super) struct Changes {
     /// Keys with their new values, each key once.
     pub(super) added: Vec<(String, String)>,
@@ -22,10 +30,19 @@ impl Changes {
             Some(path) => properties::load_verbatim(path)?,
             None => ottla_config::Properties::default(),
         };
+        if let Some(key) = all.repeated_keys().first() {
+            return Err(Exception::illegal_argument(format!(
+                "The file of --add-config-file has {} more than once. Give it once.",
+                Quoted(key)
+            )));
+        }
         if let Some(list) = parsed.value("add-config")? {
-            for (key, value) in
-                pairs(list).ok_or_else(|| Exception::illegal_argument(BAD_FORMAT))?
-            {
+            let pairs = pairs(list).ok_or_else(|| Exception::illegal_argument(BAD_FORMAT))?;
+            check_entries(
+                "--add-config",
+                pairs.iter().map(|(key, value)| (key, value)),
+            )?;
+            for (key, value) in pairs {
                 all.set(key, value);
             }
         }
@@ -57,10 +74,14 @@ impl Changes {
             )));
         }
         let deleted = parsed.separated("delete-config").into_iter();
-        Ok(Self {
-            added,
-            deleted: deleted.map(|key| key.trim().to_owned()).collect(),
-        })
+        let deleted = Vec::from_iter(deleted.map(|key| key.trim().to_owned()));
+        if let Some((key, _)) = added.iter().find(|(key, _)| deleted.contains(key)) {
+            return Err(Exception::illegal_argument(format!(
+                "{} is both set and deleted. Leave one of them out.",
+                Quoted(key)
+            )));
+        }
+        Ok(Self { added, deleted })
     }
 
     pub(super) fn added_keys(&self) -> impl Iterator<Item = &str> {
@@ -106,11 +127,9 @@ fn split_outside_brackets(text: &str, separator: char) -> Vec<&str> {
 
 /// The command line for an error message, without the arguments that contain a password or a key.
 pub(super) fn without_secrets(arguments: &[String]) -> Vec<&str> {
-    const SECRETS: [&str; 4] = ["password", "jaas.config", "keystore.key", "secret"];
-    let is_secret = |it: &str| it.contains('=') && SECRETS.iter().any(|word| it.contains(word));
     let shown = arguments.iter().map(String::as_str);
     shown
-        .map(|it| if is_secret(it) { "[hidden]" } else { it })
+        .map(|it| if has_secret(it) { "[hidden]" } else { it })
         .collect()
 }
 

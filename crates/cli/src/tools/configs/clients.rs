@@ -7,6 +7,7 @@ use ottla_client::{
         quotas::{self, NameFilter, QuotaEntity, Quotas},
     },
 };
+use ottla_operations::user_names;
 use ottla_types::java::{sort_like_hash_map, string_hash};
 use serde_json::{Map, Value, json};
 
@@ -43,6 +44,48 @@ fn is_scram(key: &str) -> bool {
 
 fn refuse(message: impl Into<String>) -> Result<(), Exception> {
     Err(Exception::illegal_argument(message))
+}
+
+/// Refuses a user name that probably stands for another one, and a credential with which nobody could log in. Entries
+/// that exist under such a name can still be described and deleted.
+pub(super) async fn check_user(
+    admin: &Admin,
+    entities: &Entities,
+    changes: &Changes,
+) -> Result<(), Exception> {
+    let Some(user) = entities.user() else {
+        return Ok(());
+    };
+    for (_, value) in changes.added.iter().filter(|(key, _)| is_scram(key)) {
+        user_names::check_for_scram(user).or_else(refuse)?;
+        let password = value.split_once("password=").map_or("", |(_, it)| it);
+        let is_setting = |it: &str| {
+            ["iterations=", "password="]
+                .iter()
+                .any(|key| it.trim_start().starts_with(key))
+        };
+        if password.split(',').skip(1).any(is_setting) {
+            return refuse(
+                "Everything after password= would become the password. Write [iterations=NUMBER,password=TEXT], with each of them once.",
+            );
+        }
+    }
+    let Err(mistake) = user_names::check(user) else {
+        return Ok(());
+    };
+    if changes.added.is_empty() && has_entries(admin, entities, user).await? {
+        return Ok(());
+    }
+    refuse(mistake)
+}
+
+async fn has_entries(admin: &Admin, entities: &Entities, user: &str) -> Result<bool, Exception> {
+    if !quotas_of(admin, entities).await?.is_empty() {
+        return Ok(true);
+    }
+    let users = admin.describe_scram_credentials(&[user.to_owned()]).await;
+    let mut users = users.map_err(Exception::of_call)?.into_iter();
+    Ok(users.any(|it| it.credentials.is_ok_and(|list| !list.is_empty())))
 }
 
 pub(super) async fn alter(

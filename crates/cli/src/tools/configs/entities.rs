@@ -141,6 +141,30 @@ impl Entities {
         Ok(entities)
     }
 
+    /// Refuses names that Kafka's script ignores, or reads as the default entity.
+    pub(super) fn check_unambiguous(&self, parsed: &Parsed) -> Result<(), Exception> {
+        let mut options = NAME_OPTIONS.iter().map(|it| it.0).chain(["entity-name"]);
+        if let Some(option) = options.find(|it| parsed.values(it).contains(&"")) {
+            return refuse(format!(
+                "--{option} is empty. Give a name, or select the default with --entity-type and --entity-default."
+            ));
+        }
+        if self.names.len() > self.types.len() {
+            return refuse(
+                "There are more entity names than entity types. Give one name for each type.",
+            );
+        }
+        Ok(())
+    }
+
+    /// The name of the user, unless the command is about all users or their default.
+    pub(super) fn user(&self) -> Option<&str> {
+        let name = self
+            .names
+            .get(self.types.iter().position(|it| *it == Users)?)?;
+        (!name.is_empty()).then_some(name)
+    }
+
     pub(super) fn first_type(&self) -> EntityType {
         self.types[0]
     }

@@ -4,11 +4,16 @@ use ottla_client::{
     Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode,
     admin::groups::GroupFilter,
 };
-use ottla_types::java::{sort_like_hash_map, string_hash};
+use ottla_config::{Scope, find, keys};
+use ottla_types::{
+    java::{sort_like_hash_map, string_hash},
+    text::Quoted,
+};
 use serde_json::{Value, json};
 
 use super::{changes::Changes, entities::EntityType};
 use crate::{
+    args::suggest::closest,
     io::Sink,
     java::exception::Exception,
     print::output::{self, Format},
@@ -23,6 +28,47 @@ pub(super) struct Query<'a> {
     pub(super) name: Option<&'a str>,
     /// Whether inherited values are printed too.
     pub(super) all: bool,
+}
+
+/// Refuses to delete a misspelt key, unless it is stored. A broker would report success, and keep the key that was meant.
+pub(super) async fn check_deleted(
+    admin: &Admin,
+    kind: i8,
+    name: &str,
+    changes: &Changes,
+) -> Result<(), Exception> {
+    let scope = match kind {
+        ConfigResource::TOPIC => Scope::Topic,
+        ConfigResource::GROUP => Scope::Group,
+        ConfigResource::CLIENT_METRICS => Scope::ClientMetrics,
+        // A controller changes the settings of a stopped broker, but cannot list them.
+        ConfigResource::BROKER if name.is_empty() || !admin.cluster().is_for_controllers() => {
+            Scope::Broker
+        }
+        _ => return Ok(()),
+    };
+    for key in changes
+        .deleted_keys()
+        .filter(|key| find(scope, key).is_none())
+    {
+        let Some(meant) = closest(key, keys(scope).iter().map(|it| it.name)) else {
+            continue;
+        };
+        let described = admin
+            .describe_configs(&[ConfigResource::new(kind, name)])
+            .await;
+        let mut stored = described
+            .map_err(Exception::of_call)?
+            .into_iter()
+            .flat_map(|(_, entries)| entries);
+        if !stored.any(|it| it.name == key) {
+            return Err(Exception::illegal_argument(format!(
+                "{} is not a setting, so it cannot be deleted. Did you mean {meant}?",
+                Quoted(key)
+            )));
+        }
+    }
+    Ok(())
 }
 
 pub(super) async fn alter(

@@ -29,7 +29,7 @@ use super::{
     voters::{self, Voter},
 };
 use crate::{
-    args::argparse::Matches,
+    args::{argparse::Matches, slips::check_entries},
     io::Io,
     java::exception::Exception,
     print::log::log_exception,
@@ -46,7 +46,7 @@ pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     };
     let levels = levels(matches)?;
     let voters = initial_voters(matches, &config)?;
-    let bootstrap = bootstrap(matches, &config, named, levels)?;
+    let bootstrap = bootstrap(matches, &config, named, levels, io.err.is_ottla())?;
     let plan = Plan {
         identity: Identity {
             cluster_id: matches.value("--cluster-id").unwrap_or_default().to_owned(),
@@ -60,9 +60,9 @@ pub(super) fn run(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     plan.carry_out(io)
 }
 
-/// The `--feature name=level` arguments. If a feature is repeated, its last level counts.
+/// The `--feature name=level` arguments.
 fn levels(matches: &Matches) -> Result<BTreeMap<String, i16>, ToolError> {
-    let mut levels = BTreeMap::new();
+    let mut levels = Vec::new();
     let fail = |text: String| ToolError::from(Exception::new("java.lang.RuntimeException", text));
     for argument in matches.values("--feature") {
         let (name, level) = argument.split_once('=').ok_or_else(|| {
@@ -75,9 +75,10 @@ fn levels(matches: &Matches) -> Result<BTreeMap<String, i16>, ToolError> {
                 "Can't parse feature=level string {argument}: unable to parse {level} as a short."
             ))
         })?;
-        levels.insert(name.trim().to_owned(), level);
+        levels.push((name.trim().to_owned(), level));
     }
-    Ok(levels)
+    check_entries("--feature", levels.iter().cloned()).map_err(Exception::from)?;
+    Ok(levels.into_iter().collect())
 }
 
 fn initial_voters(
@@ -134,6 +135,7 @@ fn bootstrap(
     config: &BrokerConfig,
     named: Option<MetadataVersion>,
     mut levels: BTreeMap<String, i16>,
+    is_ottla: bool,
 ) -> Result<Bootstrap, ToolError> {
     let version = metadata_version(named, levels.remove(MetadataVersion::FEATURE))?;
     if let Some(name) = levels.keys().find(|name| Feature::named(name).is_none()) {
@@ -158,8 +160,8 @@ fn bootstrap(
             "SCRAM is only supported in metadata.version 3.5-IV2 or later.",
         ));
     }
-    for credential in credentials {
-        bootstrap.push(VersionedRecord::new(scram::parse(credential)?, 0));
+    for record in scram::records(credentials, is_ottla)? {
+        bootstrap.push(VersionedRecord::new(record, 0));
     }
     Ok(bootstrap)
 }

@@ -3,16 +3,41 @@
 use std::collections::BTreeMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use ottla_operations::user_names;
 use ottla_protocol::metadata::{MetadataRecord, UserScramCredentialRecord};
 use ottla_security::sasl::scram::{self, Credential, Hash, ITERATIONS};
 
-use crate::shared::tool_error::ToolError;
+use crate::{
+    args::slips::check_entries, java::exception::Exception, shared::tool_error::ToolError,
+};
 
 const MIN_ITERATIONS: i32 = *ITERATIONS.start();
 const MAX_ITERATIONS: i32 = *ITERATIONS.end();
 
+/// The records of all values of `--add-scram`. Kafka's script accepts any user name.
+pub(super) fn records(
+    arguments: &[String],
+    is_ottla: bool,
+) -> Result<Vec<MetadataRecord<'static>>, ToolError> {
+    let credentials = arguments.iter().map(|it| parse(it));
+    let credentials = credentials.collect::<Result<Vec<_>, _>>()?;
+    let mut entries = Vec::new();
+    for (credential, argument) in credentials.iter().zip(arguments) {
+        if is_ottla {
+            user_names::check_for_scram(&credential.name)?;
+        }
+        let mechanism = argument.split('=').next().unwrap_or_default();
+        entries.push((format!("{mechanism}=[name={}]", credential.name), argument));
+    }
+    check_entries("--add-scram", entries).map_err(Exception::from)?;
+    let credentials = credentials.into_iter();
+    Ok(credentials
+        .map(MetadataRecord::UserScramCredentialRecord)
+        .collect())
+}
+
 /// The record of `MECHANISM=[name=..,password=..]`.
-pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, ToolError> {
+fn parse(argument: &str) -> Result<UserScramCredentialRecord<'static>, ToolError> {
     let (name, settings) = argument.split_once('=').ok_or_else(|| {
         ToolError::terse(format!(
             "Failed to find equals sign in SCRAM argument '{argument}'"
@@ -27,17 +52,17 @@ pub(super) fn parse(argument: &str) -> Result<MetadataRecord<'static>, ToolError
     let settings = settings
         .strip_suffix(']')
         .ok_or_else(|| ToolError::terse("Expected configuration string to end with ]"))?;
-    credential(mechanism, split(settings)?).map(MetadataRecord::UserScramCredentialRecord)
+    credential(mechanism, split(settings)?)
 }
 
 /// `key=value` pairs; a value may stand in quotes.
 fn split(settings: &str) -> Result<BTreeMap<String, String>, ToolError> {
-    let mut pairs = BTreeMap::<String, String>::new();
+    let mut pairs = Vec::new();
     let mut rest = settings.trim();
     while !rest.is_empty() {
         let (key, after) = rest.split_once('=').ok_or_else(|| {
             // After a password, the text is probably the rest of it, cut at a comma.
-            let shown = if pairs.contains_key("password") {
+            let shown = if pairs.iter().any(|(key, _)| key == "password") {
                 "[hidden]"
             } else {
                 rest
@@ -53,10 +78,11 @@ fn split(settings: &str) -> Result<BTreeMap<String, String>, ToolError> {
             }
             None => after.split_once(',').unwrap_or((after, "")),
         };
-        pairs.insert(key.trim().to_owned(), value.to_owned());
+        pairs.push((key.trim().to_owned(), value.to_owned()));
         rest = after;
     }
-    Ok(pairs)
+    check_entries("--add-scram", pairs.iter().cloned()).map_err(Exception::from)?;
+    Ok(pairs.into_iter().collect())
 }
 
 fn credential(

@@ -33,7 +33,8 @@ pub(super) async fn create(admin: &Admin, parsed: &Parsed, out: &Sink) -> Result
         )
         .await;
     }
-    for name in names {
+    let mut seen = BTreeSet::new();
+    for name in names.into_iter().filter(|name| seen.insert(*name)) {
         create_one(admin, parsed, name, out).await?;
     }
     Ok(())

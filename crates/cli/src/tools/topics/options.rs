@@ -226,6 +226,11 @@ pub(super) fn check(parsed: &Parsed, out: &Sink, err: &Sink) -> Result<Option<Co
     check_required(parsed, *action, err)?;
     check_combinations(parsed, err)?;
     if parsed.has("delete-config") {
+        if err.is_ottla() {
+            let message =
+                "To delete a topic's setting, use `ottla topics set TOPIC --delete-config NAME`.";
+            return Err(USAGE.refuse(err, message));
+        }
         err.line("delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future releases.");
     }
     Ok(Some(Command::Kafka(*action)))

@@ -1,0 +1,63 @@
+//! Command lines of `kafka-acls` that would grant, deny or remove something else than their author means.
+
+use std::net::IpAddr;
+
+use ottla_client::admin::acls::{Acl, PatternType, Permission, ResourceType};
+use ottla_types::text::Quoted;
+
+use crate::{
+    args::{options::Parsed, principal},
+    java::exception::Exception,
+};
+
+/// Refuses an option that narrows an ACL, but would be ignored for lack of a principal. The command would then grant or
+/// remove more than it says.
+pub(super) fn check_options(parsed: &Parsed) -> Result<(), Exception> {
+    let (allows, denies) = (parsed.has("allow-principal"), parsed.has("deny-principal"));
+    let (has_principal, either) = (allows || denies, "--allow-principal or --deny-principal");
+    let needs = [
+        ("allow-host", allows, "--allow-principal"),
+        ("deny-host", denies, "--deny-principal"),
+        ("operation", has_principal, either),
+        ("producer", has_principal, either),
+        ("consumer", has_principal, either),
+    ];
+    let mut needs = needs.into_iter();
+    match needs.find(|(option, is_met, _)| parsed.has(option) && !is_met) {
+        Some((option, _, needed)) => Err(Exception::illegal_argument(format!(
+            "--{option} has no effect without {needed}. Add the principal, or leave --{option} out."
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Refuses a new ACL that can match no request. Kafka's script refuses only a DENY, whose failure leaves access open.
+pub(super) fn check_new(acl: &Acl, is_ottla: bool) -> Result<(), Exception> {
+    if !is_ottla && acl.permission != Permission::DENY {
+        return Ok(());
+    }
+    principal::check(&acl.principal)?;
+    let name = &*acl.resource_name;
+    let is_wildcard = name == "*" && acl.pattern_type == PatternType::LITERAL;
+    let is_topic_name = (name.bytes()).all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it));
+    // A prefix length or the zone of an IPv6 address may follow.
+    let address = acl.host.split(['/', '%']).next().unwrap_or_default();
+    let is_address = address.parse::<IpAddr>().is_ok() && !acl.host.contains([',', ' ']);
+    let message = match acl.resource_type {
+        _ if acl.host != "*" && !is_address => format!(
+            "The host {} matches no client. Give one IP address with each option, or * for all.",
+            Quoted(&acl.host)
+        ),
+        _ if is_wildcard => return Ok(()),
+        ResourceType::TOPIC if !is_topic_name => format!(
+            "The name {} matches no topic. Give one name with each --topic, a prefix with --resource-pattern-type \
+             prefixed, or the literal name * for all topics.",
+            Quoted(name)
+        ),
+        ResourceType::USER if acl.pattern_type == PatternType::LITERAL => {
+            return principal::check(name);
+        }
+        _ => return Ok(()),
+    };
+    Err(Exception::illegal_argument(message))
+}
