@@ -2,6 +2,9 @@
 //!
 //! Decompression works in pieces and stops at an [`OutputLimit`], so that a small input cannot fill
 //! the memory. A [`Decompressor`] keeps its buffers: use one for many batches.
+//!
+//! Stored batches may use all of a codec's specification. A batch from a producer is read with
+//! [`Framing::Produced`], which accepts only the part that Java consumers can read.
 
 use thiserror::Error;
 
@@ -122,6 +125,18 @@ impl Compression {
         decompressor.decompress(self, bytes)?;
         Ok(decompressor.into_plain())
     }
+
+    /// Applies the rules of [`Framing::Produced`] to the headers of the frames and blocks in `bytes`,
+    /// without decompressing them.
+    pub(crate) fn check_headers(self, bytes: &[u8]) -> Result<(), CompressionError> {
+        match self {
+            Self::None => Ok(()),
+            Self::Gzip => gzip::check_header(bytes),
+            Self::Snappy => snappy::check_headers(bytes),
+            Self::Lz4 => lz4::check_headers(bytes),
+            Self::Zstd => zstandard::check_headers(bytes),
+        }
+    }
 }
 
 /// The number of bytes that a batch may decompress to.
@@ -151,6 +166,22 @@ pub enum CompressionError {
     /// The compressed bytes are incomplete.
     #[error("{codec}: ends early", codec = .0.name())]
     Ended(Compression),
+    /// Java's decoder fails at a part of a producer's batch that other decoders may read.
+    #[error("{codec}: Java consumers cannot read {part}", codec = .codec.name())]
+    UnreadableInJava {
+        /// The codec.
+        codec: Compression,
+        /// The part, and what the producer can write instead.
+        part: &'static str,
+    },
+    /// Java's decoder takes a part of a producer's batch for its end, although more data follow.
+    #[error("{codec}: Java consumers do not read past {part}", codec = .codec.name())]
+    EndsEarlyInJava {
+        /// The codec.
+        codec: Compression,
+        /// The part, and what the producer can write instead.
+        part: &'static str,
+    },
     /// The result would be longer than the limit.
     #[error("decompresses to more than {} bytes", .0.0)]
     Limit(OutputLimit),
@@ -165,3 +196,7 @@ pub enum CompressionError {
 /// Size of the pieces in which gzip and Zstandard are decompressed, in bytes. The other codecs
 /// decompress block by block.
 pub(crate) const CHUNK: usize = 64 << 10;
+
+/// The most gzip members or Snappy streams without data that may follow each other in a producer's
+/// batch. Java's decoders call themselves for each one, and some thousands overflow the stack.
+const MAX_EMPTY_STREAMS: usize = 100;

@@ -9,12 +9,13 @@
 //! - V2: a compressed batch is decompressed in pieces. All of its records are in memory at once
 //!   only if it has to be compressed with another codec, or for [`validate_and_visit`].
 //! - V3: an accepted batch is complete, its checksum is right, its last offset is the number of its
-//!   records less one, and its records can be read. [`validate_relaxed`] does not promise the last.
+//!   records less one, and its records can be read, also by Java's decoders.
+//!   [`validate_relaxed`] does not promise the last.
 //!
 //! Like Apache Kafka, it accepts an uncompressed batch whose records have wrong relative offsets,
 //! and a batch of type `LogAppendTime` for a topic of type `CreateTime`, whose type it changes.
 //! Unlike Apache Kafka, it refuses a compressed batch with records whose fields do not fit their
-//! lengths: no consumer could read past such a batch.
+//! lengths, or with an empty LZ4 block among its data: Java consumers cannot read past such a batch.
 //!
 //! Spec: KIP-32 (timestamps), KIP-98 (v2), KIP-110 (zstd), KIP-467 (per-record errors), KIP-937.
 
@@ -228,7 +229,7 @@ fn check_records<'a>(
         walk.run(&mut Cursor::new(batch.payload()), skim_record, u64::MAX)?;
     } else {
         let mut stream = decompressor
-            .stream(sent, Framing::Standard, batch.payload())
+            .stream(sent, Framing::Produced, batch.payload())
             .map_err(BatchError::Compression)?;
         walk.run(&mut stream, Stream::skim_record, max_record_bytes)?;
     }
@@ -263,7 +264,7 @@ pub fn validate_and_visit<'a>(
     let (plain, limit) = if sent == Compression::None {
         (batch.payload(), u64::MAX)
     } else {
-        let plain = decompressor.decompress(sent, batch.payload());
+        let plain = decompressor.decompress_framed(sent, Framing::Produced, batch.payload());
         (plain.map_err(BatchError::Compression)?, max_record_bytes)
     };
     let mut walk = Walk::new(&batch, rules, now, sent);

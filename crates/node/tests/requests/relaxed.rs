@@ -25,7 +25,10 @@ pub(crate) fn malformed(time: WallMs) -> Vec<u8> {
     }
     let mut bytes = builder.build().expect("a batch");
     let (header, payload) = bytes.split_first_chunk_mut().expect("a header");
-    payload.fill(0xff);
+    // The frame's header and the block's length stay, and the block becomes a compressed one with an endless literal.
+    let (block_flag, end_mark) = (10, payload.len() - 4);
+    payload[block_flag] = 0;
+    payload[block_flag + 1..end_mark].fill(0xff);
     recompute_crc(header, payload);
     bytes
 }

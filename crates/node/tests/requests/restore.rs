@@ -7,7 +7,9 @@ use ottla_protocol::messages::{
     ProduceResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
     write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
-use ottla_records::{BatchBuilder, RecordDraft, batches, control::EndTxnMarker, stamp};
+use ottla_records::{
+    BatchBuilder, Compression, RecordDraft, batches, control::EndTxnMarker, recompute_crc, stamp,
+};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{TestNode, batch, config, produce_request, records_of};
 use ottla_types::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, WallMs};
@@ -76,6 +78,30 @@ fn restored_batches_keep_their_offsets_and_timestamps_through_a_restart() {
         assert_eq!(batch.partition_leader_epoch(), LeaderEpoch(0));
         assert_eq!(batch.max_timestamp(), 5);
     }
+}
+
+#[test]
+fn a_batch_that_producers_may_not_write_is_restored_and_read() {
+    let mut bytes = at(0, BatchBuilder::new().compression(Compression::Lz4));
+    let (header, payload) = bytes.split_first_chunk_mut().expect("a header");
+    let linked_blocks = b"\x04\x22\x4d\x18\x40\x40\xc0";
+    payload[..linked_blocks.len()].copy_from_slice(linked_blocks);
+    recompute_crc(header, payload);
+    let disk = MemoryFileSystem::new();
+    let mut node = node(&disk);
+    node.create_topic("other", 1, &[]);
+    let refused = node.produce("other", 0, bytes.clone());
+    assert_eq!(refused.error_code, ErrorCode::UNKNOWN_SERVER_ERROR);
+    assert!(
+        refused
+            .error_message
+            .is_some_and(|it| it.contains("linked blocks"))
+    );
+    assert_eq!(restore(&mut node, 0, bytes), OK);
+    drop(node);
+    let mut node = start(&disk);
+    assert_eq!(records_of(&node.fetch("t", 0, 0)), [(0, "v".to_owned())]);
+    assert_eq!(node.problems(), [""; 0]);
 }
 
 #[test]

@@ -14,11 +14,15 @@ use crate::{
     record::{Skimmed, skim_record},
 };
 
-/// The variant of a codec's framing, which depends on the format of the batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The variant of a codec's framing, which depends on the format and the origin of the batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Framing {
-    /// The framing in format versions (magic) 1 and 2.
+    /// The framing of stored batches in format versions (magic) 1 and 2.
+    #[default]
     Standard,
+    /// The part of `Standard` from which Java's decoders get the same bytes. A leader requires it
+    /// of new batches.
+    Produced,
     /// The framing in format version 0, where the header checksum of LZ4 also covers the magic
     /// number of the frame.
     Magic0,
@@ -127,10 +131,12 @@ impl Decompressor {
         }
         let active = match codec {
             Compression::None => Active::Plain,
-            Compression::Gzip => Active::Gzip(self.codecs.gzip.get_or_insert_default().start()),
-            Compression::Snappy => Active::Snappy(self.codecs.snappy.start()),
+            Compression::Gzip => {
+                Active::Gzip(self.codecs.gzip.get_or_insert_default().start(framing))
+            }
+            Compression::Snappy => Active::Snappy(self.codecs.snappy.start(framing)),
             Compression::Lz4 => Active::Lz4(self.codecs.lz4.start(framing)),
-            Compression::Zstd => Active::Zstd(Zstandard::start(&mut self.codecs.zstd)?),
+            Compression::Zstd => Active::Zstd(Zstandard::start(&mut self.codecs.zstd, framing)?),
         };
         Ok(Stream {
             active,

@@ -6,7 +6,7 @@ use std::{io::Write, ops::Range};
 
 use flate2::{Decompress, FlushDecompress, Status};
 
-use super::{CHUNK, Compression, CompressionError};
+use super::{CHUNK, Compression, CompressionError, Framing, MAX_EMPTY_STREAMS};
 use crate::cursor::Cursor;
 
 /// Decompresses gzip data, and keeps its state for the next batch.
@@ -14,6 +14,7 @@ pub(crate) struct Gzip {
     inflate: Decompress,
     crc: crc32fast::Hasher,
     stage: Stage,
+    framing: Framing,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,12 +33,14 @@ impl Default for Gzip {
             inflate: Decompress::new(false),
             crc: crc32fast::Hasher::new(),
             stage: Stage::First,
+            framing: Framing::Standard,
         }
     }
 }
 
 impl Gzip {
-    pub(crate) fn start(&mut self) -> &mut Self {
+    pub(crate) fn start(&mut self, framing: Framing) -> &mut Self {
+        self.framing = framing;
         self.stage = Stage::First;
         self
     }
@@ -48,9 +51,16 @@ impl Gzip {
         out: &mut Vec<u8>,
     ) -> Result<Range<usize>, CompressionError> {
         out.resize(CHUNK, 0);
+        let mut members = 0usize;
         loop {
-            if self.stage != Stage::Body && !self.open_member(input)? {
-                return Ok(0..0);
+            if self.stage != Stage::Body {
+                if !self.open_member(input)? {
+                    return Ok(0..0);
+                }
+                members = members.saturating_add(1);
+                if members > MAX_EMPTY_STREAMS && self.framing == Framing::Produced {
+                    return Err(unreadable("so many empty members; leave them out"));
+                }
             }
             let (read_before, written_before) = (self.inflate.total_in(), self.inflate.total_out());
             let status = self
@@ -78,17 +88,21 @@ impl Gzip {
         if input.is_empty() && !first {
             return Ok(false);
         }
-        let Some(rest) = after_header(input) else {
-            return match first {
-                true if input.len() < FIXED_HEADER => Err(ENDED),
-                true => Err(malformed("header")),
-                false => {
-                    *input = &[];
-                    Ok(false)
-                }
-            };
+        let header = if first {
+            first_header(input, self.framing)?
+        } else if let Some(header) = read_header(input) {
+            if header.is_damaged && self.framing == Framing::Produced {
+                return Err(CompressionError::EndsEarlyInJava {
+                    codec: Compression::Gzip,
+                    part: WRONG_CHECKSUM,
+                });
+            }
+            header
+        } else {
+            *input = &[];
+            return Ok(false);
         };
-        *input = rest;
+        *input = header.rest;
         self.inflate.reset(false);
         self.crc.reset();
         self.stage = Stage::Body;
@@ -115,6 +129,14 @@ impl Gzip {
 
 const ENDED: CompressionError = CompressionError::Ended(Compression::Gzip);
 const FIXED_HEADER: usize = 10;
+const WRONG_CHECKSUM: &str = "a header with a wrong checksum; correct it, or leave it out";
+
+const fn unreadable(part: &'static str) -> CompressionError {
+    CompressionError::UnreadableInJava {
+        codec: Compression::Gzip,
+        part,
+    }
+}
 
 const fn malformed(part: &'static str) -> CompressionError {
     CompressionError::Malformed {
@@ -128,9 +150,32 @@ fn difference(after: u64, before: u64) -> usize {
     usize::try_from(after.saturating_sub(before)).unwrap_or(usize::MAX)
 }
 
-/// The bytes after the member header at the beginning of `bytes`; `None` if there is no valid
-/// header.
-fn after_header(bytes: &[u8]) -> Option<&[u8]> {
+/// The header of a member.
+struct MemberHeader<'a> {
+    /// The bytes after the header.
+    rest: &'a [u8],
+    /// Whether the header has a checksum that is wrong.
+    is_damaged: bool,
+}
+
+/// Checks the header of a producer's first member. Only decompressing it finds the next member.
+pub(crate) fn check_header(bytes: &[u8]) -> Result<(), CompressionError> {
+    first_header(bytes, Framing::Produced).map(drop)
+}
+
+fn first_header(bytes: &[u8], framing: Framing) -> Result<MemberHeader<'_>, CompressionError> {
+    match read_header(bytes) {
+        Some(header) if header.is_damaged && framing == Framing::Produced => {
+            Err(unreadable(WRONG_CHECKSUM))
+        }
+        Some(header) => Ok(header),
+        None if bytes.len() < FIXED_HEADER => Err(ENDED),
+        None => Err(malformed("header")),
+    }
+}
+
+/// The member header at the beginning of `bytes`; `None` if there is no complete one.
+fn read_header(bytes: &[u8]) -> Option<MemberHeader<'_>> {
     let mut cursor = Cursor::new(bytes);
     if cursor.array::<3>()? != [0x1f, 0x8b, 8] {
         return None;
@@ -146,10 +191,16 @@ fn after_header(bytes: &[u8]) -> Option<&[u8]> {
             while cursor.u8()? != 0 {}
         }
     }
+    let mut is_damaged = false;
     if flags & 0x02 != 0 {
-        cursor.take(2)?;
+        let covered = bytes.get(..bytes.len().saturating_sub(cursor.rest().len()))?;
+        let [low, high, _, _] = crc32fast::hash(covered).to_le_bytes();
+        is_damaged = cursor.array()? != [low, high];
     }
-    Some(cursor.rest())
+    Some(MemberHeader {
+        rest: cursor.rest(),
+        is_damaged,
+    })
 }
 
 pub(crate) fn compress(

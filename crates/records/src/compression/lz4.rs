@@ -5,7 +5,12 @@
 //! also covers the magic number of the frame. Compression writes independent blocks of 64 KiB
 //! without checksums, as Apache Kafka does.
 //!
+//! With [`Framing::Produced`], all data must be in independent blocks of the first frame, before
+//! any empty block. Kafka's Java decoder reads nothing else.
+//!
 //! Spec: the LZ4 frame format 1.6; KAFKA-3160 (header checksum).
+
+mod ending;
 
 use std::ops::Range;
 
@@ -21,8 +26,23 @@ pub(crate) struct Lz4 {
     frame: Option<Frame>,
     /// Whether no frame has been read yet. The first one is mandatory.
     first: bool,
+    /// The first part of the input at which Java's decoder stops, once it has been read.
+    java_end: Option<&'static str>,
     history: usize,
     content: Xxh32,
+}
+
+/// A part of the input that follows a frame's header.
+enum Part<'a> {
+    Block(Frame, Block<'a>),
+    /// The end of a frame, with the checksum of its content if it has one.
+    End(Option<u32>),
+}
+
+#[derive(Clone, Copy)]
+enum Block<'a> {
+    Stored(&'a [u8]),
+    Compressed(&'a [u8]),
 }
 
 /// The properties of the current frame, from its header.
@@ -40,6 +60,7 @@ impl Default for Lz4 {
             framing: Framing::Standard,
             frame: None,
             first: true,
+            java_end: None,
             history: 0,
             content: Xxh32::new(0),
         }
@@ -60,47 +81,81 @@ impl Lz4 {
         input: &mut &[u8],
         out: &mut Vec<u8>,
     ) -> Result<Range<usize>, CompressionError> {
-        loop {
-            let Some(frame) = self.frame else {
-                // Bytes after the first frame that are not a frame are ignored, as in Apache Kafka.
-                if !self.first && !starts_frame(input) {
-                    *input = &[];
-                    return Ok(0..0);
+        while let Some(part) = self.next_part(input)? {
+            match part {
+                Part::Block(frame, block) => {
+                    let range = self.decode_block(frame, block, out)?;
+                    if !range.is_empty() {
+                        return Ok(range);
+                    }
                 }
-                self.open_frame(input)?;
-                continue;
-            };
-            let mut cursor = Cursor::new(input);
-            let word = u32::from_le_bytes(cursor.array().ok_or(ENDED)?);
-            if word == 0 {
-                self.close_frame(frame, &mut cursor)?;
-                *input = cursor.rest();
-                continue;
-            }
-            let length = usize::try_from(word & !UNCOMPRESSED).map_err(|_| malformed("block"))?;
-            if length > frame.block_max {
-                return Err(malformed("block size"));
-            }
-            let block = cursor.take(length).ok_or(ENDED)?;
-            if frame.block_checksum {
-                let stored = u32::from_le_bytes(cursor.array().ok_or(ENDED)?);
-                if stored != xxh32(block, 0) {
-                    return Err(malformed("block checksum"));
+                Part::End(Some(checksum)) if checksum != self.content.digest() => {
+                    return Err(malformed("content checksum"));
                 }
-            }
-            *input = cursor.rest();
-            let range = self.decode_block(frame, block, word & UNCOMPRESSED != 0, out)?;
-            if !range.is_empty() {
-                return Ok(range);
+                Part::End(_) => {}
             }
         }
+        Ok(0..0)
+    }
+
+    /// Takes the next block or end mark from `input`, with the frame headers before it. `None` at
+    /// the end.
+    fn next_part<'a>(
+        &mut self,
+        input: &mut &'a [u8],
+    ) -> Result<Option<Part<'a>>, CompressionError> {
+        let frame = loop {
+            if let Some(frame) = self.frame {
+                break frame;
+            }
+            // Bytes after the first frame that are not a frame are ignored, as in Apache Kafka.
+            if !self.first && !starts_frame(input) {
+                *input = &[];
+                return Ok(None);
+            }
+            self.open_frame(input)?;
+        };
+        let mut cursor = Cursor::new(input);
+        let word = read_word(&mut cursor)?;
+        if word == 0 {
+            let checksum = frame.content_checksum.then(|| read_word(&mut cursor));
+            *input = cursor.rest();
+            self.frame = None;
+            self.java_end
+                .get_or_insert("the first frame; write all blocks in one frame");
+            return Ok(Some(Part::End(checksum.transpose()?)));
+        }
+        let length = usize::try_from(word & !UNCOMPRESSED).map_err(|_| malformed("block"))?;
+        if length > frame.block_max {
+            return Err(malformed("block size"));
+        }
+        let bytes = cursor.take(length).ok_or(ENDED)?;
+        if frame.block_checksum && read_word(&mut cursor)? != xxh32(bytes, 0) {
+            return Err(malformed("block checksum"));
+        }
+        *input = cursor.rest();
+        let block = match word & UNCOMPRESSED {
+            0 => Block::Compressed(bytes),
+            _ => Block::Stored(bytes),
+        };
+        match (block, self.java_end) {
+            // A compressed block of one byte has only a token, so it is empty too.
+            (Block::Stored([]) | Block::Compressed([_]), _) => {
+                self.java_end.get_or_insert("an empty block; leave it out");
+            }
+            (_, Some(part)) if self.framing == Framing::Produced => {
+                let codec = Compression::Lz4;
+                return Err(CompressionError::EndsEarlyInJava { codec, part });
+            }
+            _ => {}
+        }
+        Ok(Some(Part::Block(frame, block)))
     }
 
     fn decode_block(
         &mut self,
         frame: Frame,
-        block: &[u8],
-        stored: bool,
+        block: Block<'_>,
         out: &mut Vec<u8>,
     ) -> Result<Range<usize>, CompressionError> {
         if !frame.linked {
@@ -117,17 +172,31 @@ impl Lz4 {
         let place = place
             .get_mut(..frame.block_max)
             .ok_or(malformed("block size"))?;
-        let written = if stored {
-            place
-                .get_mut(..block.len())
-                .ok_or(malformed("block size"))?
-                .copy_from_slice(block);
-            block.len()
-        } else if history.is_empty() {
-            lz4_flex::block::decompress_into(block, place).map_err(|_| malformed("block"))?
-        } else {
-            lz4_flex::block::decompress_into_with_dict(block, place, history)
-                .map_err(|_| malformed("block"))?
+        let written = match block {
+            Block::Stored(bytes) => {
+                place
+                    .get_mut(..bytes.len())
+                    .ok_or(malformed("block size"))?
+                    .copy_from_slice(bytes);
+                bytes.len()
+            }
+            Block::Compressed(bytes) if history.is_empty() => {
+                let written = lz4_flex::block::decompress_into(bytes, place)
+                    .map_err(|_| malformed("block"))?;
+                let plain = place.get(..written).unwrap_or_default();
+                if self.framing == Framing::Produced
+                    && !ending::is_valid(bytes, plain, frame.block_max)
+                {
+                    return Err(unreadable(
+                        "a block with a match too near its end; follow the end of block conditions",
+                    ));
+                }
+                written
+            }
+            Block::Compressed(bytes) => {
+                lz4_flex::block::decompress_into_with_dict(bytes, place, history)
+                    .map_err(|_| malformed("block"))?
+            }
         };
         let end = start.saturating_add(written);
         if frame.content_checksum {
@@ -167,9 +236,15 @@ impl Lz4 {
 
     fn open_frame(&mut self, input: &mut &[u8]) -> Result<(), CompressionError> {
         let mut cursor = Cursor::new(input);
-        let magic = u32::from_le_bytes(cursor.array().ok_or(ENDED)?);
+        let magic = read_word(&mut cursor)?;
+        let is_strict = self.first && self.framing == Framing::Produced;
         if is_skippable(magic) {
-            let length = u32::from_le_bytes(cursor.array().ok_or(ENDED)?);
+            if is_strict {
+                return Err(unreadable(
+                    "a skippable frame before the data; leave it out",
+                ));
+            }
+            let length = read_word(&mut cursor)?;
             cursor
                 .take(usize::try_from(length).map_err(|_| ENDED)?)
                 .ok_or(ENDED)?;
@@ -202,6 +277,9 @@ impl Lz4 {
         if !self.is_header_checksum(checksum, covered) {
             return Err(malformed("header checksum"));
         }
+        if is_strict && flags & INDEPENDENT == 0 {
+            return Err(unreadable("linked blocks; write independent blocks"));
+        }
         *input = cursor.rest();
         self.first = false;
         self.history = 0;
@@ -226,21 +304,18 @@ impl Lz4 {
                 stored == second_byte(hash.digest())
             })
     }
+}
 
-    fn close_frame(
-        &mut self,
-        frame: Frame,
-        cursor: &mut Cursor<'_>,
-    ) -> Result<(), CompressionError> {
-        if frame.content_checksum {
-            let stored = u32::from_le_bytes(cursor.array().ok_or(ENDED)?);
-            if stored != self.content.digest() {
-                return Err(malformed("content checksum"));
-            }
-        }
-        self.frame = None;
-        Ok(())
-    }
+/// Checks the headers of a producer's frames and blocks.
+pub(crate) fn check_headers(mut bytes: &[u8]) -> Result<(), CompressionError> {
+    let mut lz4 = Lz4::default();
+    lz4.start(Framing::Produced);
+    while lz4.next_part(&mut bytes)?.is_some() {}
+    Ok(())
+}
+
+fn read_word(cursor: &mut Cursor<'_>) -> Result<u32, CompressionError> {
+    cursor.array().map(u32::from_le_bytes).ok_or(ENDED)
 }
 
 pub(crate) fn compress(plain: &[u8], out: &mut Vec<u8>) -> Result<(), CompressionError> {
@@ -279,6 +354,13 @@ const HISTORY: usize = 64 << 10;
 /// Bytes that go into one block when compressing.
 const BLOCK: usize = 64 << 10;
 const ENDED: CompressionError = CompressionError::Ended(Compression::Lz4);
+
+const fn unreadable(part: &'static str) -> CompressionError {
+    CompressionError::UnreadableInJava {
+        codec: Compression::Lz4,
+        part,
+    }
+}
 
 const fn malformed(part: &'static str) -> CompressionError {
     CompressionError::Malformed {

@@ -3,13 +3,14 @@
 
 use std::ops::Range;
 
-use super::{Compression, CompressionError, OutputLimit};
+use super::{Compression, CompressionError, Framing, MAX_EMPTY_STREAMS, OutputLimit};
 use crate::cursor::Cursor;
 
 /// Decompresses Snappy data, block by block.
 #[derive(Default)]
 pub(crate) struct Snappy {
     stage: Stage,
+    framing: Framing,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -20,7 +21,8 @@ enum Stage {
 }
 
 impl Snappy {
-    pub(crate) fn start(&mut self) -> &mut Self {
+    pub(crate) fn start(&mut self, framing: Framing) -> &mut Self {
+        self.framing = framing;
         self.stage = Stage::Start;
         self
     }
@@ -33,49 +35,71 @@ impl Snappy {
         left: usize,
         limit: OutputLimit,
     ) -> Result<Range<usize>, CompressionError> {
-        if self.stage == Stage::Start {
-            self.stage = Stage::Chunks;
-            if !input.starts_with(MAGIC) {
-                let block = std::mem::take(input);
-                return decode_block(block, out, left, limit);
-            }
-        }
-        loop {
-            if input.is_empty() {
-                return Ok(0..0);
-            }
-            // Several streams may follow each other, each with its own header.
-            if input.starts_with(MAGIC) {
-                *input = input.get(HEADER_LEN..).ok_or(ENDED)?;
-                continue;
-            }
-            let mut cursor = Cursor::new(input);
-            // One to three bytes at the end are ignored, as in Java.
-            let Some(length) = cursor.i32() else {
-                *input = &[];
-                return Ok(0..0);
-            };
-            let length = usize::try_from(length).map_err(|_| malformed("chunk length"))?;
-            let block = cursor.take(length).ok_or(ENDED)?;
-            *input = cursor.rest();
+        while let Some(block) = self.next_block(input)? {
             let range = decode_block(block, out, left, limit)?;
             if !range.is_empty() {
                 return Ok(range);
             }
         }
+        Ok(0..0)
+    }
+
+    /// Takes the next block from `input`; `None` at the end.
+    fn next_block<'a>(
+        &mut self,
+        input: &mut &'a [u8],
+    ) -> Result<Option<&'a [u8]>, CompressionError> {
+        if self.stage == Stage::Start {
+            self.stage = Stage::Chunks;
+            if !input.starts_with(MAGIC) {
+                return Ok(Some(std::mem::take(input)));
+            }
+            // Java does not look at the versions in the first header.
+            *input = input.get(HEADER_LEN..).ok_or(ENDED)?;
+        }
+        // Several streams may follow each other, each with its own header.
+        let mut headers = 0usize;
+        while let Some(versions) = input.strip_prefix(MAGIC) {
+            *input = input.get(HEADER_LEN..).ok_or(ENDED)?;
+            headers = headers.saturating_add(1);
+            if self.framing == Framing::Produced {
+                if Cursor::new(versions).i32() < Some(1) {
+                    return Err(unreadable(
+                        "a stream with a version below 1; write version 1",
+                    ));
+                }
+                if headers > MAX_EMPTY_STREAMS {
+                    return Err(unreadable("so many empty streams; leave them out"));
+                }
+            }
+        }
+        let mut cursor = Cursor::new(std::mem::take(input));
+        // One to three bytes at the end are ignored, as in Java.
+        let Some(length) = cursor.i32() else {
+            return Ok(None);
+        };
+        let length = usize::try_from(length).map_err(|_| malformed("chunk length"))?;
+        let block = cursor.take(length).ok_or(ENDED)?;
+        *input = cursor.rest();
+        Ok(Some(block))
     }
 }
 
-/// Decompresses one block.
+/// Checks the headers of a producer's streams, and the lengths of their blocks.
+pub(crate) fn check_headers(mut bytes: &[u8]) -> Result<(), CompressionError> {
+    let mut snappy = Snappy::default();
+    snappy.start(Framing::Produced);
+    while let Some(block) = snappy.next_block(&mut bytes)? {
+        declared_length(block)?;
+    }
+    Ok(())
+}
+
+/// The decompressed length with which a block begins, and for which memory is allocated.
 ///
-/// A block begins with its decompressed length, for which memory is allocated. Lengths that no
-/// Snappy data of this size can have are refused: three compressed bytes give at most 64.
-fn decode_block(
-    block: &[u8],
-    out: &mut Vec<u8>,
-    left: usize,
-    limit: OutputLimit,
-) -> Result<Range<usize>, CompressionError> {
+/// Lengths that no Snappy data of this size can have are refused: three compressed bytes give at
+/// most 64.
+fn declared_length(block: &[u8]) -> Result<usize, CompressionError> {
     if block.is_empty() {
         return Err(ENDED);
     }
@@ -83,6 +107,17 @@ fn decode_block(
     if declared > block.len().saturating_mul(STRETCH) {
         return Err(malformed("block length"));
     }
+    Ok(declared)
+}
+
+/// Decompresses one block.
+fn decode_block(
+    block: &[u8],
+    out: &mut Vec<u8>,
+    left: usize,
+    limit: OutputLimit,
+) -> Result<Range<usize>, CompressionError> {
+    let declared = declared_length(block)?;
     if declared > left {
         return Err(CompressionError::Limit(limit));
     }
@@ -121,6 +156,13 @@ const BLOCK: usize = 32 << 10;
 /// Decompressed bytes per compressed byte, at most: 64 / 3, rounded up.
 const STRETCH: usize = 22;
 const ENDED: CompressionError = CompressionError::Ended(Compression::Snappy);
+
+const fn unreadable(part: &'static str) -> CompressionError {
+    CompressionError::UnreadableInJava {
+        codec: Compression::Snappy,
+        part,
+    }
+}
 
 const fn malformed(part: &'static str) -> CompressionError {
     CompressionError::Malformed {

@@ -1,15 +1,28 @@
 //! Zstandard. The compressed data consist of one or more frames.
+//!
+//! libzstd decodes a frame in one pass if its declared size fits the caller's buffer, and otherwise as a stream. Each way
+//! accepts frames that the other refuses, and a Java consumer's buffer varies with the sizes of the records. With
+//! [`Framing::Produced`], a frame must be valid in both ways.
+//!
+//! Spec: RFC 8878.
 
 use std::ops::Range;
 
-use zstd::zstd_safe::{CCtx, CParameter, DCtx, DParameter, InBuffer, OutBuffer, ResetDirective};
+use zstd::zstd_safe::{
+    CCtx, CONTENTSIZE_UNKNOWN, CParameter, DCtx, DParameter, FrameHeader, FrameHeaderStatus,
+    FrameType, InBuffer, OutBuffer, ResetDirective, get_frame_header,
+};
 
-use super::{CHUNK, Compression, CompressionError};
+use super::{CHUNK, Compression, CompressionError, Framing};
+use crate::cursor::{Cursor, widen};
 
 /// Decompresses Zstandard frames in pieces, and keeps its memory for the next batch.
 pub(crate) struct Zstandard {
     context: DCtx<'static>,
     frame: Progress,
+    framing: Framing,
+    /// The part of the current frame's declared size that has not been decompressed. 0 unless a producer's frame has one.
+    missing_bytes: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -23,7 +36,10 @@ enum Progress {
 impl Zstandard {
     /// Prepares `kept` for the next batch. It is created if there is none yet, and replaced if its
     /// memory has become larger than [`KEPT_MEMORY`].
-    pub(crate) fn start(kept: &mut Option<Self>) -> Result<&mut Self, CompressionError> {
+    pub(crate) fn start(
+        kept: &mut Option<Self>,
+        framing: Framing,
+    ) -> Result<&mut Self, CompressionError> {
         if kept
             .as_ref()
             .is_some_and(|kept| kept.memory_bytes() > KEPT_MEMORY)
@@ -35,11 +51,15 @@ impl Zstandard {
             None => Self {
                 context: new_context()?,
                 frame: Progress::Between,
+                framing,
+                missing_bytes: 0,
             },
         };
         let this = kept.insert(this);
         // An empty input is valid and has no frames, as in Apache Kafka.
         this.frame = Progress::Between;
+        this.framing = framing;
+        this.missing_bytes = 0;
         this.context
             .reset(ResetDirective::SessionOnly)
             .map_err(|_| malformed("context"))?;
@@ -60,7 +80,12 @@ impl Zstandard {
             if input.is_empty() && self.frame == Progress::Between {
                 return Ok(0..0);
             }
-            let mut source = InBuffer::around(input);
+            let offered = if self.frame == Progress::Between && self.framing == Framing::Produced {
+                self.open_produced_frame(input)?
+            } else {
+                *input
+            };
+            let mut source = InBuffer::around(offered);
             let mut sink = OutBuffer::around(out.as_mut_slice());
             let hint = self
                 .context
@@ -68,6 +93,11 @@ impl Zstandard {
                 .map_err(|_| malformed("frame"))?;
             let (read, written) = (source.pos(), sink.pos());
             *input = input.get(read..).unwrap_or_default();
+            self.missing_bytes = self.missing_bytes.saturating_sub(widen(written));
+            // A stream's size is not compared if its last block is empty.
+            if hint == 0 && self.missing_bytes > 0 {
+                return Err(malformed("content size"));
+            }
             self.frame = if hint == 0 {
                 Progress::Between
             } else {
@@ -77,10 +107,82 @@ impl Zstandard {
                 return Ok(0..written);
             }
             if read == 0 && hint != 0 {
-                return Err(CompressionError::Ended(Compression::Zstd));
+                return Err(ENDED);
             }
         }
     }
+
+    /// Checks the headers of the frame at the beginning of `input`, and returns the bytes that libzstd gets first.
+    fn open_produced_frame<'a>(&mut self, input: &'a [u8]) -> Result<&'a [u8], CompressionError> {
+        let (header, _) = split_frame(input)?;
+        if header.frameType != FrameType::ZSTD_frame
+            || header.frameContentSize == CONTENTSIZE_UNKNOWN
+        {
+            return Ok(input);
+        }
+        self.missing_bytes = header.frameContentSize;
+        if header.frameContentSize <= header.windowSize {
+            return Ok(input);
+        }
+        // One pass would not limit blocks and matches to the window. Without the whole frame, libzstd begins a stream.
+        input.get(..to_size(header.headerSize)).ok_or(ENDED)
+    }
+}
+
+/// Checks the headers of a producer's frames and blocks.
+pub(crate) fn check_headers(mut bytes: &[u8]) -> Result<(), CompressionError> {
+    while !bytes.is_empty() {
+        (_, bytes) = split_frame(bytes)?;
+    }
+    Ok(())
+}
+
+/// Checks the headers of a producer's frame and of its blocks. Returns the frame's header, and the bytes after the frame.
+fn split_frame(bytes: &[u8]) -> Result<(FrameHeader, &[u8]), CompressionError> {
+    let FrameHeaderStatus::Complete(header) =
+        get_frame_header(bytes).map_err(|_| malformed("frame"))?
+    else {
+        return Err(ENDED);
+    };
+    let mut cursor = Cursor::new(bytes);
+    cursor.take(to_size(header.headerSize)).ok_or(ENDED)?;
+    if header.frameType != FrameType::ZSTD_frame {
+        cursor.take(to_size(header.frameContentSize)).ok_or(ENDED)?;
+        return Ok((header, cursor.rest()));
+    }
+    if header.windowSize > 1 << WINDOW_LOG_MAX {
+        return Err(unreadable("a window above 128 MiB; use a smaller one"));
+    }
+    if header.dictID != 0 {
+        return Err(unreadable(
+            "a frame that needs a dictionary; compress without one",
+        ));
+    }
+    loop {
+        let [low, middle, high] = cursor.array().ok_or(ENDED)?;
+        let word = u32::from_le_bytes([low, middle, high, 0]);
+        let size = word >> 3;
+        let stored = match word >> 1 & 3 {
+            _ if size > header.blockSizeMax => return Err(malformed("block size")),
+            RAW_BLOCK => size,
+            RUN_BLOCK => 1,
+            // Only a stream accepts an empty compressed block.
+            COMPRESSED_BLOCK if size > 0 => size,
+            _ => return Err(malformed("block")),
+        };
+        cursor.take(to_size(stored)).ok_or(ENDED)?;
+        if word & LAST_BLOCK != 0 {
+            break;
+        }
+    }
+    if header.checksumFlag != 0 {
+        cursor.u32().ok_or(ENDED)?;
+    }
+    Ok((header, cursor.rest()))
+}
+
+fn to_size(length: impl TryInto<usize>) -> usize {
+    length.try_into().unwrap_or(usize::MAX)
 }
 
 fn new_context() -> Result<DCtx<'static>, CompressionError> {
@@ -117,6 +219,20 @@ const WINDOW_LOG_MAX: u32 = 27;
 /// Most memory, in bytes, that is kept for the next batch. A window of 8 MiB fits.
 const KEPT_MEMORY: usize = 16 << 20;
 const DEFAULT_LEVEL: i32 = 3;
+/// The flag in a block's header that ends the frame.
+const LAST_BLOCK: u32 = 1;
+// The types of blocks.
+const RAW_BLOCK: u32 = 0;
+const RUN_BLOCK: u32 = 1;
+const COMPRESSED_BLOCK: u32 = 2;
+const ENDED: CompressionError = CompressionError::Ended(Compression::Zstd);
+
+const fn unreadable(part: &'static str) -> CompressionError {
+    CompressionError::UnreadableInJava {
+        codec: Compression::Zstd,
+        part,
+    }
+}
 
 const fn malformed(part: &'static str) -> CompressionError {
     CompressionError::Malformed {

@@ -103,6 +103,10 @@ impl Refusal {
             Self::Structure(BatchError::Compression(CompressionError::Limit(_))) => {
                 ErrorCode::MESSAGE_TOO_LARGE
             }
+            // Apache Kafka finds too few records.
+            Self::Structure(BatchError::Compression(CompressionError::EndsEarlyInJava {
+                ..
+            })) => ErrorCode::INVALID_RECORD,
             // Apache Kafka does not expect these cases. The exceptions of its libraries become this
             // code.
             Self::Structure(

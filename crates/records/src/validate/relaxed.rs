@@ -1,4 +1,4 @@
-//! The check of a compressed batch by its checksum and header alone.
+//! The check of a compressed batch by its checksum, its header and the headers of its codec.
 
 use ottla_types::WallMs;
 
@@ -6,13 +6,14 @@ use super::{
     Refusal, Rules, ValidatedBatch, check_envelope, check_header, check_records, check_stored_size,
     keep, the_only_batch,
 };
-use crate::{BatchView, Compression, Decompressor, OutputLimit, TimestampType};
+use crate::{BatchError, BatchView, Compression, Decompressor, OutputLimit, TimestampType};
 
 /// The default of `max.decompressed.message.bytes`, which stands for no limit.
 const UNLIMITED_RECORD_BYTES: u64 = 2_147_483_639;
 
 /// Like [`validate_with_record_limit`](super::validate_with_record_limit), but does not decompress a batch whose header
-/// is enough for the `rules`. The records of an accepted batch may then be unreadable, or contradict its header.
+/// is enough for the `rules`. It reads only the headers of the compressed frames and blocks. The records of an accepted
+/// batch may then be unreadable, or contradict its header.
 ///
 /// The records are still checked in these cases:
 ///
@@ -45,6 +46,8 @@ pub fn validate_relaxed<'a>(
     if !is_header_enough {
         return check_records(&batch, sent, rules, max_record_bytes, now, decompressor);
     }
+    sent.check_headers(batch.payload())
+        .map_err(BatchError::Compression)?;
     let validated = keep(&batch, rules, now, batch.max_timestamp());
     check_stored_size(&validated, rules)?;
     Ok(validated)

@@ -1,9 +1,12 @@
 //! The functions that the fuzz targets of this crate run, one for each target.
 
 use ottla_records::{
-    AnyBatch, BatchView, Compression, Decompressor, HEADER_LEN, LegacyBatch, OutputLimit,
-    any_batches, batches, recompute_crc,
-    validate::{Rules, TargetCompression, validate_produce_batch, validate_relaxed},
+    AnyBatch, BatchBuilder, BatchError, BatchView, Compression, Decompressor, HEADER_LEN,
+    LegacyBatch, OutputLimit, RecordDraft, SIZE_FIELD_END, any_batches, batches, recompute_crc,
+    validate::{
+        Refusal, Rules, TargetCompression, validate_and_visit, validate_produce_batch,
+        validate_relaxed,
+    },
 };
 use ottla_types::WallMs;
 
@@ -132,11 +135,38 @@ pub(crate) fn zstd(data: &[u8]) {
     codec(Compression::Zstd, data);
 }
 
-/// Decompresses `data` within the limit; then compresses `data`, and expects to get it back.
+/// Sends `data` as the compressed records of a batch. The relaxed check, which reads only the headers of the frames, must
+/// accept whatever a leader can decompress, and the reader of stored batches must decompress it too.
+fn check_produced(codec: Compression, data: &[u8]) {
+    let now = WallMs(0);
+    let mut builder = BatchBuilder::new().compression(codec);
+    builder.append(&RecordDraft::new(now, None, None));
+    let mut bytes = builder.build().expect("a batch");
+    bytes.truncate(HEADER_LEN);
+    bytes.extend(data);
+    let size = i32::try_from(bytes.len() - SIZE_FIELD_END).expect("a small input");
+    bytes[SIZE_FIELD_END - 4..SIZE_FIELD_END].copy_from_slice(&size.to_be_bytes());
+    recompute_crc(bytes.first_chunk_mut().expect("a header"), data);
+    let rules = Rules::default();
+    // A lowered limit would turn the relaxed check into the full one.
+    let relaxed = validate_relaxed(&bytes, &rules, u64::MAX, now, &mut Decompressor::new());
+    // This check decompresses all frames before it reads a record.
+    let decompressor = &mut Decompressor::with_limit(LIMIT);
+    match validate_and_visit(&bytes, &rules, u64::MAX, now, decompressor, |_, _| ()) {
+        Ok(_) | Err(Refusal::Structure(BatchError::Record { .. })) => {
+            assert!(relaxed.is_ok() || data.is_empty(), "{relaxed:?}");
+            assert!(codec.decompress(data, LIMIT).is_ok());
+        }
+        Err(_) => {}
+    }
+}
+
+/// Decompresses `data` within the limit, as stored and as produced; then compresses `data`, and expects to get it back.
 fn codec(codec: Compression, data: &[u8]) {
     if let Ok(plain) = codec.decompress(data, LIMIT) {
         assert!(plain.len() <= LIMIT.0, "{} bytes", plain.len());
     }
+    check_produced(codec, data);
     let packed = codec.compress(None, data).expect("any bytes can be packed");
     let plain = codec.decompress(&packed, OutputLimit(data.len()));
     assert_eq!(plain.as_deref(), Ok(data));

@@ -10,6 +10,8 @@ use ottla_records::{
 };
 use ottla_types::{Offset, WallMs};
 
+use crate::frames::with_payload;
+
 const NOW: WallMs = WallMs(1000);
 const HOUR: i64 = 3_600_000;
 // The positions of fields in the header.
@@ -46,8 +48,9 @@ fn with_count(batch: Vec<u8>, count: i32) -> Vec<u8> {
     with(batch, COUNT, &count.to_be_bytes())
 }
 
+/// A batch whose frames are valid, but hold no records.
 fn garbage(codec: Compression) -> Vec<u8> {
-    with(batch(codec), HEADER_LEN, &[0xff; 8])
+    with_payload(codec, 3, &codec.compress(None, &[0xff; 8]).unwrap())
 }
 
 fn relaxed(bytes: &[u8], rules: &Rules) -> Result<Vec<u8>, Refusal> {
@@ -169,6 +172,7 @@ fn only_the_header_of_a_malformed_batch_counts() {
     assert_eq!(read(&batch(codec), 9), (true, stated(3, 30)));
     for (bytes, expected) in [
         (garbage(codec), stated(3, 30)),
+        (with(batch(codec), HEADER_LEN, &[0xff; 8]), stated(3, 30)),
         (with_count(batch(codec), 2), stated(2, 30)),
         (with_count(batch(codec), 4), stated(4, 30)),
         (with_count(compacted, 2), stated(2, 20)),

@@ -1,11 +1,14 @@
 //! The error of a produce request for one partition. Messages are those of Apache Kafka, and are set only
-//! where it sets them.
+//! where it sets them, and for compressed data that Java cannot read.
 //!
 //! KIPs: 467 (errors of single records).
 
 use std::ops::RangeInclusive;
 
-use ottla_records::validate::{RecordError, RecordErrorKind, Refusal};
+use ottla_records::{
+    BatchError, CompressionError,
+    validate::{RecordError, RecordErrorKind, Refusal},
+};
 use ottla_storage::AppendError;
 use ottla_types::{ErrorCode, Offset, Saturate};
 
@@ -33,7 +36,7 @@ const TRANSACTIONAL: u8 = 1 << 4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ProduceRefusal {
     pub(crate) code: ErrorCode,
-    /// Message for the whole batch. Set only for errors of single records.
+    /// Message for the whole batch. Most refusals have none.
     pub(crate) message: Option<String>,
     pub(crate) record_errors: Vec<(i32, Option<String>)>,
     /// Start of the log; -1 if the request was refused before the append.
@@ -87,6 +90,14 @@ impl ProduceRefusal {
                     ..Self::by_log(code, partition.log().log_start_offset())
                 }
             }
+            // The code does not tell the producer's author what to change.
+            Refusal::Structure(BatchError::Compression(
+                error @ (CompressionError::UnreadableInJava { .. }
+                | CompressionError::EndsEarlyInJava { .. }),
+            )) => Self {
+                message: Some(error.to_string()),
+                ..Self::by_log(code, partition.log().log_start_offset())
+            },
             _ => Self::by_log(code, partition.log().log_start_offset()),
         }
     }

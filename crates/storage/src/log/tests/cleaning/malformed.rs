@@ -31,7 +31,10 @@ fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
 /// Each of them takes two offsets.
 fn malformed() -> [Vec<u8>; 4] {
     let mut garbage = lying(2, &[0, 1], TIME);
-    garbage[HEADER_LEN..].fill(0xff);
+    // The frame's header and the block's length stay, and the block becomes a compressed one with an endless literal.
+    let (block_flag, end_mark) = (HEADER_LEN + 10, garbage.len() - 4);
+    garbage[block_flag] = 0;
+    garbage[block_flag + 1..end_mark].fill(0xff);
     [
         sealed(garbage),
         lying(2, &[0], TIME),
