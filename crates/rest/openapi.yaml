@@ -60,7 +60,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
     post:
       summary: Produce records
-      description: The brokers create a missing topic if their settings and the caller's rights allow it.
+      description: The brokers create a missing topic if their settings and the caller's rights allow it. A refused request creates none.
       requestBody: { $ref: "#/components/requestBodies/Records" }
       responses:
         "200": { $ref: "#/components/responses/Produced" }

@@ -52,7 +52,7 @@ pub use ottla_schemas::{
 };
 #[doc(hidden)]
 pub use ottla_schemas::{
-    Notation,
+    Notation, Schema,
     subjects::{context_prefix, topic_of},
 };
 pub use reading::Reading;

@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     backend::CALL_TIMEOUT,
-    error::{Refusal, Result, refusal},
+    error::{Refusal, Result, code, refusal},
 };
 
 /// The time for which producers use a topic's partitions before they are requested again.
@@ -142,19 +142,34 @@ impl Topics {
         self.request(name, Missing::Refuse).await
     }
 
-    /// The recent state of a topic to produce to. It is current if the cached one lacks `partition`.
+    /// The recent state of a topic to produce to; `None` if it does not exist. The state is current if the cached one lacks
+    /// `partition`.
     pub(crate) async fn for_producer(
         &self,
         name: &str,
         partition: Option<i32>,
-    ) -> Result<Arc<Topic>> {
+    ) -> Result<Option<Arc<Topic>>> {
         if let Some((topic, checked)) = self.cached.lock().get_mut(name)
             && partition.is_none_or(|it| topic.partition(it).is_ok())
             && checked.elapsed() < MAX_AGE
         {
-            return Ok(Arc::clone(topic));
+            return Ok(Some(Arc::clone(topic)));
         }
-        let topic = Arc::new(Box::pin(self.request(name, Missing::Create)).await?);
+        check_name(name)?;
+        match Box::pin(self.describe(name)).await {
+            Ok(topic) => Ok(Some(self.remember(topic))),
+            Err(refusal) if refusal.code == code::NO_TOPIC => Ok(None),
+            Err(refusal) => Err(refusal),
+        }
+    }
+
+    /// Asks the brokers to create a topic with their defaults, and waits for it.
+    pub(crate) async fn create(&self, name: &str) -> Result<Arc<Topic>> {
+        Ok(self.remember(self.request(name, Missing::Create).await?))
+    }
+
+    fn remember(&self, topic: Topic) -> Arc<Topic> {
+        let topic = Arc::new(topic);
         let mut cached = self.cached.lock();
         if cached.len() >= CACHED_TOPICS {
             cached.retain(|_, (_, checked)| checked.elapsed() < MAX_AGE);
@@ -163,7 +178,7 @@ impl Topics {
             Arc::clone(&topic.name),
             (Arc::clone(&topic), Instant::now()),
         );
-        Ok(topic)
+        topic
     }
 
     async fn request(&self, name: &str, missing: Missing) -> Result<Topic> {

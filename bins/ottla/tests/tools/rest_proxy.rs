@@ -2,6 +2,7 @@
 
 mod consuming;
 mod http;
+mod missing_topics;
 mod producing;
 mod tenants;
 

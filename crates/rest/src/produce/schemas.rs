@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_operations::schemas::{
     Codec, Definition, Format, IdPlace, LoadedSchema, Notation, Part, RegistryClient,
-    RegistryError, SchemaId, Version,
+    RegistryError, Schema, SchemaId, Version, optional,
 };
 use ottla_types::text::Quoted;
 use parking_lot::Mutex;
@@ -18,6 +18,8 @@ use crate::error::{Refusal, Result, code, refusal};
 /// The time for which the registry's answer is reused. A new latest version is noticed after it.
 const MAX_AGE: Duration = Duration::from_secs(5);
 const MAX_CACHED: usize = 100;
+/// The size of a schema id with its magic byte, and with the index of the first Protobuf message.
+const MAX_PREFIX_BYTES: usize = 6;
 
 /// The rule by which a schema gets its subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Deserialize)]
@@ -48,10 +50,24 @@ pub(super) struct Selector<'a> {
     pub(super) strategy: Option<Strategy>,
 }
 
-/// A schema in the registry.
+/// The handling of a schema whose text the subject does not have yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NewSchema {
+    Register,
+    /// The schema is only checked. Records that are encoded with it must not be sent.
+    Check,
+}
+
+#[derive(Debug)]
+enum Encoder {
+    Registered(Arc<LoadedSchema>),
+    Unregistered(Box<Schema>),
+}
+
+/// The schema of a key or a value.
 #[derive(Debug)]
 pub(super) struct Selected {
-    pub(super) schema: Arc<LoadedSchema>,
+    encoder: Encoder,
     pub(super) id: i32,
     /// The subject and the version. A schema that is named only by its id may be in any subject.
     pub(super) place: Option<(String, i32)>,
@@ -82,19 +98,23 @@ impl Schemas {
             .ok_or_else(|| refusal!(BAD_SCHEMA, "The proxy has no schema registry. Set ottla.schema.registry.listener on its node, or use --schema-registry"))
     }
 
-    pub(super) async fn select(&self, selector: Selector<'_>) -> Result<Arc<Selected>> {
+    pub(super) async fn select(
+        &self,
+        selector: Selector<'_>,
+        new: NewSchema,
+    ) -> Result<Arc<Selected>> {
         let key = selector.hash();
         if let Some((selected, at)) = self.cached.lock().get(&key)
             && at.elapsed() < MAX_AGE
         {
             return Ok(Arc::clone(selected));
         }
-        let selected = Box::pin(selector.resolve(self.codec()?)).await;
+        let selected = Box::pin(selector.resolve(self.codec()?, new)).await;
         let selected = selected
             .map_err(|it| it.during(format_args!("The {} schema", selector.part.name())))?;
         let (selected, mut cached) = (Arc::new(selected), self.cached.lock());
         cached.retain(|_, (_, at)| at.elapsed() < MAX_AGE);
-        if cached.len() < MAX_CACHED {
+        if cached.len() < MAX_CACHED && new == NewSchema::Register {
             cached.insert(key, (Arc::clone(&selected), Instant::now()));
         }
         Ok(selected)
@@ -102,6 +122,11 @@ impl Schemas {
 }
 
 impl Selector<'_> {
+    /// Whether the subject is the topic's own, which has the topic's name and ACLs.
+    pub(super) const fn has_usual_subject(&self) -> bool {
+        self.subject.is_none() && matches!(self.strategy, None | Some(Strategy::TopicName))
+    }
+
     fn hash(&self) -> [u8; 32] {
         let (kind, text, number) = match self.source {
             Source::Text(format, text) => (format.name(), text, 0),
@@ -127,7 +152,7 @@ impl Selector<'_> {
         hash.finalize().into()
     }
 
-    async fn resolve(&self, codec: &Codec) -> Result<Selected> {
+    async fn resolve(&self, codec: &Codec, new: NewSchema) -> Result<Selected> {
         let (client, usual) = (codec.client(), self.part.subject(self.topic));
         let context = self.subject.unwrap_or(&usual);
         let (id, subject) = match self.source {
@@ -138,7 +163,7 @@ impl Selector<'_> {
                     .await?;
                 let place = Some((entry.subject, entry.version));
                 return Ok(Selected {
-                    schema,
+                    encoder: Encoder::Registered(schema),
                     id: entry.id,
                     place,
                 });
@@ -150,16 +175,24 @@ impl Selector<'_> {
                     Some(_) => client.parse(&definition, context).await?.name(&[]),
                 };
                 let subject = self.subject(name)?;
-                (
-                    client.register(&subject, &definition, false).await?,
-                    subject,
-                )
+                if new == NewSchema::Register {
+                    (
+                        client.register(&subject, &definition, false).await?,
+                        subject,
+                    )
+                } else if let Some(entry) =
+                    optional(client.look_up(&subject, &definition, false).await)?
+                {
+                    (entry.id, subject)
+                } else {
+                    return Selected::unregistered(client, &subject, &definition).await;
+                }
             }
             Source::Id(id) => {
                 let schema = codec.schema(SchemaId::Number(id), Some(context)).await?;
                 if self.subject.is_none() && self.strategy.is_none() {
                     return Ok(Selected {
-                        schema,
+                        encoder: Encoder::Registered(schema),
                         id,
                         place: None,
                     });
@@ -177,7 +210,7 @@ impl Selector<'_> {
         };
         let schema = codec.schema(SchemaId::Number(id), Some(&subject)).await?;
         Ok(Selected {
-            schema,
+            encoder: Encoder::Registered(schema),
             id,
             place: Some((subject, found.version)),
         })
@@ -201,20 +234,59 @@ impl Selector<'_> {
 }
 
 impl Selected {
+    /// Fails if the mode or the earlier versions of `subject` keep the registry from accepting the schema.
+    async fn unregistered(
+        client: &RegistryClient,
+        subject: &str,
+        definition: &Definition,
+    ) -> Result<Self> {
+        let schema = client.parse(definition, subject).await?;
+        let mode = optional(client.mode(Some(subject)).await)?;
+        if let Some(mode) = mode.filter(|it| it != "READWRITE") {
+            return Err(refusal!(
+                BAD_SCHEMA,
+                "The subject {} takes no new schema in the mode {mode}. Use the id of a registered one",
+                Quoted(subject)
+            ));
+        }
+        let found = optional(client.compatibility(subject, None, definition, false).await)?;
+        if let Some(found) = found.filter(|it| !it.is_compatible) {
+            return Err(refusal!(
+                INCOMPATIBLE_SCHEMA,
+                "The schema is incompatible with an earlier one of the subject {}: {}",
+                Quoted(subject),
+                found.messages.join("; ")
+            ));
+        }
+        Ok(Self {
+            encoder: Encoder::Unregistered(Box::new(schema)),
+            id: 0,
+            place: None,
+        })
+    }
+
+    pub(super) fn format(&self) -> Format {
+        match &self.encoder {
+            Encoder::Registered(loaded) => loaded.schema().format(),
+            Encoder::Unregistered(schema) => schema.format(),
+        }
+    }
+
     /// Converts the format's standard JSON to a key or value with the schema's id.
     pub(super) fn encode(&self, part: Part, raw: &RawValue) -> Result<Vec<u8>> {
         let json = super::json_text(part, raw);
-        match self
-            .schema
-            .encode_from(&json, &Notation::standard(), None, IdPlace::Prefix)
-        {
-            Ok(encoded) => Ok(encoded.data),
-            Err(error) => Err(refusal!(
-                UNFIT_DATA,
-                "The {} is invalid. {error}",
-                part.name()
-            )),
-        }
+        let notation = Notation::standard();
+        let encoded = match &self.encoder {
+            Encoder::Registered(loaded) => loaded
+                .encode_from(&json, &notation, None, IdPlace::Prefix)
+                .map(|it| it.data)
+                .map_err(|error| error.to_string()),
+            Encoder::Unregistered(schema) => schema
+                .encode_from(&[], &json, &notation)
+                .map(|data| [vec![0; MAX_PREFIX_BYTES], data].concat())
+                .map_err(|error| format!("The JSON does not fit the schema: {error}")),
+        };
+        encoded.map_err(|error| refusal!(UNFIT_DATA, "The {} is invalid. {error}", part.name()))
     }
 }
 

@@ -55,7 +55,7 @@ pub(crate) async fn produce(call: &Call<'_>, topic: String, upload: Upload) -> R
         cluster.to_owned(),
         call.stream_claim()?,
     );
-    caller.topics.for_producer(&topic, None).await?;
+    v3::open_topic(&caller, &topic, Record::parse(&first).ok().as_slice()).await?;
     let ((sender, pending), pass) = (mpsc::channel(MAX_PENDING), call.pass());
     tokio::spawn(async move {
         let target = Target {

@@ -11,7 +11,8 @@ use tokio::time::Instant;
 
 use super::{
     Data,
-    schemas::{Selected, Selector, Source},
+    new_topic::PlannedTopic,
+    schemas::{NewSchema, Selected, Selector, Source},
 };
 use crate::{
     call::Call,
@@ -92,30 +93,24 @@ pub(crate) async fn produce(
     let request = parse(&body)?;
     claim.grow(request.records.0.len() * RECORD_BYTES)?;
     let [key, value] = [Part::Key, Part::Value].map(|part| request.source(part, format));
-    let sources = [(Part::Key, key?), (Part::Value, value?)];
-    let mut schemas = Selection::default();
-    let topics = &call.caller.topics;
-    let records = if format.language().is_none() {
-        request.encode(format, &schemas, partition, &mut claim)?
-    } else {
-        // A schema is registered only for a topic that exists.
-        topics.for_producer(name, None).await?;
-        for ((part, source), schema) in sources.into_iter().zip(&mut schemas) {
-            if let Some(source) = source {
-                let selector = Selector {
-                    topic: name,
-                    part,
-                    source,
-                    subject: None,
-                    strategy: None,
-                };
-                *schema = Some(call.caller.schemas.select(selector).await?);
-            }
-        }
-        super::compute(|| request.encode(format, &schemas, partition, &mut claim))?
+    let job = Job {
+        call,
+        name,
+        request: &request,
+        format,
+        partition,
+        sources: [(Part::Key, key?), (Part::Value, value?)],
     };
-    let named = || records.iter().filter_map(|it| it.partition);
-    let topic = topics.for_producer(name, named().max()).await?;
+    let named = || {
+        let of_records = request.records.0.iter().filter_map(|it| it.partition);
+        partition.into_iter().chain(of_records.map(|it| it.0))
+    };
+    // A schema is registered only for a topic that exists.
+    let topic = match call.caller.topics.for_producer(name, named().max()).await? {
+        Some(topic) => topic,
+        None => Box::pin(job.create_topic()).await?,
+    };
+    let (schemas, records) = job.encode(NewSchema::Register, &mut claim).await?;
     named().try_for_each(|index| topic.partition(index).map(drop))?;
     let deliveries = send(call, &topic, records).await;
     let (status, text) = report(call, deliveries, &schemas).await;
@@ -123,6 +118,72 @@ pub(crate) async fn produce(
         status,
         response::text(media::V2, text, Some(claim)),
     ))
+}
+
+/// A parsed request with its destination.
+struct Job<'r, 'a> {
+    call: &'r Call<'r>,
+    name: &'r str,
+    request: &'r Request<'a>,
+    format: Format,
+    /// The partition in the path.
+    partition: Option<i32>,
+    sources: [(Part, Option<Source<'r>>); 2],
+}
+
+impl<'a> Job<'_, 'a> {
+    async fn encode(
+        &self,
+        new: NewSchema,
+        claim: &mut Claim,
+    ) -> Result<(Selection, Vec<Encoded<'a>>)> {
+        let mut schemas = Selection::default();
+        for ((part, source), schema) in self.sources.into_iter().zip(&mut schemas) {
+            if let Some(source) = source {
+                let selector = Selector {
+                    topic: self.name,
+                    part,
+                    source,
+                    subject: None,
+                    strategy: None,
+                };
+                *schema = Some(self.call.caller.schemas.select(selector, new).await?);
+            }
+        }
+        let mut encode = || {
+            self.request
+                .encode(self.format, &schemas, self.partition, claim)
+        };
+        let records = match self.format.language() {
+            Some(_) => super::compute(encode),
+            None => encode(),
+        }?;
+        Ok((schemas, records))
+    }
+
+    /// Creates the missing topic, unless the request or all of its records would be refused.
+    async fn create_topic(&self) -> Result<Arc<Topic>> {
+        let caller = &self.call.caller;
+        if let Some(planned) = PlannedTopic::of(caller, self.name).await? {
+            let mut claim = self.call.request_claim()?;
+            let (_, records) = self.encode(NewSchema::Check, &mut claim).await?;
+            let mut named = records.iter().filter_map(|it| it.partition);
+            named.try_for_each(|index| planned.check_partition(index))?;
+            let mut outcomes = records.iter().map(|record| {
+                planned.check_record(&ProduceRecord {
+                    key: record.key.as_deref(),
+                    value: record.value.as_deref(),
+                    ..ProduceRecord::default()
+                })
+            });
+            if let Some(Err(refusal)) = outcomes.next()
+                && outcomes.all(|it| it.is_err())
+            {
+                return Err(refusal.during("Record 0"));
+            }
+        }
+        caller.topics.create(self.name).await
+    }
 }
 
 fn parse(body: &[u8]) -> Result<Request<'_>> {

@@ -11,7 +11,8 @@ use serde_json::{Value, json, value::RawValue};
 
 use super::{
     Data,
-    schemas::{Selected, Selector, Source, Strategy},
+    new_topic::PlannedTopic,
+    schemas::{NewSchema, Selected, Selector, Source, Strategy},
 };
 use crate::{
     call::Call,
@@ -21,7 +22,7 @@ use crate::{
     media,
     metrics::Metrics,
     response,
-    topics::answers::check_cluster,
+    topics::{Topic, answers::check_cluster},
     upload::Upload,
 };
 
@@ -115,6 +116,24 @@ struct Summary {
     schema: Option<Arc<Selected>>,
 }
 
+/// The content of a record as bytes.
+struct Encoded<'r> {
+    key: Data<'r>,
+    value: Data<'r>,
+    headers: Vec<(&'r str, Option<Vec<u8>>)>,
+    parts: [Option<Summary>; 2],
+}
+
+impl Encoded<'_> {
+    fn headers(&self) -> Vec<Header<'_>> {
+        let headers = self.headers.iter().map(|(name, value)| Header {
+            key: name.as_bytes(),
+            value: value.as_deref(),
+        });
+        headers.collect()
+    }
+}
+
 /// A record that the producer has accepted.
 pub(super) struct Sent {
     delivery: Delivery,
@@ -141,7 +160,7 @@ pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> R
         .entries
         .0;
     let ids = ids(&entries)?;
-    call.caller.topics.for_producer(topic, None).await?;
+    open_topic(&call.caller, topic, &entries).await?;
     let mut sent = Vec::new();
     for entry in &entries {
         sent.push(entry.send(&call.caller, topic).await);
@@ -161,6 +180,25 @@ pub(crate) async fn batch(call: &Call<'_>, topic: &str, mut upload: Upload) -> R
         StatusCode::MULTI_STATUS,
         response::json(&body),
     ))
+}
+
+/// Fails for a topic that the caller cannot use, which is an error of the whole request. A missing topic is created if one of
+/// `records` would be written.
+pub(super) async fn open_topic(caller: &Caller, name: &str, records: &[Record<'_>]) -> Result<()> {
+    if caller.topics.for_producer(name, None).await?.is_some() {
+        return Ok(());
+    }
+    let planned = Box::pin(PlannedTopic::of(caller, name)).await?;
+    for record in records {
+        // A refused record gets its error when it is sent.
+        if Box::pin(record.check(caller, name, planned.as_ref()))
+            .await
+            .is_ok()
+        {
+            return Box::pin(caller.topics.create(name)).await.map(drop);
+        }
+    }
+    Ok(())
 }
 
 fn ids(entries: &[Record<'_>]) -> Result<Vec<Value>> {
@@ -195,38 +233,85 @@ impl<'a> Record<'a> {
     }
 
     pub(super) async fn send(&self, caller: &Caller, name: &str) -> Result<Sent> {
-        let given = self.headers.as_ref().map_or(&[][..], |it| &it.0);
-        let values = given.iter().map(|it| {
-            it.value
-                .map(|raw| super::binary("value of a header", raw))
-                .transpose()
-        });
-        let values = values.collect::<Result<Vec<_>>>()?;
-        let headers = given.iter().zip(&values).map(|(header, value)| Header {
-            key: header.name.as_bytes(),
-            value: value.as_deref(),
-        });
-        let headers = Vec::from_iter(headers);
         let partition = self.partition_id.map(|it| it.0);
-        let topic = caller.topics.for_producer(name, partition).await?;
+        let topic = match caller.topics.for_producer(name, partition).await? {
+            Some(topic) => topic,
+            None => Box::pin(self.create_topic(caller, name)).await?,
+        };
         partition.map(|it| topic.partition(it)).transpose()?;
-        let (key, key_summary) = Field::encode(self.key.as_ref(), Part::Key, caller, name).await?;
-        let (value, value_summary) =
-            Field::encode(self.value.as_ref(), Part::Value, caller, name).await?;
-        let now = super::now_ms();
+        let encoded = self.encode(caller, name, NewSchema::Register).await?;
+        let (key, now) = (encoded.key.as_deref(), super::now_ms());
         let timestamp = self.timestamp.map_or(now, |it| it.0);
         let record = ProduceRecord {
             topic: name,
-            partition: partition
-                .or_else(|| Some(super::choose_partition(&topic, key.as_deref(), now))),
+            partition: partition.or_else(|| Some(super::choose_partition(&topic, key, now))),
             timestamp: Some(timestamp),
-            key: key.as_deref(),
-            value: value.as_deref(),
-            headers: &headers,
+            key,
+            value: encoded.value.as_deref(),
+            headers: &encoded.headers(),
         };
+        let delivery = caller.producer.send(&record).await?;
         Ok(Sent {
-            delivery: caller.producer.send(&record).await?,
+            delivery,
             timestamp,
+            parts: encoded.parts,
+        })
+    }
+
+    /// Creates the missing topic, unless the record would be refused.
+    async fn create_topic(&self, caller: &Caller, name: &str) -> Result<Arc<Topic>> {
+        let planned = PlannedTopic::of(caller, name).await?;
+        self.check(caller, name, planned.as_ref()).await?;
+        caller.topics.create(name).await
+    }
+
+    /// Fails if the record would be refused after the creation of the `planned` topic.
+    async fn check(
+        &self,
+        caller: &Caller,
+        name: &str,
+        planned: Option<&PlannedTopic<'_>>,
+    ) -> Result<()> {
+        let Some(planned) = planned else {
+            return Ok(());
+        };
+        planned.check_partition(self.partition_id.map_or(0, |it| it.0))?;
+        let encoded = self.encode(caller, name, NewSchema::Check).await?;
+        planned.check_record(&ProduceRecord {
+            timestamp: self.timestamp.map(|it| it.0),
+            key: encoded.key.as_deref(),
+            value: encoded.value.as_deref(),
+            headers: &encoded.headers(),
+            ..ProduceRecord::default()
+        })?;
+        // Only a registration shows whether the caller may write to a subject with other ACLs than the topic.
+        for (part, field) in [(Part::Key, &self.key), (Part::Value, &self.value)] {
+            if let Some(field) = field
+                && let Some(selector) = field.selector(part, name)?
+                && !selector.has_usual_subject()
+            {
+                caller.schemas.select(selector, NewSchema::Register).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn encode(&self, caller: &Caller, name: &str, new: NewSchema) -> Result<Encoded<'_>> {
+        let mut headers = Vec::new();
+        for header in self.headers.iter().flat_map(|it| &it.0) {
+            let value = header
+                .value
+                .map(|raw| super::binary("value of a header", raw));
+            headers.push((&*header.name, value.transpose()?));
+        }
+        let (key, key_summary) =
+            Field::encode(self.key.as_ref(), Part::Key, caller, name, new).await?;
+        let (value, value_summary) =
+            Field::encode(self.value.as_ref(), Part::Value, caller, name, new).await?;
+        Ok(Encoded {
+            key,
+            value,
+            headers,
             parts: [key_summary, value_summary],
         })
     }
@@ -238,17 +323,18 @@ impl<'a> Field<'a> {
         part: Part,
         caller: &Caller,
         topic: &str,
+        new: NewSchema,
     ) -> Result<(Data<'a>, Option<Summary>)> {
         let Some(field) = field else {
             return Ok((None, None));
         };
         let schema = match field.selector(part, topic)? {
-            Some(selector) => Some(caller.schemas.select(selector).await?),
+            Some(selector) => Some(caller.schemas.select(selector, new).await?),
             None => None,
         };
         let of_schema = schema
             .as_ref()
-            .and_then(|it| Kind::of_language(it.schema.schema().format()));
+            .and_then(|it| Kind::of_language(it.format()));
         if of_schema
             .zip(field.kind)
             .is_some_and(|(found, named)| found != named)

@@ -46,6 +46,7 @@ fn a_tenant_reaches_only_its_own_topics_and_instances() {
         .ok();
     }
     check(&of_node, "alice-1");
+    check_missing_rights(&server, &of_node);
 
     let (mut process, address) = standalone(
         &server,
@@ -61,6 +62,36 @@ fn a_tenant_reaches_only_its_own_topics_and_instances() {
     let rebound = address.with("Host: rebound.example");
     assert_eq!(rebound.open("GET /metrics", "").status, 403);
     process.stop();
+}
+
+/// A caller who may create topics creates none with a request that needs another right.
+fn check_missing_rights(server: &Server, site: &Site) {
+    for (prefix, operation) in [("unwritable", "Describe"), ("hidden", "Write")] {
+        let rights = format!(
+            "--operation Create --operation {operation} --resource-pattern-type prefixed --topic {prefix}"
+        );
+        run(
+            server.address(),
+            &format!("acls --bootstrap-server {{B}} --add --allow-principal User:alice {rights}"),
+        )
+        .ok();
+    }
+    let alice = site.with(&format!("Authorization: Basic {}", LOGINS[0]));
+    wait::until("the ACLs apply", || {
+        alice.open("GET /topics/hidden", "").status == 404
+    });
+    let (json, record) = (alice.format("json"), r#"{"records":[{"value":1}]}"#);
+    json.fails(40301, "POST /topics/unwritable", record);
+    json.fails(40401, "POST /topics/hidden-1/partitions/1", record);
+    let cluster = &alice.ok("GET /v3/clusters", "")["data"][0]["cluster_id"];
+    let produce = format!(
+        "POST /v3/clusters/{}/topics/hidden-2/records",
+        cluster.as_str().unwrap()
+    );
+    let foreign = r#"{"value":{"type":"AVRO","subject":"bob-value","schema":"\"int\"","data":1}}"#;
+    alice.fails(40301, &produce, foreign);
+    json.ok("POST /topics/hidden-3/partitions/0", record);
+    assert_eq!(alice.ok("GET /topics", ""), json!(["alice-1", "hidden-3"]));
 }
 
 fn standalone(server: &Server, options: &str) -> (Process, Site) {

@@ -1,0 +1,129 @@
+//! The check of records for a topic that does not exist yet.
+//!
+//! Brokers create a missing topic for a producer. A request that is then refused would leave an empty topic behind, often
+//! with a misspelt name. So the proxy first makes all checks that the new topic would cause, and asks for its creation only
+//! if a record passes them.
+
+use ottla_client::{
+    ClientError, ErrorCode, NewTopic, ProduceRecord, TimestampType, Uuid, relay::produce_once,
+};
+use ottla_records::{
+    BatchBuilder, Decompressor, RecordDraft, WallMs,
+    validate::{Rules, validate_produce_batch},
+};
+use tokio::time::Instant;
+
+use crate::{
+    backend::CALL_TIMEOUT,
+    caller::Caller,
+    error::{Refusal, Result, refusal},
+};
+
+/// A missing topic, as the brokers would create it.
+pub(super) struct PlannedTopic<'a> {
+    name: &'a str,
+    /// `None` if the cluster does not tell the caller. Only partition 0 is then certain to exist.
+    partitions: Option<i32>,
+    /// Kafka's defaults if the cluster does not tell the caller.
+    rules: Rules,
+}
+
+impl<'a> PlannedTopic<'a> {
+    /// Asks the cluster for the defaults of a new topic. Returns `None` if the topic exists by now, and fails if the caller
+    /// may not write to it.
+    pub(super) async fn of(caller: &Caller, name: &'a str) -> Result<Option<Self>> {
+        let refuse = |error| Refusal::from(error).during(format_args!("Topic {name}"));
+        check_write_right(caller, name).await.map_err(refuse)?;
+        let described = match caller.admin.validate_topic(&NewTopic::new(name)).await {
+            Ok(described) => described,
+            Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => return Ok(None),
+            // The creation reports its own errors.
+            Err(_) => None,
+        };
+        let mut rules = Rules::default();
+        for (key, value) in described.iter().flat_map(|it| &it.configs) {
+            apply(&mut rules, key, value);
+        }
+        let partitions = described.map(|it| it.partitions);
+        Ok(Some(Self {
+            name,
+            partitions,
+            rules,
+        }))
+    }
+
+    pub(super) fn check_partition(&self, index: i32) -> Result<()> {
+        let name = self.name;
+        match self.partitions {
+            _ if index == 0 => Ok(()),
+            Some(count) if (0..count).contains(&index) => Ok(()),
+            Some(_) => Err(refusal!(
+                NO_TOPIC,
+                "Topic {name} not found, and a new topic would have no partition {index}. Correct the name, or create the topic first"
+            )),
+            None => Err(refusal!(
+                NO_TOPIC,
+                "Topic {name} not found, and a new topic may have no partition {index}. Correct the name, or create the topic first"
+            )),
+        }
+    }
+
+    /// Checks a record as the topic's leader would.
+    pub(super) fn check_record(&self, record: &ProduceRecord<'_>) -> Result<()> {
+        let now = super::now_ms();
+        let mut builder = BatchBuilder::new();
+        builder.append(&RecordDraft {
+            timestamp: record.timestamp.unwrap_or(now),
+            key: record.key,
+            value: record.value,
+            headers: record.headers,
+        });
+        let batch = builder
+            .build()
+            .map_err(|error| refusal!(INVALID, "{error}"))?;
+        let checked =
+            validate_produce_batch(&batch, &self.rules, WallMs(now), &mut Decompressor::new());
+        checked.map(drop).map_err(|refusal| {
+            let reason = match refusal.record_errors() {
+                [first, ..] => first.kind.to_string(),
+                [] => refusal.to_string(),
+            };
+            let text = format!(
+                "Topic {} not found, and a new topic would refuse the record: {reason}. Correct the record, or create the topic first",
+                self.name
+            );
+            ClientError::api_with(refusal.code(), Some(&text)).into()
+        })
+    }
+}
+
+/// Sends a Produce request without records. Brokers check the right to write before they look for the topic.
+async fn check_write_right(caller: &Caller, name: &str) -> std::result::Result<(), ClientError> {
+    let cluster = caller.admin.cluster();
+    let connection = cluster
+        .any(Instant::now() + CALL_TIMEOUT, "produce")
+        .await?;
+    match produce_once(&connection, name, Uuid::ZERO, 0, &[], CALL_TIMEOUT).await {
+        Err(error) if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Takes a topic setting into `rules`, if it can make a leader refuse a record.
+fn apply(rules: &mut Rules, key: &str, value: &str) {
+    match (key, value) {
+        ("max.message.bytes", _) if let Ok(limit) = value.parse() => rules.max_batch_bytes = limit,
+        ("segment.bytes", _) if let Ok(limit) = value.parse() => rules.segment_bytes = limit,
+        ("message.timestamp.before.max.ms", _) if let Ok(limit) = value.parse() => {
+            rules.timestamp_before_max_ms = limit;
+        }
+        ("message.timestamp.after.max.ms", _) if let Ok(limit) = value.parse() => {
+            rules.timestamp_after_max_ms = limit;
+        }
+        ("message.timestamp.type", "LogAppendTime") => {
+            rules.timestamp_type = TimestampType::LogAppendTime;
+        }
+        ("cleanup.policy", _) => rules.compacted = value.contains("compact"),
+        _ => {}
+    }
+}
