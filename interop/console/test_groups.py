@@ -146,14 +146,13 @@ def test_each_reset_does_what_its_command_does(page: Page, cluster: Cluster, scr
         ("Latest", {"topic": "replay", "partition": "1"}, {0: 5, 1: ends[1]}),
         ("Time", {"time": "2001-02-03T04:05"}, {0: 0, 1: 0}),
         ("Shift", {"shift": "-2"}, {0: 3, 1: 3}),
-        ("Per partition", {"at:replay:0": "7", "at:replay:1": "999"}, {0: 7, 1: ends[1]}),
+        ("Per partition", {"at:replay:0": "7", "at:replay:1": str(ends[1])}, {0: 7, 1: ends[1]}),
     ]
     for target, fields, expected in cases:
         preview_reset(page, "replay", target, **fields)
         [command] = shown_commands(page)
         assert offsets(cluster, "replay") == {0: 5, 1: 5}
         if target == "Per partition":
-            expect(page.locator("#confirmation")).to_contain_text("999 is beyond the end")
             screenshot(page, "reset-preview")
         confirm(page)
         assert offsets(cluster, "replay") == expected, target
@@ -168,6 +167,14 @@ def test_each_reset_does_what_its_command_does(page: Page, cluster: Cluster, scr
     ]
     for fields in bad:
         assert post(page, "/groups/replay/reset", **fields).status == 400, fields
+    beyond: list[dict[str, str]] = [
+        {"to": "each", "at:replay:1": "999"},
+        {"to": "offset", "offset": "999"},
+        {"to": "shift", "shift": "994"},
+    ]
+    for fields in beyond:
+        refused = post(page, "/groups/replay/reset", **fields)
+        assert refused.status == 400 and "999 is beyond the end" in refused.text(), fields
     assert offsets(cluster, "replay") == {0: 5, 1: 5}
 
 

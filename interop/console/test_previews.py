@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
-from harness import Cluster, Console, confirm, eventually, post
+from harness import Cluster, Console, confirm, eventually, post, run
 from playwright.sync_api import Page, expect
 from raw_records import write
 
@@ -91,7 +92,9 @@ def test_refused_settings_have_no_edit_link(page: Page, screenshot: Screenshot) 
     screenshot(page, "settings-refused")
 
 
-def test_a_wildcard_is_corrected(visit: Callable[..., Page], secure_console: Console, screenshot: Screenshot) -> None:
+def test_a_wildcard_is_corrected(
+    visit: Callable[..., Page], secure_console: Console, secure_cluster: Cluster, screenshot: Screenshot, tmp_path: Path
+) -> None:
     page = visit(secure_console, "admin")
     page.goto("/security/acls/grant?role=consumer&principal=shopper&topic=shop.*&group=<b>till")
     page.get_by_role("button", name="Preview").click()
@@ -101,11 +104,17 @@ def test_a_wildcard_is_corrected(visit: Callable[..., Page], secure_console: Con
     expect(page.locator("#confirmation")).to_contain_text("names that begin with shop.")
     assert re.search(r"--topic shop\. --resource-pattern-type prefixed.*'<b>till'\s*Copy", confirm(page), re.DOTALL)
 
-    fields = {"role": "producer", "principal": "shopper", "topic": "shop.*"}
+    fields = {"role": "producer", "principal": "shopper", "topic": "shop"}
     # The form refuses a name. A range is valid, but this cluster's metadata version refuses it.
     for host, status in [("localhost", 400), ("127.0.0.1/32", 422)]:
         refused = post(page, "/security/acls/grant", **fields, host=host)
-        assert (refused.status, "the host 127.0.0.1 and" in refused.text()) == (status, True), host
-    assert post(page, "/security/acls/grant", **fields).status == 303
+        assert (refused.status, "the host 127.0.0.1?" in refused.text()) == (status, True), host
+    for slip in ({"topic": "shop.*"}, {"principal": "user:shopper"}, {"principal": "shopper\u200b"}):
+        assert post(page, "/security/acls/grant", **fields | slip).status == 400, slip
+    # Only Kafka's name of the tool adds such ACLs.
+    script = tmp_path / "kafka-acls.sh"
+    ottla, _, *options = secure_cluster.command("acls", "--add", "--allow-principal", "User:shopper", "--producer", "--topic", "shop.*")
+    script.symlink_to(Path(ottla).resolve())
+    run([str(script), *options])
     page.goto("/security?q=shopper")
     expect(page.get_by_text("matches no topic")).to_have_count(3)

@@ -265,6 +265,7 @@ def test_bad_input_writes_nothing_and_creates_no_topic(page: Page, cluster: Clus
     page.goto("/topics/legacy-events/records/produce")
     path = "/topics/legacy-events/records/produce"
     bad: list[dict[str, str]] = [{"value_encoding": "hex"}, {"partition": "1"}, {"headers": "a=\\"}]
+    bad += [{"key": "a\r\n"}, {"headers": "source: web"}]
     for fields in bad:
         response = post(page, path, value="kept text", **fields)
         assert response.status == 400 and "kept text" in response.text()

@@ -7,7 +7,41 @@ use axum::{
     extract::{FromRequest, Request},
 };
 
+use ottla_types::{properties::is_invisible, text::Quoted};
+
 use crate::error::{Error, Result};
+
+/// Whether a character is white space, or cannot be seen for another reason.
+fn is_hidden(character: char) -> bool {
+    is_invisible(character) || character.is_control() || character == '\u{ad}'
+}
+
+/// Describes a blank or invisible character at either end of `text`, such as `ends with a line break`.
+pub(crate) fn hidden_end(text: &str) -> Option<String> {
+    let ends = [
+        ("begins", text.chars().next()?),
+        ("ends", text.chars().next_back()?),
+    ];
+    let (verb, character) = ends.into_iter().find(|(_, it)| is_hidden(*it))?;
+    Some(match character {
+        ' ' => format!("{verb} with a space"),
+        '\n' | '\r' => format!("{verb} with a line break"),
+        _ => format!(
+            "{verb} with the invisible character U+{:04X}",
+            u32::from(character)
+        ),
+    })
+}
+
+/// Refuses a name that looks like another one, because it has a blank or invisible character at one of its ends.
+pub(crate) fn check_name(label: &str, name: &str) -> Result<()> {
+    hidden_end(name).map_or(Ok(()), |fault| {
+        let meant = Quoted(name.trim_matches(is_hidden));
+        Err(Error::invalid(format!(
+            "The {label} {fault}. Write {meant}."
+        )))
+    })
+}
 
 /// Names and values, in order. As an extractor, it reads the body of a POST.
 #[derive(Clone, Default)]
@@ -61,6 +95,7 @@ impl Fields {
     /// The parsed value of `name`, or `None` if it is empty.
     pub(crate) fn optional<T: FromStr<Err: fmt::Display>>(&self, name: &str) -> Result<Option<T>> {
         let parse = |text: &str| {
+            check_name(&format!("field {name}"), text)?;
             text.parse().map_err(|error| {
                 Error::invalid(format!("\"{text}\" is not valid for {name}: {error}."))
             })
@@ -91,5 +126,29 @@ impl<S: Send + Sync> FromRequest<S> for Fields {
         let body = Bytes::from_request(request, state).await;
         let body = body.map_err(|error| Error::new(error.status(), error.body_text()))?;
         Ok(Self::decode(&body))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_field_is_trimmed_and_refused_if_it_still_has_an_invisible_end() {
+        let group = |query: &str| Fields::decode(query.as_bytes()).required::<String>("group");
+        assert_eq!(group("group=+a+b%C2%A0").unwrap(), "a b");
+        for (query, fault) in [
+            (
+                "group=a%E2%80%8B+",
+                "ends with the invisible character U+200B",
+            ),
+            (
+                "group=%EF%BB%BFa",
+                "begins with the invisible character U+FEFF",
+            ),
+        ] {
+            let expected = format!("The field group {fault}. Write \"a\".");
+            assert_eq!(group(query).unwrap_err().message, expected);
+        }
     }
 }

@@ -100,6 +100,7 @@ pub(super) async fn apply(visit: Visit, Name(id): Name, form: Fields) -> Result<
             ResetError::Client(error) => error.into(),
             error => Error::invalid(format!("{error}.")),
         })?;
+    check_ends(&plan, &reset.target)?;
     let steps: Steps = plan
         .partitions
         .iter()
@@ -188,6 +189,25 @@ async fn scope(admin: &Admin, found: &GroupLag, form: &Fields) -> Result<Vec<Top
     Ok(partitions)
 }
 
+/// Refuses an offset beyond the end of a log. The group would skip all unread records of that partition.
+fn check_ends(plan: &ResetPlan, target: &ResetTarget) -> Result<()> {
+    if !matches!(
+        target,
+        ResetTarget::Offset(_) | ResetTarget::Offsets(_) | ResetTarget::Shift(_)
+    ) {
+        return Ok(());
+    }
+    for (partition, planned) in &plan.partitions {
+        let end = planned.end;
+        if let Some(offset) = planned.requested.filter(|it| *it > end) {
+            return Err(Error::invalid(format!(
+                "The offset {offset} is beyond the end of {partition}, which is {end}. Enter an offset up to {end}, or choose Latest."
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// `plan` with the offsets of the preview, although the ends of the logs may have moved since.
 fn as_previewed(mut plan: ResetPlan, previewed: &Steps) -> Result<ResetPlan> {
     plan.partitions
@@ -247,9 +267,6 @@ fn effect(planned: &PlannedOffset) -> String {
     };
     match planned.requested {
         None => format!("{shift}; no later record, so the end"),
-        Some(it) if it > planned.offset => {
-            format!("{shift}; {} is beyond the end", format::count(it))
-        }
         Some(it) if it < planned.offset => {
             format!("{shift}; {} is before the start", format::count(it))
         }

@@ -8,7 +8,7 @@ use ottla_operations::{
 use super::{context::Context, syntax::input};
 use crate::{
     error::{Error, Result},
-    form::Fields,
+    form::{Fields, check_name, hidden_end},
     pages::schemas::versions_with,
     registry::{Right, optional},
     visit::Visit,
@@ -71,7 +71,12 @@ impl Input {
     /// The input for `bytes` as text or in hexadecimal.
     pub(super) fn plain(part: Part, bytes: Option<&[u8]>) -> Self {
         let (text, encoding) = match bytes {
-            Some([]) if part == Part::Key => (String::new(), "hex"),
+            Some(key)
+                if part == Part::Key
+                    && (key.is_empty() || hidden_end(&String::from_utf8_lossy(key)).is_some()) =>
+            {
+                (input::hex(key, " "), "hex")
+            }
             bytes => input::encode(bytes),
         };
         Self {
@@ -123,6 +128,14 @@ impl Input {
             }
             encoding => encoding,
         };
+        // Such a key looks like the intended one, but has another partition, and compaction keeps both.
+        if (part, encoding) == (Part::Key, "text")
+            && let Some(fault) = hidden_end(&self.text)
+        {
+            return Err(invalid(&format!(
+                "{fault}. Remove it, or enter the key as Hex if it belongs to the key"
+            )));
+        }
         input::decode(&self.text, encoding).map_err(|fault| invalid(&fault))
     }
 
@@ -133,6 +146,7 @@ impl Input {
         topic: &str,
         part: Part,
     ) -> Result<Encoded> {
+        check_name("subject", &self.subject)?;
         let subject = match &*self.subject {
             "" => part.subject(topic),
             subject => subject.to_owned(),

@@ -211,4 +211,24 @@ mod tests {
         }
         assert_eq!(Input::default().without_schema(Part::Key).unwrap(), None);
     }
+
+    #[test]
+    fn a_typed_key_with_a_hidden_end_is_refused_and_a_copied_one_is_kept() {
+        for (key, fault) in [
+            ("a\r\n", "ends with a line break"),
+            ("a\n", "ends with a line break"),
+            (" a", "begins with a space"),
+            ("a\u{a0}", "ends with the invisible character U+00A0"),
+        ] {
+            let typed = Input {
+                text: key.to_owned(),
+                ..Input::default()
+            };
+            let error = typed.without_schema(Part::Key).unwrap_err();
+            assert!(error.message.contains(fault), "{error}");
+            assert!(typed.without_schema(Part::Value).is_ok());
+            let copied = Input::plain(Part::Key, Some(key.as_bytes()));
+            assert_eq!(copied.without_schema(Part::Key).unwrap(), Some(key.into()));
+        }
+    }
 }

@@ -1,5 +1,7 @@
 //! A draft of a schema: its form, its check, and its registration.
 
+use std::collections::BTreeSet;
+
 use askama::Template;
 use axum::{
     http::StatusCode,
@@ -8,13 +10,14 @@ use axum::{
 use ottla_operations::schemas::{
     Definition, Entry, Format, Reference, Version, context_prefix, qualified,
 };
+use ottla_types::text::Quoted;
 
 use super::{diff::Diff, format_label, subject, text};
 use crate::{
     change::{Change, Done},
     command::CommandLine,
     error::{Error, Result},
-    form::Fields,
+    form::{Fields, check_name},
     registry::{Registry, Right, optional},
     ui::{Frame, Section, render},
     urls,
@@ -133,11 +136,23 @@ impl Draft {
         if self.subject.is_empty() || self.schema.trim().is_empty() {
             return Err(Error::invalid("Enter a subject and a schema."));
         }
+        check_name("subject", &self.subject)?;
         let format = Format::from_name(&self.format);
         let format = format.ok_or_else(|| Error::invalid("Choose a format."))?;
         let lines = self.references.lines().map(str::trim);
         let references = lines.filter(|it| !it.is_empty()).map(parse_reference);
-        let references = references.collect::<Result<_>>()?;
+        let references: Vec<_> = references.collect::<Result<_>>()?;
+        let mut names = BTreeSet::new();
+        for reference in &references {
+            check_name("name of a reference", &reference.name)?;
+            check_name("subject of a reference", &reference.subject)?;
+            if !names.insert(&reference.name) {
+                let name = Quoted(&reference.name);
+                return Err(Error::invalid(format!(
+                    "The reference {name} has two lines. Remove one."
+                )));
+            }
+        }
         Ok(Definition::new(format, &self.schema, references))
     }
 
@@ -278,6 +293,27 @@ mod tests {
         assert_eq!(draft.definition().unwrap(), definition);
         for line in ["a", "a=b", "a=b@0", "a@1"] {
             assert!(parse_reference(line).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_name_with_a_hidden_end_and_a_repeated_reference_are_refused() {
+        for (fields, expected) in [
+            ("subject=a+", "The subject ends with a space. Write \"a\"."),
+            (
+                "subject=%C2%A0a",
+                "The subject begins with the invisible character U+00A0. Write \"a\".",
+            ),
+            (
+                "subject=a&references=b=c@1%0Ab=c@2",
+                "The reference \"b\" has two lines. Remove one.",
+            ),
+        ] {
+            let form = Fields::decode(format!("{fields}&format=AVRO&schema=x").as_bytes());
+            assert_eq!(
+                Draft::posted(&form).definition().unwrap_err().message,
+                expected
+            );
         }
     }
 }

@@ -5,14 +5,17 @@ use std::net::{IpAddr, SocketAddr};
 use ottla_client::admin::acls::{Acl, CLUSTER_NAME, PatternType, ResourceType};
 
 use super::acl_fields::{self, Kind, operation_name};
-use crate::{change::Change, form::Fields, format};
+use crate::{change::Change, error::Error, form::Fields, format};
 
 /// The characters with a meaning in globs and regular expressions, apart from the dot.
 const PATTERN_CHARACTERS: [char; 8] = ['*', '?', '[', '(', '|', '^', '$', '\\'];
 
 /// The mistakes in the form for a grant.
 pub(super) struct Review {
-    warnings: Vec<String>,
+    /// The reasons to refuse the form.
+    mistakes: Vec<String>,
+    /// The warning about a type of principal that only a plugin gives to clients.
+    warning: Option<String>,
     /// The differences of `corrected` in words, such as `the topic prefix "shop."`.
     corrections: Vec<String>,
     corrected: Fields,
@@ -21,7 +24,8 @@ pub(super) struct Review {
 impl Review {
     pub(super) fn of(form: &Fields) -> Self {
         let mut review = Self {
-            warnings: Vec::new(),
+            mistakes: Vec::new(),
+            warning: None,
             corrections: Vec::new(),
             corrected: form.clone(),
         };
@@ -48,9 +52,12 @@ impl Review {
         review
     }
 
-    /// Adds the warnings to `change`, and offers the corrected form if that is valid.
+    /// Refuses `change` if the form has a mistake, and offers the corrected form if that is valid.
     pub(super) fn annotate(self, change: Change) -> Change {
-        let change = self.warnings.into_iter().fold(change, Change::warning);
+        let mut change = self.warning.into_iter().fold(change, Change::warning);
+        if !self.mistakes.is_empty() {
+            change = change.refused(Error::invalid(self.mistakes.join(" ")));
+        }
         if self.corrections.is_empty() || acl_fields::granted(&self.corrected).is_err() {
             return change;
         }
@@ -70,7 +77,7 @@ impl Review {
     fn principal(&mut self, text: &str) {
         let (kind, name) = text.split_once(':').unwrap_or(("User", text));
         if !kind.trim().eq_ignore_ascii_case("User") {
-            self.warnings.push(format!(
+            self.warning = Some(format!(
                 "Clients have principals of the type User. The type \"{kind}\" matches nobody, unless the brokers have a plugin for it."
             ));
             return self.correct(
@@ -85,27 +92,27 @@ impl Review {
             meant = meant.replace(", ", ",").replace(" = ", "=");
         }
         if meant.contains("User:") || (meant.contains(',') && !meant.contains('=')) {
-            self.warnings.push(format!(
-                "\"{text}\" is taken as one principal. Grant access to one at a time."
+            self.mistakes.push(format!(
+                "\"{text}\" would be taken as one principal. Grant access to one at a time."
             ));
         } else if meant != "*" && meant.contains('*') {
-            self.warnings.push(format!(
+            self.mistakes.push(format!(
                 "\"{text}\" matches only a user with exactly this name. The only wildcard is User:*, which is everybody."
             ));
         } else if kind != "User" || meant != name {
             let meant = format!("User:{meant}");
-            self.warnings.push(format!(
+            self.mistakes.push(format!(
                 "Principals are compared exactly, so \"{text}\" does not match \"{meant}\"."
             ));
             self.correct("principal", &meant, format!("the principal \"{meant}\""));
         }
     }
 
-    /// A host that is no address gets no warning, since [`acl_fields::granted`] refuses it.
+    /// A host that is no address is not noted here, since [`acl_fields::granted`] refuses it.
     fn host(&mut self, text: &str) {
         let address = text.parse::<IpAddr>().ok();
         if address.is_some_and(|it| it.is_unspecified() || it.is_multicast()) {
-            self.warnings
+            self.mistakes
                 .push(format!("No client has the address {text}."));
         }
         if address.is_some_and(|it| it.is_unspecified()) || matches!(text, "0.0.0.0/0" | "::/0") {
@@ -132,10 +139,11 @@ impl Review {
         let effect = if is_topic {
             "matches no topic"
         } else {
-            "is taken literally"
+            "would be taken literally"
         };
-        if name.contains(PATTERN_CHARACTERS) {
-            self.warnings.push(format!(
+        // Other resources may have these characters in their names, such as the group `$Default`.
+        if name.contains('*') || (is_topic && name.contains(PATTERN_CHARACTERS)) {
+            self.mistakes.push(format!(
                 "The {noun} name \"{name}\" {effect}. ACLs have no wildcards or regular expressions: only exact names, \
                  prefixes, and the exact name * for all."
             ));
@@ -152,7 +160,7 @@ impl Review {
             }
         } else if kind == ResourceType::USER {
             if !name.contains(':') {
-                self.warnings.push(format!(
+                self.mistakes.push(format!(
                     "A user resource is named by its principal, so \"{name}\" lacks its type."
                 ));
                 self.correct(
@@ -162,11 +170,11 @@ impl Review {
                 );
             }
         } else if name.contains(',') {
-            self.warnings.push(format!(
+            self.mistakes.push(format!(
                 "The {noun} name \"{name}\" {effect}. Grant access to one {noun} at a time."
             ));
         } else if is_topic && !can_match_topic(name, pattern) {
-            self.warnings.push(format!(
+            self.mistakes.push(format!(
                 "The topic name \"{name}\" {effect}. A name has up to 249 ASCII letters, digits, dots, hyphens and \
                  underscores, and is not \".\" or \"..\"."
             ));
@@ -293,7 +301,9 @@ mod tests {
             assert!(acl_fields::granted(&found.corrected).is_ok(), "{fields}");
             let again = Review::of(&found.corrected);
             assert!(
-                again.warnings.is_empty() && again.corrections.is_empty(),
+                again.mistakes.is_empty()
+                    && again.warning.is_none()
+                    && again.corrections.is_empty(),
                 "{fields}"
             );
         }
@@ -309,6 +319,17 @@ mod tests {
     }
 
     #[test]
+    fn unusual_names_that_can_match_are_accepted() {
+        for fields in [
+            "group=$Default",
+            "principal=Group:ops",
+            r"principal=O=Acme\,+Inc.",
+        ] {
+            assert_eq!(review(fields).mistakes, [""; 0], "{fields}");
+        }
+    }
+
+    #[test]
     fn an_unclear_intention_is_not_guessed() {
         for fields in [
             "topic=*.eu",
@@ -321,7 +342,7 @@ mod tests {
         ] {
             let found = review(fields);
             assert_eq!(
-                (found.warnings.len(), found.corrections.len()),
+                (found.mistakes.len(), found.corrections.len()),
                 (1, 0),
                 "{fields}"
             );

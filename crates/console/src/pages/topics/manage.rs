@@ -175,8 +175,14 @@ fn purge_targets(
         .filter(|(index, _)| only.is_none_or(|it| it == **index))
     {
         let (start, end) = range.clone()?;
-        let offset = before.map_or(end, |it| it.min(end));
-        if offset > start {
+        let offset = before.unwrap_or(end);
+        if offset > end && end > start {
+            return Err(Error::invalid(format!(
+                "The offset {offset} is beyond the end of partition {index}, which is {end}. Enter an offset up to {end}, choose \
+                 another partition, or leave the offset empty to purge all records."
+            )));
+        }
+        if (start + 1..=end).contains(&offset) {
             targets.insert(*index, offset);
         }
     }
@@ -295,4 +301,24 @@ pub(super) async fn delete(visit: Visit, Name(name): Name, form: Fields) -> Resu
         )
         .run(&visit, &form, action)
         .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_purge_beyond_the_end_of_a_partition_with_records_is_refused() {
+        let ranges = BTreeMap::from([(0, Ok((0, 9))), (1, Ok((2, 5))), (2, Ok((1, 1)))]);
+        let targets = |query: &str| purge_targets(&Fields::decode(query.as_bytes()), &ranges);
+        assert_eq!(targets("").unwrap(), [(0, 9), (1, 5)].into());
+        assert_eq!(targets("before=5").unwrap(), [(0, 5), (1, 5)].into());
+        assert_eq!(targets("before=6&partition=0").unwrap(), [(0, 6)].into());
+        let error = targets("before=6").unwrap_err();
+        assert!(
+            error
+                .message
+                .starts_with("The offset 6 is beyond the end of partition 1, which is 5.")
+        );
+    }
 }

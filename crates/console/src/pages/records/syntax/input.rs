@@ -75,11 +75,20 @@ fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
 pub(crate) fn parse_headers(text: &str) -> Result<Headers, String> {
     let lines = text.lines().enumerate();
     let headers = lines.filter(|(_, it)| !it.is_empty()).map(|(index, line)| {
-        let header = match line.split_once('=') {
-            Some((name, value)) => unescape(name).zip(unescape(value).map(Some)),
-            None => unescape(line).map(|name| (name, None)),
+        let (name, value) = match line.split_once('=') {
+            Some((name, value)) => (name, Some(value)),
+            None => (line, None),
         };
         let line = index + 1;
+        if is_mistyped(name, value.is_some()) {
+            return Err(format!(
+                r"Header line {line}: write name=value, without a colon or blanks around the name. If they belong to the name, write \x3a for a colon and \x20 for a space."
+            ));
+        }
+        let header = match value {
+            Some(value) => unescape(name).zip(unescape(value).map(Some)),
+            None => unescape(name).map(|name| (name, None)),
+        };
         header.ok_or_else(|| {
             format!(r"Header line {line}: write \\ for a backslash, or \xNN for a byte.")
         })
@@ -87,12 +96,27 @@ pub(crate) fn parse_headers(text: &str) -> Result<Headers, String> {
     headers.collect()
 }
 
+/// Whether the text before a line's `=` is probably not the intended name, as in `source: web` and `source = web`.
+fn is_mistyped(name: &str, has_value: bool) -> bool {
+    let is_hidden = |c: char| c.is_whitespace() || is_invisible(c);
+    name.starts_with(is_hidden)
+        || name.ends_with(is_hidden)
+        || name.contains(": ")
+        || (!has_value && name.contains(is_separator))
+}
+
+/// Whether other notations put `c` between the name of a header and its value.
+fn is_separator(c: char) -> bool {
+    c == ':' || c.is_whitespace()
+}
+
 /// The text that [`parse_headers`] turns into `headers`.
 pub(crate) fn format_headers(headers: &Headers) -> String {
     let lines = headers.iter().map(|(name, value)| {
-        let name = escape(name).replace('=', r"\x3d");
+        let is_doubtful = is_mistyped(&String::from_utf8_lossy(name), value.is_some());
+        let name = escape(name, |c| c == '=' || (is_doubtful && is_separator(c)));
         match value {
-            Some(value) => format!("{name}={}", escape(value)),
+            Some(value) => format!("{name}={}", escape(value, |_| false)),
             None if name.is_empty() => r"\&".to_owned(),
             None => name,
         }
@@ -100,14 +124,16 @@ pub(crate) fn format_headers(headers: &Headers) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn escape(bytes: &[u8]) -> String {
+fn escape(bytes: &[u8], is_special: impl Fn(char) -> bool) -> String {
     let escaped = |bytes: &[u8]| format!(r"\x{}", hex(bytes, r"\x"));
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         for c in chunk.valid().chars() {
             match c {
                 '\\' => text.push_str(r"\\"),
-                c if is_invisible(c) => text += &escaped(c.encode_utf8(&mut [0; 4]).as_bytes()),
+                c if is_invisible(c) || is_special(c) => {
+                    text += &escaped(c.encode_utf8(&mut [0; 4]).as_bytes())
+                }
                 c => text.push(c),
             }
         }
@@ -145,7 +171,9 @@ fn unescape(text: &str) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    const SAMPLES: [&[u8]; 8] = [
+    const SAMPLES: [&[u8]; 10] = [
+        b"a: b",
+        "a\u{a0}".as_bytes(),
         b"",
         b"plain text",
         b"\ntwo\nlines\n",
@@ -178,6 +206,30 @@ mod tests {
         }
         let text = through_a_browser(&format_headers(&headers));
         assert_eq!(parse_headers(&text), Ok(headers));
+    }
+
+    #[test]
+    fn a_header_in_another_notation_is_refused() {
+        for line in [
+            "source: web",
+            "source:web",
+            "source web",
+            "source\tweb",
+            "source = web",
+            " source=web",
+            "link: a=b",
+            "a\u{200b}=b",
+            " ",
+        ] {
+            let error = parse_headers(&format!("a=1\n{line}")).unwrap_err();
+            assert!(
+                error.starts_with("Header line 2: write name=value"),
+                "{line}"
+            );
+        }
+        for line in ["flag", "ce:source=web", "full name=a: b", r"source\x3aweb"] {
+            assert_eq!(format_headers(&parse_headers(line).unwrap()), line);
+        }
     }
 
     #[test]
