@@ -14,11 +14,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-from lab import process
-from lab.twin import allowed, scenario
+from lab import process, schemas
+from lab.apache import Apache, cache_folder
+from lab.twin import allowed, inputs, scenario
 from lab.twin.report import Report
 
 MANUAL = Path(__file__).resolve().parents[1] / "docs" / "reference" / "differences.md"
+PARTS = ("frames", "settings", "histories")
 
 
 def parse_options() -> argparse.Namespace:
@@ -27,12 +29,15 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=random.randrange(1, 10**6), metavar="N", help="the first seed; random by default")
     parser.add_argument("--seeds", type=int, default=1, metavar="COUNT", help="the number of seeds, which share the servers; 1 by default")
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="the number of brokers and of replicas; 1 by default")
+    parser.add_argument("--part", action="append", choices=PARTS, help="runs this part; all by default, and only histories with three nodes")
+    parser.add_argument("--exhaustive", action="store_true", help="sends every generated value of each setting, and many more frames")
     parser.add_argument("--keep", action="store_true", help="keeps the traces, logs and data of a successful run too")
     options = parser.parse_args()
     if not options.binary.is_file():
         parser.error(f"there is no file {options.binary}")
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
+    options.part = options.part or (PARTS if options.nodes == 1 else ["histories"])
     return options
 
 
@@ -45,10 +50,16 @@ def main() -> int:
         signal.signal(number, signal.default_int_handler)
     home = Path(tempfile.mkdtemp(prefix="ottla-twin-")).resolve()
     run = f"--seed {options.seed} --seeds {options.seeds} --nodes {options.nodes}"
+    run += "".join(f" --part {part}" for part in options.part) + " --exhaustive" * options.exhaustive
     print(f"{run}, in {home}", flush=True)
     report = Report(home / "traces")
     try:
-        scenario.run(options.binary.resolve(), home, range(options.seed, options.seed + options.seeds), options.nodes, report)
+        apache, binary, seeds = Apache(cache_folder()), options.binary.resolve(), range(options.seed, options.seed + options.seeds)
+        schemas.extract(apache)
+        if parts := set(options.part) - {"histories"}:
+            inputs.run(apache, binary, home / "inputs", seeds, parts, options.exhaustive, report)
+        if "histories" in options.part:
+            scenario.run(apache, binary, home, seeds, options.nodes, report)
     except (process.Failure, process.Skipped, OSError, KeyboardInterrupt) as failure:
         print(f"INCOMPLETE: {str(failure) or 'interrupted'}\n{run}; traces, logs and data are in {home}")
         return 2

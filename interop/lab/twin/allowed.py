@@ -234,6 +234,29 @@ def _compacts_differently(it: Difference, past: Past, is_explained: Callable[[Ba
     return bool(different) and all(is_explained(batch, batch.records.keys() - theirs) for batch in different)
 
 
+def _refuses_more(it: Difference, _: Past) -> bool:
+    """Ottla refuses some generated frames and settings that Apache Kafka stores."""
+    return it.values("accepted") == (False, True)
+
+
+def _additional_key(it: Difference, _: Past) -> bool:
+    """Ottla has keys of its own, and those of Kafka 4.4. `inputs.run` starts Apache Kafka on a directory that has them."""
+    if it.values("accepted") != (True, False):
+        return False
+    unknown = re.match(r"(?:Unknown (?:topic|group) config name:|Can't \w+ to key) (\S+)", it.request["apache"]["message"] or "")
+    return unknown is not None and unknown[1] in it.request["additional_keys"]
+
+
+def _client_metrics_list(it: Difference, _: Past) -> bool:
+    """Apache Kafka does not know that a subscription's keys are lists. It must accept an appended item as a whole value."""
+    return (
+        it.subject.startswith("client metrics setting")
+        and it.values("accepted") == (True, False)
+        and "because its type is not LIST" in (it.request["apache"]["message"] or "")
+        and not it.request.get("error_of_set")
+    )
+
+
 RULES = [
     Rule("aborted-list", _aborted_list),
     Rule("stable-offset-at-start", _stable_offset_at_start),
@@ -253,6 +276,9 @@ RULES = [
     Rule("empty-batches", _copied_empty_batches_removed, ends_history=True),
     Rule("compaction-before-start", _compaction_before_start, ends_history=True),
     Rule("deletions-wait-for-replicas", _deletions_wait_for_replicas, ends_history=True),
+    Rule("refuses-more", _refuses_more),
+    Rule("additional-key", _additional_key),
+    Rule("client-metrics-list", _client_metrics_list),
 ]
 
 

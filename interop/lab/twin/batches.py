@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gzip
 import struct
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import NamedTuple
@@ -56,13 +56,20 @@ def flatten(log: Log) -> list[Batch]:
 
 
 def build(records: Sequence[Record], attributes: int = 0, producer: int = -1, epoch: int = -1, sequence: int = -1) -> bytes:
+    return _build(records, attributes, (producer, epoch, sequence), lambda body: gzip.compress(body, mtime=0) if attributes & GZIP else body)
+
+
+def build_compressed(records: Sequence[Record], codec: int, compress: Callable[[bytes], bytes]) -> bytes:
+    return _build(records, codec, (-1, -1, -1), compress)
+
+
+def _build(records: Sequence[Record], attributes: int, producer: tuple[int, int, int], compress: Callable[[bytes], bytes]) -> bytes:
     first, largest = records[0].timestamp, max(record.timestamp for record in records)
     body = b"".join(
         _sized(b"\0" + _varint(timestamp - first) + _varint(index) + _sized(key) + _sized(value) + b"\0")
         for index, (timestamp, key, value) in enumerate(records)
     )
-    checked = CHECKED.pack(attributes, len(records) - 1, first, largest, producer, epoch, sequence, len(records))
-    checked += gzip.compress(body, mtime=0) if attributes & GZIP else body
+    checked = CHECKED.pack(attributes, len(records) - 1, first, largest, *producer, len(records)) + compress(body)
     return PREFIX.pack(0, PREFIX.size - OVERHEAD + len(checked), -1, 2, crc32c(checked)) + checked
 
 

@@ -10,8 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from .. import schemas
-from ..apache import Apache, cache_folder
+from ..apache import Apache
 from . import admin
 from .admin import Layout, Settings
 from .history import History
@@ -30,9 +29,8 @@ THREADS = 20
 MARKER_AGE_S = 8.3
 
 
-def run(binary: Path, home: Path, seeds: range, nodes: int, report: Report) -> None:
-    apache, began = Apache(cache_folder()), time.monotonic()
-    schemas.extract(apache)
+def run(apache: Apache, binary: Path, home: Path, seeds: range, nodes: int, report: Report) -> None:
+    began = time.monotonic()
     pool = ThreadPoolExecutor(THREADS)
     try:
         servers = list(pool.map(lambda name: Servers(name, apache, binary, home, nodes), ("ottla", "apache")))

@@ -24,6 +24,7 @@ from .topic import PRODUCER_EXPIRATION_MS, SEGMENT_BYTES
 
 # A topic without records, for which all groups commit offsets.
 SHARED_TOPIC, SHARED_PARTITIONS = "shared", 3
+JVM_ENVIRONMENT = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dinterop.log=ERROR"}
 SETTINGS = [
     "auto.create.topics.enable=false",
     "offsets.topic.num.partitions=1",
@@ -99,7 +100,7 @@ class Servers:
 
     def _start(self, node: int) -> None:
         if self.side.name == "apache":
-            self.side.nodes[node].environment = {"JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dinterop.log=ERROR"}
+            self.side.nodes[node].environment = JVM_ENVIRONMENT
         self.side.nodes[node].start(TIMEOUT_S)
         self.side.running.add(node)
 
