@@ -99,7 +99,9 @@ def _send_settings(pair: Pair, random: Random, is_exhaustive: bool) -> list[Chan
                 exceptions.append(change)
                 request["additional_keys"] = sorted(change.entries.keys() - of_apache.keys())
                 if change.operation == settings.APPEND:
-                    request["error_of_set"] = settings.send(pair.apache, change._replace(operation=settings.SET), validate_only=True)["error"]
+                    # The list was empty, and an append drops the empty items at the end of its value.
+                    result = {key: value and value.rstrip(",") for key, value in change.entries.items()}
+                    request["error_of_set"] = settings.send(pair.apache, Change(scope, change.api, result), validate_only=True)["error"]
             _compare(pair, f"{scope.label} setting {' '.join(change.entries)}", request, ottla, apache)
             common += not ottla["error"] and not apache["error"]
         if not common:
