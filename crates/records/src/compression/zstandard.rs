@@ -1,8 +1,8 @@
 //! Zstandard. The compressed data consist of one or more frames.
 //!
-//! libzstd decodes a frame in one pass if its declared size fits the caller's buffer, and otherwise as a stream. Each way
-//! accepts frames that the other refuses, and a Java consumer's buffer varies with the sizes of the records. With
-//! [`Framing::Produced`], a frame must be valid in both ways.
+//! libzstd decodes a frame in one pass if its declared size fits the caller's buffer, and otherwise as a stream. One pass
+//! ignores the frame's window, and Java's buffer is smaller than the one here. So with [`Framing::Produced`], a frame must be
+//! valid as a stream.
 //!
 //! Spec: RFC 8878.
 
@@ -14,15 +14,13 @@ use zstd::zstd_safe::{
 };
 
 use super::{CHUNK, Compression, CompressionError, Framing};
-use crate::cursor::{Cursor, widen};
+use crate::cursor::Cursor;
 
 /// Decompresses Zstandard frames in pieces, and keeps its memory for the next batch.
 pub(crate) struct Zstandard {
     context: DCtx<'static>,
     frame: Progress,
     framing: Framing,
-    /// The part of the current frame's declared size that has not been decompressed. 0 unless a producer's frame has one.
-    missing_bytes: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,14 +50,12 @@ impl Zstandard {
                 context: new_context()?,
                 frame: Progress::Between,
                 framing,
-                missing_bytes: 0,
             },
         };
         let this = kept.insert(this);
         // An empty input is valid and has no frames, as in Apache Kafka.
         this.frame = Progress::Between;
         this.framing = framing;
-        this.missing_bytes = 0;
         this.context
             .reset(ResetDirective::SessionOnly)
             .map_err(|_| malformed("context"))?;
@@ -81,7 +77,7 @@ impl Zstandard {
                 return Ok(0..0);
             }
             let offered = if self.frame == Progress::Between && self.framing == Framing::Produced {
-                self.open_produced_frame(input)?
+                first_input(input)?
             } else {
                 *input
             };
@@ -93,11 +89,6 @@ impl Zstandard {
                 .map_err(|_| malformed("frame"))?;
             let (read, written) = (source.pos(), sink.pos());
             *input = input.get(read..).unwrap_or_default();
-            self.missing_bytes = self.missing_bytes.saturating_sub(widen(written));
-            // A stream's size is not compared if its last block is empty.
-            if hint == 0 && self.missing_bytes > 0 {
-                return Err(malformed("content size"));
-            }
             self.frame = if hint == 0 {
                 Progress::Between
             } else {
@@ -111,22 +102,19 @@ impl Zstandard {
             }
         }
     }
+}
 
-    /// Checks the headers of the frame at the beginning of `input`, and returns the bytes that libzstd gets first.
-    fn open_produced_frame<'a>(&mut self, input: &'a [u8]) -> Result<&'a [u8], CompressionError> {
-        let (header, _) = split_frame(input)?;
-        if header.frameType != FrameType::ZSTD_frame
-            || header.frameContentSize == CONTENTSIZE_UNKNOWN
-        {
-            return Ok(input);
-        }
-        self.missing_bytes = header.frameContentSize;
-        if header.frameContentSize <= header.windowSize {
-            return Ok(input);
-        }
-        // One pass would not limit blocks and matches to the window. Without the whole frame, libzstd begins a stream.
-        input.get(..to_size(header.headerSize)).ok_or(ENDED)
+/// Checks the headers of the producer's frame at the beginning of `input`, and returns the bytes that libzstd gets first.
+fn first_input(input: &[u8]) -> Result<&[u8], CompressionError> {
+    let (header, _) = split_frame(input)?;
+    let exceeds_window = header.frameType == FrameType::ZSTD_frame
+        && header.frameContentSize != CONTENTSIZE_UNKNOWN
+        && header.frameContentSize > header.windowSize;
+    if !exceeds_window {
+        return Ok(input);
     }
+    // Without the whole frame, libzstd begins a stream.
+    input.get(..to_size(header.headerSize)).ok_or(ENDED)
 }
 
 /// Checks the headers of a producer's frames and blocks.
@@ -166,7 +154,6 @@ fn split_frame(bytes: &[u8]) -> Result<(FrameHeader, &[u8]), CompressionError> {
             _ if size > header.blockSizeMax => return Err(malformed("block size")),
             RAW_BLOCK => size,
             RUN_BLOCK => 1,
-            // Only a stream accepts an empty compressed block.
             COMPRESSED_BLOCK if size > 0 => size,
             _ => return Err(malformed("block")),
         };

@@ -239,10 +239,9 @@ fn zstd_block(kind_and_last: u32, bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_zstd_frame_must_be_valid_as_a_stream_and_in_one_pass() {
+fn a_zstd_window_has_at_most_128_mib_whatever_the_size_of_the_data() {
     const RAW: u32 = 0;
     const LAST_RAW: u32 = 1;
-    const LAST_COMPRESSED: u32 = 5;
     let (zstd, small) = (Compression::Zstd, record(30_000));
     let block = zstd_block(LAST_RAW, &small);
     check(
@@ -264,22 +263,6 @@ fn a_zstd_frame_must_be_valid_as_a_stream_and_in_one_pass() {
         &[&zstd_header(10, small.len()), &blocks, &end],
         OK,
         OK,
-    );
-
-    let large = record(100_000);
-    let block = zstd_block(RAW, &large);
-    check(
-        zstd,
-        &[&zstd_header(20, large.len() + 1), &block, &end],
-        UNREADABLE,
-        OK,
-    );
-    let end = zstd_block(LAST_COMPRESSED, &[]);
-    check(
-        zstd,
-        &[&zstd_header(20, large.len()), &block, &end],
-        UNREADABLE,
-        UNREADABLE,
     );
 }
 
