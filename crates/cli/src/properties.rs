@@ -2,7 +2,8 @@
 
 pub(crate) mod consumer;
 mod creation;
-pub(crate) mod doubts;
+pub(crate) mod given;
+pub(crate) mod keys;
 pub(crate) mod producer;
 pub(crate) mod share_consumer;
 pub(crate) mod support;
@@ -15,7 +16,7 @@ use ottla_types::Saturate;
 
 use crate::{io::Sink, java::exception::Exception, print::log::notices};
 
-/// Reads the properties of a client or server, with `config.providers` resolved and values trimmed.
+/// Reads properties without checking their keys, with `config.providers` resolved and values trimmed.
 pub(crate) fn load(path: &str) -> Result<Properties, Exception> {
     resolve(load_verbatim(path)?)
 }
@@ -44,20 +45,10 @@ pub(crate) fn load_verbatim(path: &str) -> Result<Properties, Exception> {
     Properties::decode(&bytes).map_err(|error| Exception::illegal_argument(error.to_string()))
 }
 
-/// `key=value` arguments; one without `=` has an empty value if that is allowed.
-pub(crate) fn pairs(arguments: &[&str]) -> Result<Properties, Exception> {
-    let mut properties = Properties::default();
-    for argument in arguments {
-        let (key, value) = argument.split_once('=').unwrap_or((argument, ""));
-        if key.is_empty() {
-            return Err(Exception::illegal_argument(format!(
-                "Invalid command line properties: {}",
-                arguments.join(" ")
-            )));
-        }
-        properties.set(key, value);
-    }
-    Ok(properties)
+/// The properties of `key=value` arguments, without any check.
+#[cfg(test)]
+pub(crate) fn pairs(arguments: &[&str]) -> Properties {
+    Properties::from_pairs(arguments.iter().filter_map(|it| it.split_once('=')))
 }
 
 /// Typed access with the errors of Apache's configuration parser.
@@ -196,7 +187,8 @@ pub(crate) fn client_config(
         "bootstrap-server",
         bootstrap,
         err,
-    );
+    )
+    .map_err(Unusable::Setting)?;
     let notices = notices(err);
     let list = bootstrap_list(bootstrap, &notices).map_err(Unusable::Setting)?;
     let times = times(properties).map_err(Unusable::Setting)?;

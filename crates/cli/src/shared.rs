@@ -13,6 +13,7 @@ pub(crate) mod group_tools;
 pub(crate) mod input;
 pub(crate) mod json_input;
 pub(crate) mod local_addresses;
+pub(crate) mod new_topic;
 pub(crate) mod perf;
 pub(crate) mod random;
 pub(crate) mod registry;

@@ -184,7 +184,9 @@ pub(super) fn properties(
     );
     let properties =
         Properties::decode(&read(path)?).and_then(|it| it.resolve_with(&variables, &host));
-    properties.map_err(|error| format!("{}: {error}", path.display()))
+    let properties = properties.map_err(|error| format!("{}: {error}", path.display()))?;
+    ottla_cli::check_client_file(path, &properties)?;
+    Ok(properties)
 }
 
 fn server_tls(arguments: &Arguments) -> Result<Option<SharedContext>, String> {

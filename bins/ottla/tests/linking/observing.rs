@@ -92,7 +92,9 @@ fn metrics_and_health_show_the_state_and_never_an_unknown_lag() {
         ("partitions", Some(1.0)),
     ];
     source.write("a=1 b=1");
-    source.tool("consumer-groups --group g --reset-offsets --topic t --to-offset 1 --execute");
+    source.tool(
+        "consumer-groups --group g --reset-offsets --topic t --to-offset 1 --new-group --execute",
+    );
     target.link(&source, "");
     target.catch_up(&source, TOPIC);
     let known = [

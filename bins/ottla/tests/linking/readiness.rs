@@ -133,7 +133,7 @@ fn the_plan_of_a_promote_names_open_transactions_and_the_other_topics_of_its_gro
     }
     source.write("a=1");
     commit(&source, "app", 1);
-    source.tool("consumer-groups --reset-offsets --group app --topic side --to-earliest --execute");
+    source.tool("consumer-groups --reset-offsets --group app --topic side --to-earliest --new-group --execute");
     let _open = source.begin("job", "b=1");
     target.link(&source, "topics.exclude=side");
     for topic in [TOPIC, "app-s-changelog", "app-s-repartition"] {

@@ -99,7 +99,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
     let write = |name: &str, text: String| fs::write(work.path().join(name), text).unwrap();
     write("record", format!("{MARK}\n"));
     succeed(
-        run("console-producer --topic orders")
+        run("console-producer --topic orders --create-topic")
             .stdin(fs::File::open(work.path().join("record")).unwrap()),
     );
     succeed(&mut run(&format!(
@@ -112,7 +112,9 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
     );
     write(
         "client",
-        format!("sasl.jaas.config=Module required password=\"{MARK}-client\";\n"),
+        format!(
+            "security.protocol=PLAINTEXT\nsasl.jaas.config=Module required password=\"{MARK}-client\";\n"
+        ),
     );
     write(
         "jaas.conf",

@@ -100,7 +100,7 @@ fn a_node_that_has_lost_the_broker_role_leaves_its_partitions_alone() {
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     };
-    tool(&node, "verifiable-producer --max-messages 3");
+    tool(&node, "verifiable-producer --max-messages 3 --create-topic");
     let directory = node.kill();
     // Opening the log would rebuild its index.
     let index = directory.path().join("t-0/00000000000000000000.index");

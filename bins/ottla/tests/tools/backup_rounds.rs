@@ -216,7 +216,9 @@ fn a_rollback_is_marked_although_offsets_and_epochs_repeat() {
     for topic in ["plain", "tiered"] {
         site.produce(topic, "k:abandoned");
     }
-    site.ok("consumer-groups --group g --topic plain --reset-offsets --to-latest --execute");
+    site.ok(
+        "consumer-groups --group g --topic plain --reset-offsets --to-latest --new-group --execute",
+    );
     let good = site.round(&mut job, &now);
     assert_sound(&good);
 

@@ -139,7 +139,7 @@ fn a_user_sees_clients_only_with_the_right_and_only_the_names_that_it_may_descri
     let login = "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"tenant\" password=\"secret\";";
     fs::write(
         cluster.directory().join("tenant.properties"),
-        format!("{own}\n{login}\n"),
+        format!("{}\n{login}\n", own.replace("sasl.", "#sasl.")),
     )
     .unwrap();
     let _member = consumer(

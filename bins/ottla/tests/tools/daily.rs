@@ -92,7 +92,7 @@ fn consume_and_search_select_the_same_records() {
         ("--since 2020-01-01T00:02Z --until 2020-01-01T00:05Z", "234"),
         ("--last 1 --until 2020-01-01T00:02Z", "1"),
         ("--offset 2 --until now", "45"),
-        ("--offset 9 --until now", ""),
+        ("--offset 3 --until now", ""),
         ("--partitions 0-1 --since 1h --until now", ""),
     ] {
         assert_eq!(
@@ -127,8 +127,8 @@ fn offsets_are_copied_and_records_are_trimmed_only_on_request() {
     let saved = |group: &str| {
         sorted(&run(&format!("groups reset {group} -t t --to-current --export")).ok())
     };
-    run("groups reset a -t t -p 1 --since 2020-01-01T00:02Z --execute").ok();
-    run("groups reset b -t t -o latest --execute").ok();
+    run("groups reset a -t t -p 1 --since 2020-01-01T00:02Z --new-group --execute").ok();
+    run("groups reset b -t t -o latest --new-group --execute").ok();
     run("groups reset b --from-group a").ok();
     assert_eq!(saved("b"), "t,0,3t,1,3");
     run("groups reset b --from-group a --execute").ok();
@@ -166,52 +166,9 @@ fn offsets_are_copied_and_records_are_trimmed_only_on_request() {
 }
 
 #[test]
-fn doubtful_properties_and_plans_get_a_warning_only_under_ottlas_name() {
-    let cluster = Cluster::start(1);
-    tool(&cluster, "topics create t -p 1").ok();
-    for (property, advice) in [
-        ("parse.keys=true", "Did you mean parse.key?"),
-        ("parse.key=yes", "Did you mean parse.key=true?"),
-        ("key.separator=:", "no effect without parse.key=true"),
-    ] {
-        let options = format!("--topic t --reader-property {property}");
-        let ran = produce(&cluster, &options, "a:b\n");
-        assert!(ran.code == Some(0) && ran.err.contains(advice), "{ran:?}");
-        let line = format!("kafka-console-producer.sh --bootstrap-server {{B}} {options}");
-        assert!(!cluster.run_with_input(&line, "").err.contains(advice));
-    }
-    let ran = tool(
-        &cluster,
-        "consume t --last 1 --formatter-property print.keys=true",
-    );
-    assert!(
-        ran.out == "a:b\n" && ran.err.contains("Did you mean print.key?"),
-        "{ran:?}"
-    );
-
-    let plan = r#"{"partitions":[{"topic":"t","partition":0,"offset":3,"offset":0,"ofset":1}]}"#;
-    fs::write(cluster.directory().join("plan.json"), plan).unwrap();
-    let err = tool(&cluster, "delete-records --offset-json-file plan.json").err;
-    assert!(
-        err.contains("is repeated") && err.contains(r#"Did you mean "offset"?"#),
-        "{err}"
-    );
-    fs::write(
-        cluster.directory().join("plan.csv"),
-        "g,t,0,1\ng,t,0,2\nh,t,0,1\n",
-    )
-    .unwrap();
-    let err = tool(&cluster, "groups reset g --from-file plan.csv").err;
-    assert!(
-        err.contains("t-0 more than once") && err.contains(r#"does not reset: "h""#),
-        "{err}"
-    );
-}
-
-#[test]
 fn a_timeout_before_the_end_is_a_failure() {
     let cluster = Cluster::start(1);
-    produce(&cluster, "t", "a\n").ok();
+    produce(&cluster, "t --create-topic", "a\n").ok();
     let ran = tool(&cluster, "consume t --until-end --timeout-ms 0");
     assert!(
         ran.code == Some(1) && ran.err.contains("records may be missing"),
@@ -226,14 +183,14 @@ fn a_consumer_waits_for_a_missing_topic_and_then_reads_all_of_it() {
     let mut err = lines(&mut consumer.0.stderr);
     await_line(&mut err, r#"Waiting for the topic "later""#);
     assert!(!tool(&cluster, "topics list").ok().contains("later"));
-    produce(&cluster, "later", "first\n").ok();
+    produce(&cluster, "later --create-topic", "first\n").ok();
     await_line(&mut lines(&mut consumer.0.stdout), "first");
 }
 
 #[test]
 fn a_closed_terminal_ends_a_consumer_with_a_commit() {
     let cluster = Cluster::start(1);
-    produce(&cluster, "t", "one\n").ok();
+    produce(&cluster, "t --create-topic", "one\n").ok();
     let mut consumer = Running::start(
         &cluster,
         "consume t -g g --from-beginning --command-property auto.commit.interval.ms=600000",
@@ -277,7 +234,7 @@ fn a_refusal_names_the_rights_of_its_command() {
     let login = "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"tenant\" password=\"secret\";";
     fs::write(
         cluster.directory().join("tenant.properties"),
-        format!("{own}\n{login}\n"),
+        format!("{}\n{login}\n", own.replace("sasl.", "#sasl.")),
     )
     .unwrap();
     for (line, right) in [

@@ -12,7 +12,7 @@ use crate::{
 };
 
 fn commit(cluster: &Cluster, group: &str, scope: &str, offset: i64) {
-    tool(cluster, &format!("consumer-groups --reset-offsets --group {group} --topic {scope} --to-offset {offset} --execute")).ok();
+    tool(cluster, &format!("consumer-groups --reset-offsets --group {group} --topic {scope} --to-offset {offset} --new-group --execute")).ok();
 }
 
 /// The list of groups, once it has the `expected` ids and statuses.

@@ -52,10 +52,10 @@ fn offsets_are_previewed_exported_and_restored() {
         let arguments = format!("--reset-offsets {arguments}");
         run(&cluster, "consumer-groups", &arguments)
     };
-    reset("--group a --group b --topic t --to-offset 2 --execute").ok();
+    reset("--group a --group b --topic t --to-offset 2 --new-group --execute").ok();
     let saved = reset("--all-groups --all-topics --to-current --dry-run --export").ok();
     assert_eq!(saved, "a,t,0,2\nb,t,0,2\n\n");
-    reset("--group a --all-topics --shift-by 9 --execute").ok();
+    reset("--group a --all-topics --shift-by 3 --execute").ok();
     reset("--group b --all-topics --to-earliest --dry-run").ok();
     let shifted = json!([["a", 5, 0], ["b", 2, 3]]);
     assert_eq!(positions(&cluster), shifted);
@@ -95,15 +95,14 @@ fn partitions_without_an_offset_are_shown_saved_and_restored() {
     let cluster = cluster(1);
     run(&cluster, "topics", "--alter --topic t --partitions 2").ok();
     let reset = |arguments: &str| run(&cluster, "groups", &format!("reset a {arguments}"));
-    let created = wait::retry(|| {
-        let ran = reset("--topic t:1 --to-earliest --execute");
+    wait::retry(|| {
+        let ran = reset("--topic t:1 --to-earliest --new-group --execute");
         if ran.code == Some(0) {
             Ok(ran)
         } else {
             Err(ran.err)
         }
     });
-    assert!(created.err.contains("\"a\" does not exist"), "{created:?}");
     let described = run(&cluster, "groups", "describe a");
     assert!(
         described.err.contains("The lag is unknown in t-0"),
@@ -175,14 +174,14 @@ fn a_forced_reset_can_be_undone_and_needs_the_right_to_delete() {
             &format!("--reset-offsets --group a --execute {arguments}"),
         )
     };
-    reset("--topic t --to-offset 2 --force").ok();
+    reset("--topic t --to-offset 2 --force --new-group").ok();
     let preview = "--reset-offsets --group a --topic t --to-earliest --force --dry-run";
     let preview = run(&cluster, "consumer-groups", preview).err;
     assert!(
         preview.contains("repeats up to 2 records and skips no record."),
         "{preview}"
     );
-    let shifted = reset("--topic t --shift-by 9 --force").ok();
+    let shifted = reset("--topic t --shift-by 1 --force").ok();
     let file = cluster.directory().join("undo.csv");
     fs::write(&file, shifted.split_once("--from-file:").unwrap().1).unwrap();
     let undone = reset("--from-file undo.csv --force --output json").json();
@@ -213,7 +212,7 @@ fn a_forced_reset_can_be_undone_and_needs_the_right_to_delete() {
 #[test]
 fn json_is_one_document_or_a_failure() {
     let cluster = cluster(1);
-    let reset = "--reset-offsets --group queue --topic t --to-earliest --execute";
+    let reset = "--reset-offsets --group queue --topic t --to-earliest --new-group --execute";
     run(&cluster, "share-groups", reset).ok();
     let listed = json!({ "groups": [{ "group": "queue", "type": "Share", "protocol": "share", "state": "Empty" }] });
     assert_eq!(
@@ -273,10 +272,10 @@ fn the_offsets_of_a_share_group_are_exported_and_restored() {
         run(&cluster, "share-groups", &arguments)
     };
     let current = || reset("--all-topics --to-current --dry-run").ok();
-    reset("--topic t --to-offset 2 --execute").ok();
+    reset("--topic t --to-offset 2 --new-group --execute").ok();
     let saved = current();
     assert_eq!(saved, "t,0,2\n\n");
-    reset("--topic t --to-offset 9 --execute").ok();
+    reset("--topic t --to-offset 5 --execute").ok();
     assert_eq!(current(), "t,0,5\n\n");
 
     fs::write(cluster.directory().join("offsets.csv"), &saved).unwrap();
@@ -290,7 +289,8 @@ fn the_offsets_of_a_share_group_are_exported_and_restored() {
 #[test]
 fn an_interrupted_forced_reset_prints_the_former_offsets() {
     let cluster = cluster(1);
-    let reset = "consumer-groups reset a -b {B} --topic t --force --execute --to-offset";
+    let reset =
+        "consumer-groups reset a -b {B} --topic t --force --new-group --execute --to-offset";
     cluster.run(&format!("{reset} 2")).ok();
     let consume = "consume t -b {B} --group a --command-property group.protocol=consumer \
                    --command-property enable.auto.commit=false --command-property group.instance.id=one";

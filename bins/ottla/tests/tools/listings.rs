@@ -66,11 +66,15 @@ fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
         1,
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS",
     );
-    produce(&cluster, "t", "one\n").ok();
-    tool(&cluster, "groups reset plain -t t -o earliest --execute").ok();
+    produce(&cluster, "t --create-topic", "one\n").ok();
+    tool(
+        &cluster,
+        "groups reset plain -t t -o earliest --new-group --execute",
+    )
+    .ok();
     for name in names() {
         for line in [
-            "consumer-groups --reset-offsets -t t -o earliest --execute --group",
+            "consumer-groups --reset-offsets -t t -o earliest --new-group --execute --group",
             "configs --alter --add-config consumer.session.timeout.ms=50000 --group",
             "configs --alter --add-config producer_byte_rate=1000000 --client",
             "configs --alter --add-config producer_byte_rate=1000000 --user",
@@ -80,7 +84,7 @@ fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
             let line = line.replacen(' ', " --bootstrap-server {B} ", 1);
             finish(command(cluster.bootstrap(), &line).arg(&name), "").ok();
         }
-        let line = "share-groups --bootstrap-server {B} --reset-offsets -t t -o earliest --execute --group";
+        let line = "share-groups --bootstrap-server {B} --reset-offsets -t t -o earliest --new-group --execute --group";
         finish(
             command(cluster.bootstrap(), line).arg(format!("queue-{name}")),
             "",

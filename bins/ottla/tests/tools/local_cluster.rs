@@ -30,14 +30,14 @@ fn topics_groups_and_transactions_survive_the_loss_of_a_node() {
         let line = format!("{line} --bootstrap-server {{B}}");
         cluster.run_with_input(&line, input).ok()
     };
-    run("console-producer --topic before", "one\n");
+    run("console-producer --topic before --create-topic", "one\n");
     let topic = run("topics --describe --topic before", "");
     assert!(topic.contains("ReplicationFactor: 3"), "{topic}");
     let (_, leader) = topic.split_once("Leader: ").unwrap();
     cluster.control(&format!("kill {}", &leader[..1]));
 
     // The topic `after` and those of the coordinators are created without the node.
-    run("console-producer --topic after", "two\n");
+    run("kafka-console-producer.sh --topic after", "two\n");
     for (topic, record) in [("before", "one\n"), ("after", "two\n")] {
         let options = format!("--topic {topic} --group {topic} --from-beginning --max-messages 1");
         assert_eq!(run(&format!("console-consumer {options}"), ""), record);

@@ -75,7 +75,7 @@ fn a_profile_applies_unless_the_command_names_another_cluster() {
     run(&format!("cluster cluster-id -b {address}")).ok();
     run(&format!("why under-replicated -b {address}")).ok();
     run(&format!("features --bootstrap-s {address} describe")).ok();
-    run(&format!("producer-perf-test --topic t --num-records 1 --record-size 1 --throughput -1 --command-property bootstrap.servers={address}")).ok();
+    run(&format!("producer-perf-test --topic t --create-topic --num-records 1 --record-size 1 --throughput -1 --command-property bootstrap.servers={address}")).ok();
     assert!(
         run("why denied alice read secret")
             .ok()
@@ -104,7 +104,7 @@ fn a_profile_applies_unless_the_command_names_another_cluster() {
 fn a_profile_is_private_and_is_replaced_only_on_request() {
     let home = TempDir::new().unwrap();
     let run = |line: &str| run_with(&home, &[], line);
-    fs::write(home.path().join("file"), "\u{feff}bootstrap.servers=a:1\r\nssl.key.password=hunter2\r\ngroup.id=billing\r\nssl.truststore.location=ca.pem\r\n").unwrap();
+    fs::write(home.path().join("file"), "\u{feff}bootstrap.servers=a:1\r\nsecurity.protocol=SSL\r\nssl.key.password=hunter2\r\ngroup.id=billing\r\nssl.truststore.location=ca.pem\r\n").unwrap();
     run("profile add a --command-config file").ok();
     let path = home.path().join("ottla/profiles/a.properties");
     assert_eq!(

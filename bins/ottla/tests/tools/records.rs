@@ -171,11 +171,8 @@ fn generated_records_survive_consume_and_produce() {
     let merged = site.run("consume one --until-end --output json").ok();
     let content = |line: &str| line.split_once("\"timestamp\"").unwrap().1.to_owned();
     assert!(merged.lines().map(content).eq(lines.lines().map(content)));
-    assert!(
-        site.feed("produce one", &lines)
-            .err
-            .contains("use --input json")
-    );
+    assert_fails(&site.feed("produce one", &lines), "add --input json");
+    site.feed("produce one --input text", &lines).ok();
 }
 
 #[test]
@@ -221,19 +218,6 @@ fn the_end_is_found_behind_markers_and_before_an_open_transaction() {
         assert!(stable.err.contains("t-1 stops at offset 0"), "{stable:?}");
         assert_eq!(stable.ok(), "committed\n");
     });
-}
-
-#[test]
-fn loading_expired_records_causes_one_warning() {
-    let site = Site::start();
-    site.run("topics create day --config retention.ms=86400000")
-        .ok();
-    let lines = "{\"value\":\"a\",\"timestamp\":5}\n".repeat(2);
-    for (topic, count) in [("day", 1), ("one", 0)] {
-        let ran = site.feed(&format!("produce {topic} --input json"), &lines);
-        assert_eq!(ran.err.matches("may delete them").count(), count, "{ran:?}");
-        ran.ok();
-    }
 }
 
 #[test]
@@ -305,10 +289,11 @@ fn files_from_windows_are_read_as_intended_or_refused() {
 }
 
 #[test]
-fn a_line_that_is_no_record_stops_the_producer() {
+fn a_file_with_a_line_that_is_no_record_is_not_loaded() {
     let site = Site::start();
     for (line, cause) in [
         (r#"{"id":7}"#, r#"unknown member "id""#),
+        (r#"{"value":"a","value":"b"}"#, "twice"),
         (r#"{"key":"a"}"#, r#"no member "value""#),
         (r#"{"value":{"id":7}}"#, "must be a string"),
         (r#"{"value":{"base64":"!"}}"#, "Base64"),
@@ -319,11 +304,11 @@ fn a_line_that_is_no_record_stops_the_producer() {
     ] {
         let input = format!("{{\"value\":\"a\"}}\n{line}\n{{\"value\":\"b\"}}");
         let ran = site.feed("produce one --input json", input);
-        for part in ["Line 2", cause, "after writing 1 record to"] {
+        for part in ["Line 2", cause] {
             assert_fails(&ran, part);
         }
     }
-    assert_eq!(site.run("consume one --until-end").ok(), "a\n".repeat(8));
+    assert_eq!(site.run("consume one --until-end").ok(), "");
 }
 
 #[test]

@@ -114,7 +114,7 @@ fn records_settings_and_groups_survive_and_an_outdated_producer_is_refused() {
     history.commit("done", |_, count| count);
     run(
         &server,
-        "share-groups reset queue --topic orders --to-earliest --execute",
+        "share-groups reset queue --topic orders --to-earliest --new-group --execute",
     )
     .ok();
     let copied = run(
@@ -148,7 +148,7 @@ fn records_settings_and_groups_survive_and_an_outdated_producer_is_refused() {
     );
     run(
         &server,
-        "share-groups reset queue --topic orders --to-latest --execute",
+        "share-groups reset queue --topic orders --to-latest --new-group --execute",
     )
     .ok();
     refused(
@@ -298,7 +298,7 @@ fn a_connected_reader_holds_the_finish_up_and_a_finished_queue_does_not() {
     history.write(20);
     run(
         &server,
-        "share-groups reset queue --topic orders --to-earliest --execute",
+        "share-groups reset queue --topic orders --to-earliest --new-group --execute",
     )
     .ok();
     run(

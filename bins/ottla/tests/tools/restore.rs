@@ -57,7 +57,7 @@ fn planned<'a>(answer: &'a Value, topic: &str, partition: usize) -> &'a Value {
 
 fn set_offset(site: &Site, group: &str, partition: &str, offset: i64) {
     site.ok(&format!(
-        "consumer-groups --reset-offsets --execute --group {group} --topic {partition} --to-offset {offset}"
+        "consumer-groups --reset-offsets --new-group --execute --group {group} --topic {partition} --to-offset {offset}"
     ));
 }
 
@@ -119,7 +119,7 @@ fn fill(site: &Site) {
     site.ok("delete-records --offset-json-file delete");
     set_offset(site, "billing", "plain:0", 4);
     set_offset(site, "billing", "plain:1", 10);
-    site.ok("share-groups --reset-offsets --execute --group workers --topic prices --to-latest");
+    site.ok("share-groups --reset-offsets --new-group --execute --group workers --topic prices --to-latest");
     site.ok("acls --add --allow-principal User:alice --operation Read --topic pa --resource-pattern-type prefixed");
     site.ok("acls --add --deny-principal User:* --operation Alter --cluster");
     site.ok("configs --alter --user alice --add-config producer_byte_rate=1024");

@@ -180,6 +180,32 @@ fn an_import_keeps_ids_and_stops_at_conflicts() {
 }
 
 #[test]
+fn a_mistyped_subject_setting_or_member_is_refused() {
+    let registry = Registry::start();
+    let script = r#"echo '"int"' > int; ottla schemas register t-value int; ottla schemas export > all
+        ottla schemas check other int --new-subject; sed 's/"deleted"/"delted"/' all > typo"#;
+    registry.shell(script).ok();
+    let before = registry.shell("ottla schemas export").json();
+    for (line, text) in [
+        ("schemas check t-valeu int", "Did you mean t-value?"),
+        ("schemas register 't-value ' int", "invisible character"),
+        (
+            "schemas config t-value --compatibility none --set normalise=true",
+            "Did you mean normalize?",
+        ),
+        ("schemas import typo --execute", r#""delted" is unknown"#),
+        (
+            "produce u --reader-property value.schema.file=int < /dev/null",
+            "--create-topic",
+        ),
+    ] {
+        registry.fails(&format!("ottla {line}"), 1, text);
+    }
+    assert_eq!(registry.shell("ottla schemas export").json(), before);
+    registry.shell("ottla schemas import all").ok();
+}
+
+#[test]
 fn the_next_url_is_tried_after_a_server_error() {
     let registry = Registry::start();
     registry

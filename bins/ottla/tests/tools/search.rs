@@ -13,7 +13,7 @@ fn keys(ran: &Ran) -> String {
 fn a_search_prints_its_matches_and_says_what_it_could_not_examine() {
     let cluster = Cluster::start(1);
     let produce = |lines: &str| {
-        let producer = "console-producer --bootstrap-server {B} --topic t";
+        let producer = "console-producer --bootstrap-server {B} --topic t --create-topic";
         let line = format!("{producer} --reader-property parse.key=true");
         cluster.run_with_input(&line, lines).ok()
     };

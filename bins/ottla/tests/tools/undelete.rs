@@ -32,7 +32,7 @@ fn refused(cluster: &Cluster, line: &str, reason: &str) {
 fn produce(cluster: &Cluster, lines: &str) {
     cluster
         .run_with_input(
-            "console-producer --topic orders --bootstrap-server {B}",
+            "console-producer --topic orders --create-topic --bootstrap-server {B}",
             lines,
         )
         .ok();
@@ -101,7 +101,7 @@ fn a_topic_returns_with_its_settings_and_groups_although_its_name_was_taken() {
         tool(
             &cluster,
             &format!(
-                "{kind}-groups --reset-offsets --group {kind} --topic orders --to-latest --execute"
+                "{kind}-groups --reset-offsets --group {kind} --topic orders --to-latest --new-group --execute"
             ),
         )
         .ok();

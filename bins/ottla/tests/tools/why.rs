@@ -130,7 +130,8 @@ fn lag_is_explained() {
         )
         .ok();
     let set = |group: &str, offset: i64| {
-        let reset = format!("--reset-offsets --topic orders --to-offset {offset} --execute");
+        let reset =
+            format!("--reset-offsets --topic orders --to-offset {offset} --new-group --execute");
         tool(
             &cluster,
             &format!("consumer-groups --group {group} {reset}"),
@@ -302,7 +303,7 @@ fn a_user_with_few_rights_gets_the_answer_right_after_the_verdict() {
     );
     create(&cluster, "t", &[&[1]]);
     for line in [
-        "consumer-groups reset g --topic t --to-earliest --execute",
+        "consumer-groups reset g --topic t --to-earliest --new-group --execute",
         "acls --add --cluster --allow-principal User:ANONYMOUS --operation ClusterAction",
     ] {
         tool(&cluster, line).ok();

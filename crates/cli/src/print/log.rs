@@ -97,7 +97,7 @@ fn reworded(notice: &str) -> Option<String> {
     let (_, topic) = notice
         .strip_suffix("=UNKNOWN_TOPIC_OR_PARTITION}")?
         .split_once(" : {")?;
-    (!topic.contains('=')).then(|| format!("The topic {topic} does not exist. Brokers may create a topic when a producer writes to it."))
+    (!topic.contains('=')).then(|| format!("The topic {topic} does not exist."))
 }
 
 #[expect(

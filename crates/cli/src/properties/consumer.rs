@@ -38,8 +38,7 @@ impl ConsumerSettings {
         Self::read(properties, true, err)
     }
 
-    /// Like [`Self::of`], but properties that contradict each other are only a warning. The console consumer has
-    /// always accepted them.
+    /// Like [`Self::of`], but the properties of the other group protocol are ignored, since a shared file may hold them.
     pub(crate) fn lenient(properties: &Properties, err: &Sink) -> Result<Self, Exception> {
         Self::read(properties, false, err)
     }
@@ -60,7 +59,7 @@ impl ConsumerSettings {
         let client = creation::connector(properties, role, &client_id, CREATE_CONSUMER, err)?;
         if config.heartbeat_interval >= config.session_timeout {
             let cause = "heartbeat.interval.ms must be lower than session.timeout.ms";
-            if is_strict {
+            if is_strict || err.is_ottla() {
                 return Err(creation::wrap(
                     CREATE_CONSUMER,
                     Exception::config(cause),
@@ -137,11 +136,8 @@ fn protocol(typed: Typed<'_>, is_strict: bool, err: &Sink) -> Result<GroupProtoc
         return Err(Exception::config(message));
     }
     for key in refused {
-        support::warn(
-            err,
-            key,
-            format_args!("group.protocol={name} does not use it"),
-        );
+        let reason = format_args!("group.protocol={name} does not use it");
+        support::ignore(typed.0, key, reason, err)?;
     }
     if name == "CONSUMER" {
         let assignor = value("group.remote.assignor").map(str::to_owned);
@@ -150,11 +146,8 @@ fn protocol(typed: Typed<'_>, is_strict: bool, err: &Sink) -> Result<GroupProtoc
     Ok(match value(STRATEGY).map(assignors) {
         Some(Ok(assignors)) => GroupProtocol::Classic(assignors),
         Some(Err(_)) => {
-            support::warn(
-                err,
-                STRATEGY,
-                format_args!("only {ASSIGNORS} are available"),
-            );
+            let reason = format_args!("only {ASSIGNORS} are available");
+            support::ignore(typed.0, STRATEGY, reason, err)?;
             GroupProtocol::default()
         }
         None => GroupProtocol::default(),

@@ -126,9 +126,9 @@ mod tests {
     };
 
     #[test]
-    fn every_share_consumer_property_is_read_or_reported() {
+    fn every_share_consumer_property_is_read_or_refused() {
         support::tests::assert_no_key_is_dropped(|property, err| {
-            let properties = pairs(&["bootstrap.servers=127.0.0.1:1", property]).expect("pairs");
+            let properties = pairs(&["bootstrap.servers=127.0.0.1:1", property]);
             let checked = support::check(Client::ShareConsumer, &properties, err);
             let settings = ShareSettings::of(&properties, err);
             let settings = settings.map(|it| (it.client, it.config.rack, it.config.group_id));

@@ -5,6 +5,7 @@ use std::fmt;
 use ottla_client::sasl;
 use ottla_config::Properties;
 
+use super::{given, keys::Owner};
 use crate::{
     io::Sink,
     java::exception::Exception,
@@ -108,6 +109,8 @@ impl Rule {
     }
 }
 
+const BUFFER_SIZES: &str = "the operating system sizes the socket buffers";
+
 /// The first matching rule applies.
 const RULES: &[Rule] = &[
     Rule {
@@ -157,7 +160,7 @@ const RULES: &[Rule] = &[
         client: None,
         is_error: false,
         except: Some("-1"),
-        reason: "the operating system sizes the socket buffers",
+        reason: BUFFER_SIZES,
     },
     Rule {
         keys: &["client.dns.lookup"],
@@ -304,10 +307,9 @@ const RULES: &[Rule] = &[
     },
 ];
 
-/// Warns of each property that has no effect on `client`, and fails if ignoring one is unsafe.
+/// [Reports](ignore) each property that has no effect on `client`, and fails if ignoring one is unsafe.
 ///
-/// Keys that no Kafka client defines are skipped, as in Kafka's tools. Values may be secret, and are
-/// not printed.
+/// A file may hold the properties of other kinds of clients. Values may be secret, and are not printed.
 pub(crate) fn check(client: Client, properties: &Properties, err: &Sink) -> Result<(), Exception> {
     check_all(&[client], &[], properties, err)
 }
@@ -319,6 +321,7 @@ pub(crate) fn check_all(
     properties: &Properties,
     err: &Sink,
 ) -> Result<(), Exception> {
+    require_protocol(properties, names_registry(properties))?;
     for (key, value) in properties.iter() {
         if tool_keys.contains(&key) || clients.iter().any(|it| it.own_keys().contains(&key)) {
             continue;
@@ -333,15 +336,54 @@ pub(crate) fn check_all(
                     "{key} is not supported: {reason}. Remove the property."
                 )));
             }
-            Some(rule) => warn(err, key, rule.reason),
+            Some(rule) => ignore(properties, key, rule.reason, err)?,
             None if let Some(reason) = unused_security_key(properties, key) => {
-                warn(err, key, reason)
+                ignore(properties, key, reason, err)?;
             }
-            None if is_for_others(key) => warn(err, key, "it is for another kind of client"),
+            None if is_for_others(key) => {
+                refuse_typed(properties, key, "it is for another kind of client", err)?;
+            }
             None => {}
         }
     }
     Ok(())
+}
+
+/// Whether the properties or the environment have the URL of a schema registry.
+pub(crate) fn names_registry(properties: &Properties) -> bool {
+    properties.get("schema.registry.url").is_some()
+        || std::env::var_os("SCHEMA_REGISTRY_URL").is_some_and(|url| !url.is_empty())
+}
+
+/// Refuses credentials or a trust store without `security.protocol`, since the client would send clear text.
+/// If the command `has_registry`, the trust store may be meant for that.
+pub(crate) fn require_protocol(
+    properties: &Properties,
+    has_registry: bool,
+) -> Result<(), Exception> {
+    const CREDENTIALS: [&str; 6] = [
+        "sasl.jaas.config",
+        "sasl.username",
+        "ssl.keystore.location",
+        "ssl.keystore.key",
+        "ssl.key.location",
+        "ssl.ca.location",
+    ];
+    const TRUST: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
+    let has = |key: &str| properties.get(key).is_some_and(|it| !it.trim().is_empty());
+    // In a node's file, these keys are for its listeners.
+    if has("security.protocol") || has("process.roles") {
+        return Ok(());
+    }
+    let trust = TRUST.into_iter().filter(|_| !has_registry);
+    match CREDENTIALS.into_iter().chain(trust).find(|key| has(key)) {
+        Some(key) => Err(given::refusal(
+            Owner::Client,
+            key,
+            "has no effect without security.protocol, so the client would send clear text. Set security.protocol to SSL, SASL_SSL or SASL_PLAINTEXT, or to PLAINTEXT if that is intended.",
+        )),
+        None => Ok(()),
+    }
 }
 
 /// The reason why an `ssl.*` or `sasl.*` property has no effect, if it has none.
@@ -381,44 +423,81 @@ fn is_for_others(key: &str) -> bool {
     all.into_iter().any(reads) || RULES.iter().any(|rule| rule.has(key))
 }
 
-/// Sets the property `key` to the `value` of `option`, with a warning if it had another.
+/// Sets the property `key` to the `value` of `option`. Another value is [reported](ignore).
 pub(crate) fn set_from_option(
     properties: &mut Properties,
     key: &str,
     option: &str,
     value: &str,
     err: &Sink,
-) {
-    check_override(properties, key, option, value, err);
+) -> Result<(), Exception> {
+    check_override(properties, key, option, value, err)?;
     properties.set(key, value);
+    Ok(())
 }
 
-/// Sets the property `key` to the `value` that a tool needs, with a warning if it had another.
-pub(crate) fn set_fixed(properties: &mut Properties, key: &str, value: &str, err: &Sink) {
+/// Sets the property `key` to the `value` that a tool needs. Another value is [reported](ignore).
+pub(crate) fn set_fixed(
+    properties: &mut Properties,
+    key: &str,
+    value: &str,
+    err: &Sink,
+) -> Result<(), Exception> {
     if properties.get(key).is_some_and(|given| given != value) {
-        warn(err, key, format_args!("the tool always sets it to {value}"));
+        let reason = format_args!("the tool always sets it to {value}");
+        ignore(properties, key, reason, err)?;
     }
     properties.set(key, value);
+    Ok(())
 }
 
-/// Warns if the property `key` differs from `value`, which `option` sets in its place.
+/// [Reports](ignore) the property `key` if it differs from `value`, which `option` sets in its place.
 pub(crate) fn check_override(
     properties: &Properties,
     key: &str,
     option: &str,
     value: &str,
     err: &Sink,
-) {
+) -> Result<(), Exception> {
     if properties.get(key).is_some_and(|given| given != value) {
-        warn(
-            err,
-            key,
-            format_args!("the tool always takes it from --{option}"),
-        );
+        let reason = format_args!("the tool always takes it from --{option}");
+        ignore(properties, key, reason, err)?;
     }
+    Ok(())
 }
 
-pub(super) fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
+/// Reports a property without an effect: with an error if it is on the command line of `ottla`, and otherwise with a warning.
+pub(super) fn ignore(
+    properties: &Properties,
+    key: &str,
+    reason: impl fmt::Display,
+    err: &Sink,
+) -> Result<(), Exception> {
+    refuse_typed(properties, key, &reason, err)?;
+    warn(err, key, reason);
+    Ok(())
+}
+
+/// Refuses a property without an effect if it is on the command line of `ottla`.
+pub(crate) fn refuse_typed(
+    properties: &Properties,
+    key: &str,
+    reason: impl fmt::Display,
+    err: &Sink,
+) -> Result<(), Exception> {
+    if err.is_ottla() && given::is_typed(properties, key) {
+        let reason = format_args!("has no effect: {reason}. Remove it.");
+        return Err(given::refusal(Owner::Client, key, reason));
+    }
+    Ok(())
+}
+
+/// Warns that `--socket-buffer-size` has no effect.
+pub(crate) fn ignore_buffer_size(err: &Sink) {
+    warn(err, "--socket-buffer-size", BUFFER_SIZES);
+}
+
+fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
     let text = format!("{} has no effect: {reason}.", key.escape_debug());
     log(
         err,
@@ -431,30 +510,45 @@ pub(super) fn warn(err: &Sink, key: &str, reason: impl fmt::Display) {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::io::Io;
+    use crate::{
+        io::{Captured, Io},
+        properties::keys::kafka_keys,
+    };
 
-    /// Asserts that each of Kafka's client keys is read or reported. `configure` returns the
+    /// Standard error of a tool that runs as `ottla TOOL`.
+    pub(crate) fn ottla_sink() -> (Sink, Captured) {
+        let (io, captured) = Io::captured(b"");
+        let mut err = None;
+        io.run_as_ottla(|io| {
+            err = Some(io.err);
+            0
+        });
+        (err.expect("the command has run"), captured)
+    }
+
+    /// Asserts that each of Kafka's client keys is read or refused. `configure` returns the
     /// configuration or the error for one `key=value` argument, as text.
     pub(crate) fn assert_no_key_is_dropped(configure: impl Fn(&str, &Sink) -> String) {
-        let outcome = |key: &str| {
-            let (io, captured) = Io::captured(b"");
-            (configure(&format!("{key}=probe"), &io.err), captured.err())
+        let outcome = |property: &str| {
+            let (err, captured) = ottla_sink();
+            let configuration = configure(property, &err);
+            assert!(!captured.err().contains("warning"), "{property}");
+            configuration
         };
-        let unchanged = outcome("no.such.key");
-        assert_eq!(unchanged.1, "");
-        assert_eq!(outcome("no.such.key"), unchanged);
-        let keys = include_str!("kafka-keys.txt").lines().skip(1);
+        let unchanged = outcome("security.protocol=PLAINTEXT");
+        assert_eq!(outcome("security.protocol=PLAINTEXT"), unchanged);
         // A provider has an effect only together with its class and a reference.
-        let dropped: Vec<_> = keys
-            .filter(|key| *key != "config.providers" && outcome(key) == unchanged)
+        let dropped: Vec<_> = kafka_keys()
+            .filter(|key| *key != "config.providers")
+            .filter(|key| outcome(&format!("{key}=probe")) == unchanged)
             .collect();
         assert!(dropped.is_empty(), "{dropped:?}");
     }
 
     #[test]
-    fn every_admin_property_is_read_or_reported() {
+    fn every_admin_property_is_read_or_refused() {
         assert_no_key_is_dropped(|property, err| {
-            let properties = crate::properties::pairs(&[property]).expect("a pair");
+            let properties = crate::properties::pairs(&[property]);
             format!(
                 "{:?}",
                 crate::properties::admin_config(
@@ -469,15 +563,17 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn unsafe_properties_are_refused_and_values_are_not_logged() {
-        let (io, captured) = Io::captured(b"");
-        let mut properties = Properties::default();
-        properties.set("partitioner.class", "");
-        properties.set("ssl.key.password", "secret");
-        check(Client::Producer, &properties, &io.err).expect("only a warning");
+    fn a_file_is_refused_only_for_unsafe_properties_and_values_are_not_logged() {
+        let (err, captured) = ottla_sink();
+        let check = |text: &str| {
+            let properties = Properties::decode(text.as_bytes()).expect("valid");
+            check(Client::Producer, &properties, &err)
+        };
+        check("partitioner.class=\nssl.key.password=secret\ngroup.id=g").expect("only a warning");
         assert!(captured.err().contains("ssl.key.password has no effect"));
-        assert!(!captured.err().contains("secret"));
-        properties.set("partitioner.class", "com.example.ByRegion");
-        check(Client::Producer, &properties, &io.err).expect_err("unsafe");
+        assert!(!captured.err().contains("secret") && !captured.err().contains("group.id"));
+        check("partitioner.class=com.example.ByRegion").expect_err("unsafe");
+        check("ssl.keystore.location=a.p12").expect_err("clear text");
+        check("ssl.keystore.location=a.p12\nsecurity.protocol=PLAINTEXT").expect("intended");
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     args::{options::Parsed, syntax::profile_option},
     io::Sink,
     java::exception::Exception,
-    properties::{self, Unusable},
+    properties::{self, Unusable, given, keys::Owner},
 };
 
 /// The nodes to which an admin client connects first.
@@ -48,14 +48,14 @@ impl Connection {
     }
 
     pub(crate) fn admin(&self, err: &Sink) -> Result<Admin, Exception> {
-        let properties = properties_of(self.command_config.as_deref())?;
+        let properties = properties_of(self.command_config.as_deref(), err)?;
         admin(Bootstrap::Brokers(&self.bootstrap_server), &properties, err)
     }
 }
 
 /// The properties in the file of `--command-config`, if there is one.
-pub(crate) fn properties_of(file: Option<&str>) -> Result<Properties, Exception> {
-    file.map_or_else(|| Ok(Properties::default()), properties::load)
+pub(crate) fn properties_of(file: Option<&str>, err: &Sink) -> Result<Properties, Exception> {
+    properties::resolve(given::read(Owner::Client, file, &[], err)?)
 }
 
 /// An admin client for `--bootstrap-server` or `--bootstrap-controller`, and `--command-config`.
@@ -65,7 +65,7 @@ pub(crate) fn admin_of(parsed: &Parsed, err: &Sink) -> Result<Admin, Exception> 
         Some(controllers) => Bootstrap::Controllers(controllers),
         None => Bootstrap::Brokers(parsed.value("bootstrap-server")?.ok_or_else(missing)?),
     };
-    let properties = properties_of(parsed.value("command-config")?)?;
+    let properties = properties_of(parsed.value("command-config")?, err)?;
     admin(bootstrap, &properties, err)
 }
 
@@ -88,13 +88,13 @@ pub(crate) fn admin(
     }
     let is_for_controllers = matches!(bootstrap, Bootstrap::Controllers(_));
     // `--bootstrap-controller` replaces the addresses in the properties.
-    let is_replaced = |key: &str| {
-        is_for_controllers && matches!(key, "bootstrap.servers" | "bootstrap.controllers")
-    };
-    let properties =
-        &Properties::from_pairs(properties.iter().filter(|(key, _)| !is_replaced(key)));
+    let mut properties = properties.clone();
+    if is_for_controllers {
+        properties.set("bootstrap.servers", list);
+        properties.set("bootstrap.controllers", "");
+    }
     let connector =
-        match properties::admin_config(properties, list, "AdminClient", "adminclient-1", err) {
+        match properties::admin_config(&properties, list, "AdminClient", "adminclient-1", err) {
             Err(Unusable::Addresses(_)) => return Err(failed()),
             connector => connector?,
         };

@@ -25,7 +25,7 @@ use crate::{
         log::{Level, log},
         output::Format,
     },
-    properties::{load_verbatim, pairs},
+    properties::{given, keys::Owner},
 };
 use coordinator::Family;
 pub(crate) use decoding::is_outage;
@@ -123,18 +123,22 @@ impl Formatter {
             return Template::parse(text, decoders).map(Self::Template);
         }
         let kind = kind_of(parsed.value("formatter")?.unwrap_or_default())?;
-        let properties = Self::properties(parsed)?;
-        known::warn(parsed, &properties, kind, &io.err);
-        Ok(match kind {
+        let properties = Self::properties(parsed, client, &io.err)?;
+        let decoders = match kind {
             Kind::Default | Kind::Schema => {
-                let is_schema = matches!(kind, Kind::Schema);
-                let decoders = Decoders::of(&properties, client, is_schema, &io.err)?;
-                Self::Default(Box::new(DefaultFormatter::of(
-                    &properties,
-                    decoders,
-                    &io.err,
-                )))
+                Decoders::of(&properties, client, matches!(kind, Kind::Schema), &io.err)?
             }
+            Kind::Coordinator(..) | Kind::NoOp => None,
+        };
+        if io.err.is_ottla() {
+            known::require_effects(parsed, &properties, kind, decoders.is_some())?;
+        }
+        Ok(match kind {
+            Kind::Default | Kind::Schema => Self::Default(Box::new(DefaultFormatter::of(
+                &properties,
+                decoders,
+                &io.err,
+            )?)),
             Kind::Coordinator(family, types) => {
                 let end = if io.out.is_terminal() { "\n" } else { "" };
                 Self::Coordinator { family, types, end }
@@ -158,32 +162,39 @@ impl Formatter {
             None => Ok(()),
         };
         refuse(others)?;
-        let properties = Self::properties(parsed)?;
+        let properties = Self::properties(parsed, client, &io.err)?;
         if !properties.iter().all(|(key, _)| is_decoding_property(key)) {
             refuse(&PROPERTY_OPTIONS)?;
         }
         Decoders::of(&properties, client, false, &io.err)
     }
 
-    fn properties(parsed: &Parsed) -> Result<Properties, Exception> {
-        let file = parsed.value("formatter-config")?;
-        let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
+    fn properties(
+        parsed: &Parsed,
+        client: &Properties,
+        err: &Sink,
+    ) -> Result<Properties, Exception> {
+        const OWNER: Owner = Owner::Formatter;
+        let mut arguments = parsed.values("property");
+        arguments.extend(parsed.values("formatter-property"));
+        let mut properties =
+            given::read(OWNER, parsed.value("formatter-config")?, &arguments, err)?;
+        given::check_places(OWNER, &properties, client)?;
         for (option, key) in [
             ("key-deserializer", "key.deserializer"),
             ("value-deserializer", "value.deserializer"),
         ] {
             if let Some(class) = parsed.value(option)?.filter(|class| !class.is_empty()) {
-                properties.set(key, class);
+                given::check_option(OWNER, &properties, (key, option), class, err)?;
+                // In Apache Kafka's tool, a property on the command line takes precedence.
+                if !given::is_typed(&properties, key) {
+                    properties.set(key, class);
+                }
             }
-        }
-        let mut given = parsed.values("property");
-        given.extend(parsed.values("formatter-property"));
-        for (key, value) in pairs(&given)?.iter() {
-            properties.set(key, value);
         }
         for (option, key) in DECODING {
             if let Some(value) = parsed.value(option)? {
-                properties.set(key, value);
+                given::set_option(OWNER, &mut properties, (key, option), value, err)?;
             }
         }
         for part in ["key", "value"]
@@ -287,7 +298,11 @@ pub(crate) struct DefaultFormatter {
 }
 
 impl DefaultFormatter {
-    fn of(properties: &Properties, decoders: Option<Decoders>, err: &Sink) -> Self {
+    fn of(
+        properties: &Properties,
+        decoders: Option<Decoders>,
+        err: &Sink,
+    ) -> Result<Self, Exception> {
         let is_set = |key: &str, default: bool| match properties.get(key) {
             Some(value) => value.trim().eq_ignore_ascii_case("true"),
             None => default,
@@ -297,11 +312,11 @@ impl DefaultFormatter {
             value.as_bytes().to_vec()
         };
         let deserializer = |key: &str| {
-            let class = properties.get(key)?;
+            let class = properties.get(key).unwrap_or_default();
             let is_decoded = key != "headers.deserializer" && is_schema_deserializer(class);
-            deserializer((!is_decoded).then_some(class)?, err)
+            deserializer(key, if is_decoded { "" } else { class }, err)
         };
-        Self {
+        Ok(Self {
             timestamp: is_set("print.timestamp", false),
             partition: is_set("print.partition", false),
             offset: is_set("print.offset", false),
@@ -314,13 +329,13 @@ impl DefaultFormatter {
             line_separator: bytes("line.separator", "\n"),
             headers_separator: bytes("headers.separator", ","),
             null_literal: bytes("null.literal", "null"),
-            key_deserializer: deserializer("key.deserializer"),
-            value_deserializer: deserializer("value.deserializer"),
-            headers_deserializer: deserializer("headers.deserializer"),
+            key_deserializer: deserializer("key.deserializer")?,
+            value_deserializer: deserializer("value.deserializer")?,
+            headers_deserializer: deserializer("headers.deserializer")?,
             id_separator: (decoders.is_some() && is_set("print.schema.ids", false))
                 .then(|| bytes("schema.id.separator", "\t")),
             decoders,
-        }
+        })
     }
 
     fn write(
@@ -465,19 +480,25 @@ impl DefaultFormatter {
 
 /// The deserializer of a class name. For an unknown class, an error is logged and the bytes are printed
 /// unchanged.
-fn deserializer(class: &str, err: &Sink) -> Option<Deserializer> {
+fn deserializer(key: &str, class: &str, err: &Sink) -> Result<Option<Deserializer>, Exception> {
     let known = Deserializer::named(class);
     let raw = class == "org.apache.kafka.common.serialization.ByteArrayDeserializer";
     if known.is_none() && !raw && !class.is_empty() {
+        if err.is_ottla() {
+            let reason = format_args!(
+                "names the class {}, which is not available. Use --key-format or --value-format.",
+                Escaped(class)
+            );
+            return Err(given::refusal(Owner::Formatter, key, reason));
+        }
         let logger = format!("{PACKAGE}DefaultMessageFormatter");
         let text = format!("Unable to instantiate a deserializer from {class}");
         log(err, Level::Error, text, &logger);
-        err.note_failure();
         if !err.is_plain() {
             err.line(Exception::new("java.lang.ClassNotFoundException", class));
         }
     }
-    known
+    Ok(known)
 }
 
 /// Writing to memory cannot fail.

@@ -1,9 +1,9 @@
 //! JSON files that users write. Each mistake has the message of Apache Kafka's tools, and as its cause the line
 //! of the file.
 
-mod extras;
 mod jackson;
 mod locate;
+mod members;
 
 use std::{fmt::Display, sync::Arc};
 
@@ -11,7 +11,6 @@ use ottla_types::TopicPartition;
 use serde_json::Value;
 
 use crate::{
-    io::Sink,
     java::{
         exception::Exception,
         hash_order::{JavaHash, duplicates},
@@ -19,6 +18,7 @@ use crate::{
     shared::{input, tool_error::ToolError},
 };
 use locate::Step;
+pub(crate) use members::{Known, Members};
 
 /// The size from which a file must begin like an object before it is parsed. Its tree would take over 20 times that size.
 const LARGE_BYTES: usize = 1 << 20;
@@ -63,27 +63,24 @@ impl Document {
         })
     }
 
-    pub(crate) fn parse(path: &str, text: String, style: OnInvalid) -> Result<Self, ToolError> {
+    pub(crate) fn parse(
+        path: &str,
+        text: String,
+        members: Members,
+        style: OnInvalid,
+    ) -> Result<Self, ToolError> {
         if text.len() > LARGE_BYTES && !text.trim_start().starts_with('{') {
             let cause = input::malformed(path, 1, "the file must be one JSON object");
             return Err(mapping_error("Expected JSON object").caused_by(cause));
         }
-        let root = match serde_json::from_str(&text) {
+        let root = match members.parse(&text) {
             Ok(root) => Some(root),
+            Err(error) if error.is_data() => return Err(refused_member(path, &error).into()),
             Err(_) if !text.is_empty() && text.trim().is_empty() => None,
             Err(error) => return Err(invalid(path, &text, &error, style)),
         };
         let path = path.to_owned();
         Ok(Self { path, text, root })
-    }
-
-    /// Under the name `ottla`, warns of each field that an object repeats, or that is not `known`.
-    pub(crate) fn warn_of_extras(&self, known: &[&str], err: &Sink) {
-        if err.is_ottla() {
-            for doubt in extras::find(&self.text, known) {
-                err.line(format_args!("warning: {}: {doubt}", self.path));
-            }
-        }
     }
 
     /// The outermost value.
@@ -98,6 +95,24 @@ impl Document {
             value,
         })
     }
+}
+
+/// Refuses the unknown and contradictory members of `text`. The caller's parser reports every other mistake.
+pub(crate) fn check_members(path: &str, text: &str, known: Known) -> Result<(), Exception> {
+    // The tree of a large text that is no object would only waste memory.
+    if text.trim_start().starts_with('{')
+        && let Err(error) = Members::only(known).parse(text)
+        && error.is_data()
+    {
+        return Err(refused_member(path, &error));
+    }
+    Ok(())
+}
+
+fn refused_member(path: &str, error: &serde_json::Error) -> Exception {
+    let words = error.to_string();
+    let reason = words.rsplit_once(" at line ").map_or(&*words, |it| it.0);
+    input::malformed(path, error.line(), reason)
 }
 
 fn invalid(path: &str, text: &str, error: &serde_json::Error, style: OnInvalid) -> ToolError {
@@ -247,7 +262,8 @@ mod tests {
     /// What a pipe gets for the first mistake in `text`.
     fn mistake(text: &str, style: OnInvalid) -> Option<String> {
         let read = || {
-            let document = Document::parse("plan.json", text.to_owned(), style)?;
+            let document =
+                Document::parse("plan.json", text.to_owned(), Members::only(&[]), style)?;
             document.root()?.check_version()?;
             document.root()?.field("partitions")?.list(Node::partition)
         };

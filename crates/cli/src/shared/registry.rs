@@ -13,7 +13,7 @@ use super::local_addresses::default_registry;
 use crate::{
     io::Sink,
     java::exception::Exception,
-    properties::{invalid, resolve},
+    properties::{invalid, resolve, support},
 };
 
 /// The environment variable with the URL for a command whose options and properties have none.
@@ -59,6 +59,19 @@ fn merge(given: &Properties, client: &Properties, err: &Sink) -> BTreeMap<String
     let own = given.iter().filter(|(key, _)| is_registry_property(key));
     let pairs = inherited.chain(own);
     (pairs.map(|(key, value)| (key.to_owned(), value.to_owned()))).collect()
+}
+
+/// Refuses the registry properties on the command line of a `client` that uses no registry without `addition`.
+pub(crate) fn refuse_unused(
+    client: &Properties,
+    addition: &str,
+    err: &Sink,
+) -> Result<(), Exception> {
+    for (key, _) in client.iter().filter(|(key, _)| is_registry_property(key)) {
+        let reason = format_args!("the tool uses a schema registry only with {addition}");
+        support::refuse_typed(client, key, reason, err)?;
+    }
+    Ok(())
 }
 
 /// The error of a command that needs a registry and names none. `how` is the command's own way to name one.

@@ -81,6 +81,19 @@ impl Offset {
     }
 }
 
+/// Refuses to read from an `offset` beyond the ends of all partitions. `ends` are the offsets after their last records.
+pub(crate) fn check_start(
+    offset: i64,
+    ends: impl IntoIterator<Item = i64>,
+) -> Result<(), Exception> {
+    match ends.into_iter().max().filter(|end| offset > *end) {
+        Some(end) => Err(Exception::illegal_argument(format!(
+            "--offset {offset} is beyond the end of the log, which is at offset {end}. To start there, use --offset latest."
+        ))),
+        None => Ok(()),
+    }
+}
+
 fn invalid(option: &str, text: &str, reason: &str) -> Exception {
     let text = format!("{} is not valid for --{option}: {reason}.", Quoted(text));
     Exception::illegal_argument(text)

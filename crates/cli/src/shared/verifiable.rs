@@ -14,7 +14,7 @@ use crate::{
         log::{Level, log},
         report,
     },
-    properties::load,
+    shared::connect,
 };
 
 /// The group of `--bootstrap-server`.
@@ -82,8 +82,7 @@ pub(crate) fn file_properties(
         ));
         file = matches.value(old);
     }
-    let properties = file.map(load).transpose().map_err(|exception| {
+    connect::properties_of(file, &io.err).map_err(|exception| {
         report::failure(io, &exception, || program.refuse(exception.text(), &io.err))
-    })?;
-    Ok(properties.unwrap_or_default())
+    })
 }

@@ -13,7 +13,7 @@ const QUIET_SECONDS: u32 = 4;
 /// The seconds after which the cause of a lasting wait is looked up again.
 const REVIEW_SECONDS: u32 = 30;
 /// The time limit of that lookup.
-const PATIENCE: Duration = Duration::from_secs(3);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
 /// The most partitions in one response of a broker.
 pub(crate) const PAGE: i32 = 2000;
 

@@ -3,7 +3,6 @@
 use std::ffi::OsString;
 
 use ottla_client::{Admin, ClientError, Cluster, Connector};
-use ottla_config::Properties;
 
 use crate::{
     args::{
@@ -16,7 +15,7 @@ use crate::{
     properties::{self, Number, Typed},
     shared::{
         api_versions::{self, Reached, node},
-        runtime,
+        connect, runtime,
     },
 };
 
@@ -67,10 +66,7 @@ pub fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 async fn print(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     let format = Format::parse(parsed.value("output")?)?;
     let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
-    let mut properties = match parsed.value("command-config")? {
-        Some(path) => properties::load(path)?,
-        None => Properties::default(),
-    };
+    let mut properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     // As in Apache Kafka's tool, a negative timeout is allowed, and ends every request at once.
     let timeout = "request.timeout.ms";
     let number = Typed(&properties).number(timeout, Number::Int, i32::MIN.into())?;

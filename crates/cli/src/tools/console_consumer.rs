@@ -5,7 +5,7 @@ mod options;
 mod selected;
 mod settings;
 
-use std::{ffi::OsString, ops::ControlFlow, time::Duration};
+use std::{ffi::OsString, ops::ControlFlow, slice, time::Duration};
 
 use ottla_client::{
     Admin, AutoOffsetReset, Consumer, ConsumerConfig, Decompressor, ErrorCode, OffsetSpec,
@@ -26,7 +26,7 @@ use crate::{
         },
         formatter::{Formatter, is_outage},
         runtime,
-        selection::Offset,
+        selection::{Offset, check_start},
         subscription, waiting,
     },
 };
@@ -222,12 +222,33 @@ async fn read(
         growth = Some(Growth::new(admin, selection));
         printer.times.clone_from(&selection.times);
     }
+    if let (Topics::Partition(topic, index, Offset::At(offset)), true) = (topics, io.err.is_ottla())
+    {
+        let partition = TopicPartition::new(topic.as_str(), *index);
+        let looking = Box::pin(first_offset(admin, &partition, *offset));
+        let first = printer.unless_idle(looking).await.ok_or(Ended::Idle)?;
+        consumer.seek(&partition, first.map_err(Ended::Stopped)?);
+    }
     if has_end(parsed) {
         let ends = Ends::look_up(admin.clone(), config, topics, limits, &io.err);
         print_until(ends, consumer, printer, parsed).await
     } else {
         print_all(growth, consumer, printer, parsed).await
     }
+}
+
+/// The first offset of the log from `offset` on. Outside the log, a consumer would silently go to `auto.offset.reset`.
+async fn first_offset(
+    admin: &Admin,
+    partition: &TopicPartition,
+    offset: i64,
+) -> Result<i64, Exception> {
+    let look_up = |spec| Offset::Spec(spec).look_up(admin, slice::from_ref(partition));
+    check_start(offset, look_up(OffsetSpec::Latest).await?.into_values())?;
+    Ok(look_up(OffsetSpec::Earliest)
+        .await?
+        .into_values()
+        .fold(offset, i64::max))
 }
 
 fn start(consumer: &mut Consumer, topics: &Topics) -> Result<(), Exception> {

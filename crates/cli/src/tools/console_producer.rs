@@ -7,6 +7,7 @@ mod known;
 mod lines;
 mod load;
 mod options;
+mod preflight;
 mod quote;
 mod reader;
 mod retention;
@@ -35,6 +36,7 @@ use crate::{
     io::{Io, lossy},
     java::exception::Exception,
     print::report,
+    properties::{given, keys::Owner},
     shared::{
         runtime::{self, Signals},
         waiting,
@@ -83,9 +85,10 @@ impl From<Exception> for Mistake {
 }
 
 fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader, Encoding), Mistake> {
-    let (properties, format) = LineReader::configuration(parsed)?;
+    let (properties, format) = LineReader::configuration(parsed, &io.err)?;
     let reader = LineReader::of(&properties)?;
     let settings = Settings::of(parsed, &io.err)?;
+    given::check_places(Owner::Reader, &properties, &settings.properties)?;
     let encoding = Encoding::of(
         &properties,
         format,
@@ -93,7 +96,7 @@ fn start(parsed: &Parsed, io: &Io) -> Result<(Settings, LineReader, Encoding), M
         &settings.properties,
         &io.err,
     )?;
-    known::warn(parsed, &properties, encoding.has_schema(), &io.err);
+    known::require_effects(&properties, encoding.has_schema(), &io.err)?;
     Ok((settings, reader, encoding))
 }
 
@@ -108,8 +111,17 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
     let input = std::mem::replace(&mut io.input, Box::new(std::io::empty()));
     let prompt = io.interactive.then(|| io.out.clone());
     let result = runtime::block_on(async {
-        let encoders = encoding.load(&settings.topic).await?;
         let mut signals = Signals::open().map_err(|error| Exception::kafka(error.to_string()))?;
+        let retention = Retention::default();
+        let prepare = async {
+            // The checks come first, since loading the encoders may register a schema for the topic.
+            let lacks_topic = preflight::check(settings, &retention, &io.err).await?;
+            Ok::<_, Exception>((lacks_topic, encoding.load(&settings.topic).await?))
+        };
+        let (lacks_topic, encoders) = tokio::select! {
+            prepared = Box::pin(prepare) => prepared?,
+            code = signals.next() => return Ok(code),
+        };
         let (load, mut config) = (Load::new(&io.err), settings.producer.clone());
         if !settings.sync && !io.err.is_ottla() {
             let err = io.err.clone();
@@ -124,7 +136,8 @@ fn produce(settings: &Settings, reader: LineReader, encoding: Encoding, mut io: 
             err: &io.err,
             passed: Cell::new(0),
             is_blocked: Cell::new(false),
-            retention: Retention::default(),
+            retention,
+            lacks_topic: Cell::new(lacks_topic),
         };
         let input = match sending.checks_encoding() && !io.interactive {
             true => Box::new(utf16::Transcoder::new(input)),

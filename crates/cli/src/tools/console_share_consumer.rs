@@ -22,7 +22,7 @@ use crate::{
             settings, unknown_error, until_signal,
         },
         formatter::{Formatter, is_outage},
-        runtime,
+        new_topic, runtime,
     },
 };
 use options::USAGE;
@@ -76,8 +76,8 @@ async fn consume(
         }
     }
     let key = "share.acknowledgement.mode";
-    support::set_fixed(&mut properties, key, "explicit", &io.err);
-    settings::forbid_creation(&mut properties, &io.err);
+    support::set_fixed(&mut properties, key, "explicit", &io.err)?;
+    new_topic::forbid_creation(&mut properties, &io.err);
     let settings = ShareSettings::of(&properties, &io.err)?;
     support::check(Client::ShareConsumer, &properties, &io.err)?;
     let admin = Admin::new(settings.client.clone());

@@ -73,7 +73,7 @@ fn settings(parsed: &Parsed, err: &Sink) -> Result<ConsumerSettings, Exception> 
         "earliest"
     };
     let key = "auto.offset.reset";
-    support::set_from_option(&mut properties, key, "from-latest", reset, err);
+    support::set_from_option(&mut properties, key, "from-latest", reset, err)?;
     if properties.get("client.id").is_none() {
         properties.set("client.id", "perf-consumer-client");
     }

@@ -2,7 +2,8 @@
 
 use std::ffi::OsString;
 
-use ottla_client::TopicPartition;
+use ottla_client::{Admin, ErrorCode, OffsetSpec, TopicPartition};
+use ottla_types::text::Quoted;
 
 use crate::{
     args::{
@@ -14,7 +15,8 @@ use crate::{
     print::report,
     shared::{
         connect, deletion,
-        json_input::{Document, OnInvalid, repeated},
+        json_input::{Document, Known, Members, OnInvalid, repeated},
+        selection::Offset,
         tool_error::{self, ToolError},
     },
 };
@@ -44,6 +46,14 @@ const USAGE: Usage = Usage {
     ],
 };
 
+const MEMBERS: Known = &[
+    ("", &["version", "partitions"]),
+    ("partitions", &["topic", "partition", "offset"]),
+];
+
+/// The offset that stands for the end of a log.
+const END: i64 = -1;
+
 /// Runs the tool; the result is the exit code.
 pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     tool_error::run(
@@ -61,6 +71,9 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
         parsed.value("offset-json-file")?.unwrap_or_default(),
         &io.err,
     )?;
+    if io.err.is_ottla() {
+        check_offsets(&admin, &offsets).await?;
+    }
     io.out.line("Executing records delete operation");
     let results = admin.delete_records(&offsets).await;
     deletion::explain_refusals(&admin, &results, &io.err).await;
@@ -76,12 +89,50 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     Ok(0)
 }
 
-fn read_offsets(path: &str, err: &Sink) -> Result<Vec<(TopicPartition, i64)>, ToolError> {
-    let document = Document::parse(path, Document::read(path)?, OnInvalid::NOT_JSON)?;
-    document.warn_of_extras(
-        &["version", "partitions", "topic", "partition", "offset"],
-        err,
+/// Refuses the whole plan if a partition or an offset does not exist. Brokers would carry out the rest of a mistaken plan.
+async fn check_offsets(admin: &Admin, offsets: &[(TopicPartition, i64)]) -> Result<(), Exception> {
+    let refuse = |reason: String| Err(Exception::kafka(format!("{reason} Nothing was deleted.")));
+    let topics = Vec::from_iter(
+        offsets
+            .iter()
+            .map(|(partition, _)| partition.topic.to_string()),
     );
+    let topics = admin.partitions_by_topic(&topics).await?;
+    for (partition, _) in offsets {
+        let found = topics.get(&*partition.topic).map(Result::as_ref);
+        match found {
+            Some(Ok(all)) if all.contains(partition) => {}
+            Some(Err(error)) if error.code() != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
+                return refuse(format!("{}: {error}", Quoted(partition)));
+            }
+            _ => {
+                return refuse(format!(
+                    "The partition {} does not exist.",
+                    Quoted(partition)
+                ));
+            }
+        }
+    }
+    let partitions = Vec::from_iter(offsets.iter().map(|(partition, _)| partition.clone()));
+    let ends = Offset::Spec(OffsetSpec::Latest)
+        .look_up(admin, &partitions)
+        .await?;
+    for (partition, offset) in offsets {
+        if let Some(end) = ends
+            .get(partition)
+            .filter(|end| !(END..=**end).contains(offset))
+        {
+            return refuse(format!(
+                "{partition} ends at offset {end}, and has no offset {offset}. To delete all its records, write {END}."
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn read_offsets(path: &str, err: &Sink) -> Result<Vec<(TopicPartition, i64)>, ToolError> {
+    let members = Members::of_plan(MEMBERS, true, err);
+    let document = Document::parse(path, Document::read(path)?, members, OnInvalid::NOT_JSON)?;
     let root = document.root()?;
     root.check_version()?;
     let missing = || root.blame(ToolError::operation, "Missing partitions field");

@@ -128,7 +128,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let format = Format::parse(parsed.value("output")?)?;
     let query = query_of(parsed.value("time")?.unwrap_or_default())?;
     let rules = rules_of(parsed)?;
-    let mut properties = connect::properties_of(parsed.value("command-config")?)?;
+    let mut properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     properties.set("client.id", "GetOffsetShell");
     let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
 

@@ -92,7 +92,7 @@ fn filter(parsed: &Parsed) -> Result<GroupFilter, Exception> {
 async fn list_groups(parsed: &Parsed, io: &Io) -> Result<i32, Exception> {
     let format = Format::parse(parsed.value("output")?)?;
     let filter = filter(parsed)?;
-    let properties = connect::properties_of(parsed.value("command-config")?)?;
+    let properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     let bootstrap = Bootstrap::Brokers(parsed.value("bootstrap-server")?.unwrap_or_default());
     let groups = async {
         let admin = connect::admin(bootstrap, &properties, &io.err)?;

@@ -21,7 +21,7 @@ use crate::{
     print::report,
     shared::{
         connect::{self, Bootstrap},
-        json_input::{Document, Node, OnInvalid, repeated},
+        json_input::{Document, Known, Members, Node, OnInvalid, repeated},
         tool_error::{self, ToolError},
     },
 };
@@ -76,6 +76,15 @@ const USAGE: Usage = Usage {
     ],
 };
 
+/// The plan of a reassignment also serves for the election that follows it.
+const MEMBERS: Known = &[
+    ("", &["version", "partitions"]),
+    (
+        "partitions",
+        &["topic", "partition", "replicas", "log_dirs"],
+    ),
+];
+
 const DEFAULT_TIMEOUTS: [(&str, &str); 2] = [
     ("default.api.timeout.ms", "30000"),
     ("request.timeout.ms", "15000"),
@@ -94,7 +103,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     check_selection(parsed)?;
     let kind = election_type(parsed.value("election-type")?.unwrap_or_default())?;
     let partitions = match (parsed.value("path-to-json-file")?, parsed.value("topic")?) {
-        (Some(path), _) => Some(read_partitions(path, &io.err)?),
+        (Some(path), _) => Some(read_partitions(path, kind, &io.err)?),
         (None, Some(topic)) => {
             let index: i32 = parsed.number("partition")?.unwrap_or_default().saturate();
             Some(vec![TopicPartition::new(topic, index)])
@@ -105,7 +114,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
         io.out.line("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.");
     }
     let file = parsed.value("admin.config")?;
-    let mut properties = connect::properties_of(file.or(parsed.value("command-config")?))?;
+    let mut properties = connect::properties_of(file.or(parsed.value("command-config")?), &io.err)?;
     for (key, value) in DEFAULT_TIMEOUTS {
         if properties.get(key).is_none() {
             properties.set(key, value);
@@ -153,14 +162,18 @@ fn election_type(name: &str) -> Result<ElectionType, ParseError> {
     })
 }
 
-fn read_partitions(path: &str, err: &Sink) -> Result<Vec<TopicPartition>, ToolError> {
+fn read_partitions(
+    path: &str,
+    kind: ElectionType,
+    err: &Sink,
+) -> Result<Vec<TopicPartition>, ToolError> {
     let text = Document::read(path).map_err(ToolError::unchecked)?;
     let document = Document::parse(
         path,
         text,
+        Members::of_plan(MEMBERS, kind == ElectionType::Unclean, err),
         OnInvalid::Message("Replica election data is empty"),
     )?;
-    document.warn_of_extras(&["version", "partitions", "topic", "partition"], err);
     let root = document.root().map_err(ToolError::unchecked)?;
     let Some(list) = root.get("partitions").map_err(ToolError::unchecked)? else {
         let message = "Replica election data is missing \"partitions\" field";

@@ -80,7 +80,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 
 async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let format = Format::parse(parsed.value("output")?)?;
-    let mut properties = connect::properties_of(parsed.value("command-config")?)?;
+    let mut properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     if properties.get("client.id").is_none() {
         properties.set("client.id", "log-dirs-tool");
     }

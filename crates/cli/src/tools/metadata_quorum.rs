@@ -7,8 +7,6 @@ mod voters;
 
 use std::{ffi::OsString, path::Path};
 
-use ottla_config::Properties;
-
 use crate::{
     args::{argparse::Matches, syntax::Syntax},
     io::{Io, lossy},
@@ -36,13 +34,8 @@ async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
     if let Some(path) = file.filter(|path| !Path::new(path).exists()) {
         return Err(format!("Properties file {path} does not exists!").into());
     }
-    let properties = connect::properties_of(file)?;
-    // A controller's file may configure the share coordinator, which is no reason for a warning.
-    let for_client = properties
-        .iter()
-        .filter(|(key, _)| !key.starts_with("share."));
-    let for_client = Properties::from_pairs(for_client);
-    let admin = connect::admin(admin_tool::bootstrap(matches)?, &for_client, &io.err)?;
+    let properties = connect::properties_of(file, &io.err)?;
+    let admin = connect::admin(admin_tool::bootstrap(matches)?, &properties, &io.err)?;
     match matches.command {
         "describe" => describe::run(&admin, matches, format, &io.out).await,
         "resign" => resign::run(&admin, matches, &io.out).await,

@@ -15,6 +15,7 @@ use crate::{
     java::exception::Exception,
     print::report,
     shared::{
+        new_topic::Destination,
         perf::{sending::Sending, stopwatch::Stopwatch},
         runtime,
     },
@@ -35,7 +36,16 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
         return PROGRAM.refuse(message, &io.err);
     }
     runtime::run(&io, async {
-        let result = async { measure(Settings::of(&matches, &io)?, &io).await };
+        let result = async {
+            let settings = Settings::of(&matches, &io)?;
+            let destination = Destination::of(
+                &settings.producer,
+                &settings.topic,
+                matches.has("--create-topic"),
+            );
+            destination.prepare(&io.err).await?;
+            measure(settings, &io).await
+        };
         let failed = |exception| report::uncaught(&io, &exception);
         result.await.map_or_else(failed, |()| 0)
     })

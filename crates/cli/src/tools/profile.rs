@@ -10,12 +10,14 @@ use serde_json::{Value, json};
 use crate::{
     args::syntax::{Syntax, parse_clap},
     front::profile::implicit_name,
-    io::Io,
+    io::{Io, Sink},
+    java::exception::Exception,
     print::{
         output::{self, Format},
         report,
     },
     profiles::{ADDRESS, Profiles, check_address, read_properties},
+    properties::{given, keys::Owner, support},
 };
 
 pub(crate) const SYNTAX: Syntax = Syntax::Clap(Arguments::command);
@@ -150,17 +152,35 @@ fn warn_if_overridden(default: Option<&str>, io: &Io) {
 }
 
 impl New {
+    /// The properties of the `file` and the options.
+    fn merge(&self, file: Properties, err: &Sink) -> Result<Properties, Exception> {
+        let path = self.command_config.clone().unwrap_or_default();
+        let arguments = Vec::from_iter(self.command_property.iter().map(String::as_str));
+        let mut merged = given::merge(
+            Owner::Client,
+            &path.to_string_lossy(),
+            file,
+            &arguments,
+            err,
+        )?;
+        if let Some(address) = &self.bootstrap_server {
+            given::set_option(
+                Owner::Client,
+                &mut merged,
+                (ADDRESS, "bootstrap-server"),
+                address,
+                err,
+            )?;
+        }
+        support::require_protocol(&merged, support::names_registry(&merged))?;
+        Ok(merged)
+    }
+
     fn properties(&self, io: &Io) -> Result<Properties, String> {
         let file = self.command_config.as_deref().map(read_properties);
-        let mut given = file.transpose()?.unwrap_or_default();
-        for pair in &self.command_property {
-            let pair = pair.split_once('=').filter(|(key, _)| !key.is_empty());
-            let (key, value) = pair.ok_or("--command-property must be KEY=VALUE.")?;
-            given.set(key, value);
-        }
-        if let Some(address) = &self.bootstrap_server {
-            given.set(ADDRESS, address);
-        }
+        let given = self
+            .merge(file.transpose()?.unwrap_or_default(), &io.err)
+            .map_err(|it| it.text().to_owned())?;
         let address = given
             .get(ADDRESS)
             .ok_or("Name the brokers with --bootstrap-server HOST:PORT.")?;
@@ -170,6 +190,10 @@ impl New {
         let mut properties = Properties::default();
         for (key, value) in given.iter() {
             if APPLICATION_KEYS.contains(&key) {
+                let reason =
+                    "a profile leaves it out, so that no tool takes the place of an application";
+                support::refuse_typed(&given, key, reason, &io.err)
+                    .map_err(|it| it.text().to_owned())?;
                 io.err.line(format_args!(
                     "warning: {key} is left out, so that no tool takes the place of an application."
                 ));

@@ -62,7 +62,7 @@ async fn perform(action: Action, parsed: &Parsed, io: &Io) -> Result<(), ToolErr
 }
 
 fn admin_of(parsed: &Parsed, io: &Io) -> Result<Admin, ToolError> {
-    let mut properties = connect::properties_of(parsed.value("command-config")?)?;
+    let mut properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     if properties.get("client.id").is_none() {
         properties.set("client.id", "reassign-partitions-tool");
     }

@@ -91,7 +91,7 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, ToolError> {
     let millis = |name| number(name).map(|it| Duration::from_millis(it.saturate()));
     let (time, interval) = (number("time")?, millis("report-interval-ms")?);
     let (fetch_size, max_wait) = (number("fetch-size")?, millis("max-wait-ms")?);
-    let properties = connect::properties_of(parsed.value("command-config")?)?;
+    let properties = connect::properties_of(parsed.value("command-config")?, &io.err)?;
     let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
     // The tool runs until it is stopped, and reports at its own interval.
     io.err.waits_for(None);

@@ -93,7 +93,7 @@ pub(crate) fn run(arguments: Vec<OsString>, mut io: Io) -> i32 {
 }
 
 fn client(arguments: &Arguments, err: &Sink) -> Result<Option<RegistryClient>, Exception> {
-    let properties = connect::properties_of(arguments.command_config.as_deref())?;
+    let properties = connect::properties_of(arguments.command_config.as_deref(), err)?;
     registry::connect_to(arguments.schema_registry.as_deref(), &properties, err)
 }
 
@@ -111,8 +111,12 @@ async fn perform(action: &Action, text: &str, session: &Session<'_>) -> Result<i
         Action::List(list) => list::run(list, session).await?,
         Action::Show(show) => show::run(show, session).await?,
         Action::Register(draft) => return draft::register(draft, text, session).await,
-        Action::Check { draft, version } => {
-            return draft::check(draft, text, *version, session).await;
+        Action::Check {
+            draft,
+            version,
+            new_subject,
+        } => {
+            return draft::check(draft, text, *version, *new_subject, session).await;
         }
         Action::Delete(delete) => delete::run(delete, session).await?,
         Action::Config(config) => config::run(config, session).await?,

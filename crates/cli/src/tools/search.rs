@@ -25,7 +25,7 @@ use crate::{
     shared::{
         connect::{self, Bootstrap},
         runtime,
-        selection::Offset,
+        selection::{self, Offset},
         waiting,
     },
 };
@@ -71,7 +71,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 
 async fn execute(arguments: &Arguments, search: &Search, io: &Io) -> Result<i32, Exception> {
     let connection = &arguments.connection;
-    let mut properties = connect::properties_of(connection.command_config.as_deref())?;
+    let mut properties = connect::properties_of(connection.command_config.as_deref(), &io.err)?;
     if properties.get("default.api.timeout.ms").is_none() {
         properties.set("default.api.timeout.ms", API_TIMEOUT_MS);
     }
@@ -182,6 +182,13 @@ async fn plan(topic: &Topic, arguments: &Arguments, search: &Search) -> Result<P
     };
     // The bounds come first, so that a record that arrives in between is beyond them.
     let bounds = topic.bounds(partitions).await;
+    if let Some(Offset::At(offset)) = arguments.offset {
+        // A partition that cannot be read may have the offset.
+        let ends = bounds
+            .values()
+            .map(|it| it.as_ref().map_or(i64::MAX, |it| it.end));
+        selection::check_start(offset, ends)?;
+    }
     let lows = offsets_at(search.since).await;
     let highs = offsets_at(search.until.filter(|_| arguments.assume_ordered)).await;
     let (mut ranges, mut problems, mut failure) = (Vec::new(), Problems::default(), None);

@@ -4,10 +4,10 @@ mod members;
 mod offsets;
 mod options;
 
-use std::ffi::OsString;
+use std::{cell::OnceCell, ffi::OsString};
 
 use ottla_client::{Admin, admin::groups::is_internal_streams_topic};
-use ottla_config::Properties;
+use ottla_types::text::Quoted;
 
 use crate::{
     args::{options::Parsed, syntax::Syntax},
@@ -17,11 +17,11 @@ use crate::{
     properties::{Typed, consumer::consumer_config},
     shared::{
         connect::{self, Bootstrap},
-        group_tools::session::executed,
+        group_tools::session::{executed, is_not_found},
         runtime,
     },
 };
-use offsets::{Application, CONSUMER_KEYS};
+use offsets::Application;
 use options::USAGE;
 
 pub(crate) const SYNTAX: Syntax = Syntax::Jopt(&USAGE);
@@ -80,28 +80,12 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, Exception> {
     let file = parsed
         .value("config-file")?
         .or(parsed.value("command-config")?);
-    let properties = connect::properties_of(file)?;
+    let properties = connect::properties_of(file, &io.err)?;
     let consumer = consumer_config(Typed(&properties))?;
-    let others = properties
-        .iter()
-        .filter(|it| !CONSUMER_KEYS.contains(&it.0));
     let bootstrap = parsed
         .value("bootstrap-server")?
         .unwrap_or("localhost:9092");
-    let admin = connect::admin(
-        Bootstrap::Brokers(bootstrap),
-        &Properties::from_pairs(others),
-        &io.err,
-    )?;
-
-    members::stop(&admin, id, parsed, io).await?;
-    let topics = admin.list_topics().await.map_err(executed)?.into_iter();
-    let topics = name_order(topics.filter(|it| !it.is_internal).map(|it| it.name));
-    if parsed.has("dry-run") {
-        io.out.line(
-            "----Dry run displays the actions which will be performed when running Streams Reset Tool----",
-        );
-    }
+    let admin = connect::admin(Bootstrap::Brokers(bootstrap), &properties, &io.err)?;
     let application = Application {
         admin: &admin,
         parsed,
@@ -110,16 +94,84 @@ async fn execute(parsed: &Parsed, io: &Io) -> Result<i32, Exception> {
         consumer,
         inputs: list(parsed, "input-topics"),
         intermediates: list(parsed, "intermediate-topics"),
+        file: OnceCell::new(),
     };
-    let mut internal = topics.clone();
-    internal.retain(|topic| {
-        is_internal_streams_topic(id, topic)
-            && !application.inputs.contains(topic)
-            && !application.intermediates.contains(topic)
-    });
+    if io.err.is_ottla() {
+        check_names(&application).await?;
+    }
+    members::stop(&admin, id, parsed, io).await?;
+    let topics = existing_topics(&admin).await?;
+    if parsed.has("dry-run") {
+        io.out.line(
+            "----Dry run displays the actions which will be performed when running Streams Reset Tool----",
+        );
+    }
+    let internal = internal_topics(&application, &topics);
     let has_all_topics = application.reset_offsets(&topics).await?;
     delete_internal_topics(&admin, internal, parsed, io).await?;
     Ok(i32::from(!has_all_topics))
+}
+
+async fn existing_topics(admin: &Admin) -> Result<Vec<String>, Exception> {
+    let topics = admin.list_topics().await.map_err(executed)?.into_iter();
+    Ok(name_order(
+        topics.filter(|it| !it.is_internal).map(|it| it.name),
+    ))
+}
+
+/// The application's internal topics among the `existing` ones.
+fn internal_topics(application: &Application<'_>, existing: &[String]) -> Vec<String> {
+    let is_internal = |topic: &&String| {
+        is_internal_streams_topic(application.id, topic)
+            && !application.inputs.contains(topic)
+            && !application.intermediates.contains(topic)
+    };
+    existing.iter().filter(is_internal).cloned().collect()
+}
+
+/// Refuses a topic, an application or an offset that does not exist, before the tool changes anything.
+async fn check_names(application: &Application<'_>) -> Result<(), Exception> {
+    let Application {
+        admin, parsed, id, ..
+    } = *application;
+    let existing = existing_topics(admin).await?;
+    let mut named = application.inputs.iter().chain(&application.intermediates);
+    if let Some(topic) = named.find(|topic| !existing.contains(topic)) {
+        return Err(Exception::kafka(format!(
+            "The topic {} does not exist, or you may not describe it. Nothing was reset.",
+            Quoted(topic)
+        )));
+    }
+    let internal = internal_topics(application, &existing);
+    specified_topics(parsed, &internal)?;
+    if internal.is_empty() && !parsed.has("new-group") && !has_offsets(admin, id).await? {
+        return Err(Exception::kafka(format!(
+            "The application {} has neither offsets nor internal topics. Check --application-id. To create its group, add --new-group.",
+            Quoted(id)
+        )));
+    }
+    application.check_offsets().await
+}
+
+async fn has_offsets(admin: &Admin, id: &str) -> Result<bool, Exception> {
+    match admin.group_offsets(&[id.to_owned()]).await.remove(id) {
+        Some(Ok(offsets)) => Ok(!offsets.is_empty()),
+        Some(Err(error)) if !is_not_found(&error) => Err(error.into()),
+        _ => Ok(false),
+    }
+}
+
+/// The topics of `--internal-topics`, which must be among the `inferred` ones.
+fn specified_topics(parsed: &Parsed, inferred: &[String]) -> Result<Vec<String>, Exception> {
+    let specified = list(parsed, "internal-topics");
+    if !specified.iter().all(|topic| inferred.contains(topic)) {
+        return Err(Exception::illegal_argument(
+            "Invalid topic specified in the --internal-topics option. Ensure that the topics specified are all \
+             internal topics. Do a dry run without the --internal-topics option to see the list of all internal \
+             topics that can be deleted.",
+        ));
+    }
+    Ok(specified)
 }
 
 /// The items of all values of a list option.
@@ -140,14 +192,7 @@ async fn delete_internal_topics(
     parsed: &Parsed,
     io: &Io,
 ) -> Result<(), Exception> {
-    let specified = list(parsed, "internal-topics");
-    if !specified.iter().all(|topic| inferred.contains(topic)) {
-        return Err(Exception::illegal_argument(
-            "Invalid topic specified in the --internal-topics option. Ensure that the topics specified are all \
-             internal topics. Do a dry run without the --internal-topics option to see the list of all internal \
-             topics that can be deleted.",
-        ));
-    }
+    let specified = specified_topics(parsed, &inferred)?;
     let (how, topics) = if specified.is_empty() {
         ("inferred", inferred)
     } else {

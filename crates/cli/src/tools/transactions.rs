@@ -52,7 +52,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
 async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
     let with_json = ["list", "describe", "describe-producers", "find-hanging"];
     let format = admin_tool::format(matches, &with_json)?;
-    let properties = connect::properties_of(matches.value("--command-config"))
+    let properties = connect::properties_of(matches.value("--command-config"), &io.err)
         .map_err(step("Failed to load admin client properties"))?;
     let admin = connect::admin(admin_tool::bootstrap(matches)?, &properties, &io.err);
     let admin = match &admin {

@@ -19,6 +19,7 @@ use crate::{
     },
     shared::{
         console::OUTPUT_CLOSED,
+        new_topic,
         runtime::{self, Signals},
         verifiable::{announce, file_properties, no_such_constant, processing_error},
     },
@@ -74,12 +75,13 @@ fn settings(
         ("auto.offset.reset", "reset-policy"),
     ] {
         if let Some(value) = matches.value(&format!("--{option}")) {
-            support::set_from_option(&mut properties, key, option, value, err);
+            support::set_from_option(&mut properties, key, option, value, err)?;
         }
     }
     let (key, option) = ("enable.auto.commit", "enable-autocommit");
     let value = matches.has("--enable-autocommit").to_string();
-    support::set_from_option(&mut properties, key, option, &value, err);
+    support::set_from_option(&mut properties, key, option, &value, err)?;
+    new_topic::forbid_creation(&mut properties, err);
     let settings = ConsumerSettings::of(&properties, err)?;
     support::check_all(&[Client::Consumer], &["max.poll.records"], &properties, err)?;
     Ok(settings)

@@ -25,6 +25,7 @@ use crate::{
         support::{self, Client},
     },
     shared::{
+        new_topic::Destination,
         perf::{
             Volume,
             sending::{Observer, Sending},
@@ -82,10 +83,17 @@ async fn produce(
     mut signals: Signals,
     io: &Io,
 ) -> Result<i32, Exception> {
-    let producer = settings(matches, properties, &io.err)?.open().await?;
+    let settings = settings(matches, properties, &io.err)?;
+    let topic = matches.value("--topic").unwrap_or_default();
+    let destination = Destination::of(&settings, topic, matches.has("--create-topic"));
+    tokio::select! {
+        prepared = destination.prepare(&io.err) => prepared?,
+        code = signals.next() => return Ok(code),
+    }
+    let producer = settings.open().await?;
     let events = Arc::new(Events {
         out: io.out.clone(),
-        topic: matches.value("--topic").unwrap_or_default().to_owned(),
+        topic: topic.to_owned(),
         acked: AtomicU64::new(0),
     });
     let target = matches.integer("--throughput").unwrap_or(-1);

@@ -34,6 +34,7 @@ use crate::{
     },
     shared::{
         console::OUTPUT_CLOSED,
+        new_topic,
         runtime::{self, Signals},
         verifiable::{
             announce, emit, file_properties, no_such_constant, processing_error, record_data,
@@ -123,8 +124,9 @@ fn settings(
         ("group.id", "group-id"),
     ] {
         let value = matches.value(&format!("--{option}")).unwrap_or_default();
-        support::set_from_option(&mut properties, key, option, value, err);
+        support::set_from_option(&mut properties, key, option, value, err)?;
     }
+    new_topic::forbid_creation(&mut properties, err);
     let settings = ShareSettings::of(&properties, err)?;
     support::check(Client::ShareConsumer, &properties, err)?;
     Ok(settings)

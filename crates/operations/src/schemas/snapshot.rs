@@ -80,6 +80,17 @@ impl Snapshot {
                 )));
             }
         }
+        let mut scopes = BTreeSet::new();
+        if let Some(repeated) = snapshot
+            .settings
+            .iter()
+            .find(|it| !scopes.insert(&it.scope))
+        {
+            let scope = repeated.scope.as_deref().unwrap_or("the registry");
+            return Err(invalid(&format_args!(
+                "it has the settings of {scope} twice"
+            )));
+        }
         Ok(snapshot)
     }
 

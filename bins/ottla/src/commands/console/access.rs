@@ -2,7 +2,6 @@
 
 use ottla_client::{ClientConfig, Connector, sasl::Mechanism};
 use ottla_config::Properties;
-use ottla_operations::schemas::is_registry_property;
 use ottla_types::text::Quoted;
 
 use super::Arguments;
@@ -29,17 +28,7 @@ impl Access {
                 .with_properties(properties)
                 .map_err(|it| it.to_string())
         };
-        let is_read = |key: &str| {
-            matches!(key, "security.protocol" | "client.id")
-                || is_registry_property(key)
-                || ["ssl.", "ottla.ssl.", "sasl.", "config.providers"]
-                    .iter()
-                    .any(|it| key.starts_with(it))
-        };
-        let unread = file.iter().filter(|(key, _)| !is_read(key));
-        let mut warnings: Vec<_> = unread
-            .map(|(key, _)| format!("The console does not use the property {}", Quoted(&key)))
-            .collect();
+        let mut warnings = Vec::new();
         if arguments.use_file_credentials {
             warnings.push(
                 "Everybody on this machine can act as the principal of --command-config".to_owned(),

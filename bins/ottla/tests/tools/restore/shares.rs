@@ -63,10 +63,10 @@ fn check_finished_records(feature: Option<&str>) {
     }
     site.ok(&format!("topics --create --topic jobs {TIERED}"));
     site.produce((0..=LAST).map(|_| record("jobs", 0, "job")));
-    site.ok("share-groups --reset-offsets --execute --group workers --topic jobs --to-earliest");
+    site.ok("share-groups --reset-offsets --new-group --execute --group workers --topic jobs --to-earliest");
     assert_eq!(work(&site, "jobs"), [0, 1, 2, 3, LAST]);
     // The broker looks up the end of the partition for both groups in one request.
-    site.ok("share-groups --reset-offsets --execute --group audit --topic jobs --to-earliest");
+    site.ok("share-groups --reset-offsets --new-group --execute --group audit --topic jobs --to-earliest");
     site.await_backup("jobs");
     let restored = site.restore("--topic jobs --as copy --execute").ok();
     assert!(restored.contains("the offsets of 2 groups"), "{restored}");
@@ -81,7 +81,7 @@ fn an_offline_system_topic_stops_only_the_restores_that_would_wait_for_it() {
         site.ok(&format!("topics --create --topic {name} {TIERED}"));
         site.produce([record(name, 0, "job")]);
         site.ok(&format!(
-            "share-groups --reset-offsets --execute --group {name} --topic {name} --to-earliest"
+            "share-groups --reset-offsets --new-group --execute --group {name} --topic {name} --to-earliest"
         ));
         site.await_uploads(name);
         site

@@ -86,7 +86,7 @@ fn a_later_run_undoes_no_change() {
     // A share group takes no commit, so the first run leaves the topic closed.
     let new = secured(&bucket);
     new.ok("topics --create --topic other");
-    new.ok("share-groups --reset-offsets --execute --group clash --topic other --to-latest");
+    new.ok("share-groups --reset-offsets --new-group --execute --group clash --topic other --to-latest");
     let options = "--config max.message.bytes=5000 --execute";
     let first = new.restore(options);
     assert_has(

@@ -172,9 +172,9 @@ impl Features {
         site.ok("cluster-mirrors --mirror dr --resume");
 
         site.ok(
-            "consumer-groups --reset-offsets --execute --group readers --topic paid --to-latest",
+            "consumer-groups --reset-offsets --new-group --execute --group readers --topic paid --to-latest",
         );
-        site.ok("share-groups --reset-offsets --execute --group workers --topic paid --to-latest");
+        site.ok("share-groups --reset-offsets --new-group --execute --group workers --topic paid --to-latest");
         self.coordinated = Some(self.coordinator_state());
     }
 }

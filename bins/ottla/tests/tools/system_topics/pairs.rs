@@ -93,7 +93,7 @@ fn automatic_creation_does_not_spoil_a_system_topic() {
     let site = Site::start(Broker::builder().set("num.partitions", 3));
     for topic in ["_schemas", PROBE_TOPIC] {
         site.run_with_input(
-            &format!("console-producer --topic {topic} --max-block-ms 300"),
+            &format!("kafka-console-producer.sh --topic {topic} --max-block-ms 300"),
             "x",
         );
         assert!(!site.ok("topics --list").contains(topic));

@@ -27,7 +27,7 @@ fn with_groups() -> Cluster {
         tool(
             &cluster,
             &format!(
-                "{kind}-groups --reset-offsets --group {kind} --topic orders --to-latest --execute"
+                "{kind}-groups --reset-offsets --group {kind} --topic orders --to-latest --new-group --execute"
             ),
         )
         .ok();

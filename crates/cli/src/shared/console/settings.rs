@@ -7,14 +7,12 @@ use ottla_types::java::sort_like_hash_map;
 
 use crate::{
     args::options::{Parsed, Usage},
-    io::{Io, Sink},
+    io::Io,
     java::exception::Exception,
     print::report,
-    properties::{load_verbatim, pairs, resolve, support},
+    properties::{given, keys::Owner, load_verbatim, resolve, support},
     shared::formatter::Formatter,
 };
-
-const AUTO_CREATE: &str = "allow.auto.create.topics";
 
 /// The consumer's properties from the file and the command line, with `bootstrap.servers`. `group.id` is set if
 /// it was given in any way. `old_config` is the deprecated name of `--command-config`.
@@ -56,14 +54,12 @@ fn merge(
 ) -> Result<(Properties, Vec<String>), Exception> {
     let file = parsed.value(old_config)?;
     let file = file.or(parsed.value("command-config")?);
-    let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
-    let from_file = resolve(properties.clone())?;
-    let mut given = parsed.values("consumer-property");
-    given.extend(parsed.values("command-property"));
-    for (key, value) in pairs(&given)?.iter() {
-        properties.set(key, value);
-    }
-    let mut properties = resolve(properties)?;
+    let mut arguments = parsed.values("consumer-property");
+    arguments.extend(parsed.values("command-property"));
+    let from_file = file.map(load_verbatim).transpose()?.unwrap_or_default();
+    let path = file.unwrap_or_default();
+    let properties = given::merge(Owner::Client, path, from_file.clone(), &arguments, &io.err)?;
+    let (from_file, mut properties) = (resolve(from_file)?, resolve(properties)?);
     let sources = [
         parsed.value("group")?,
         from_file.get("group.id"),
@@ -78,7 +74,7 @@ fn merge(
     sort_like_hash_map(&mut groups, String::as_str);
     let (key, option) = ("bootstrap.servers", "bootstrap-server");
     let bootstrap = parsed.value(option)?.unwrap_or_default();
-    support::set_from_option(&mut properties, key, option, bootstrap, &io.err);
+    support::set_from_option(&mut properties, key, option, bootstrap, &io.err)?;
     Ok((properties, groups))
 }
 
@@ -93,13 +89,6 @@ pub(crate) fn formatter(
     Formatter::of(parsed, client, io).map_err(|exception| {
         report::failure(io, &exception, || usage.refuse(&io.err, exception.text()))
     })
-}
-
-/// Under the name `ottla`, reading a topic creates it only if the user's `properties` ask for that.
-pub(crate) fn forbid_creation(properties: &mut Properties, err: &Sink) {
-    if err.is_ottla() && properties.get(AUTO_CREATE).is_none() {
-        properties.set(AUTO_CREATE, "false");
-    }
 }
 
 /// The value of `--timeout-ms`, unless it is negative.

@@ -71,6 +71,8 @@ impl Decoders {
         let mut registry = None;
         if has(Reading::Auto) || has(Reading::Schema) {
             registry = registry::connect(properties, client, err)?;
+        } else {
+            registry::refuse_unused(client, "--decode", err)?;
         }
         if registry.is_none() && (is_schema_formatter && has(Reading::Auto) || has(Reading::Schema))
         {

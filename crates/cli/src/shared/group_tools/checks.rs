@@ -1,7 +1,10 @@
 //! The checks of a command line that the group tools share.
 
 use super::session::Failure;
-use crate::{args::options::Parsed, java::exception::Exception};
+use crate::{
+    args::options::{Opt, Parsed, flag},
+    java::exception::Exception,
+};
 
 /// The options that name the new offsets of a reset.
 pub(crate) const TARGETS: [&str; 8] = [
@@ -15,6 +18,12 @@ pub(crate) const TARGETS: [&str; 8] = [
     "from-file",
 ];
 
+pub(crate) const NEW_GROUP: Opt = flag(
+    "new-group",
+    "Allow the reset to create a group that does not exist.",
+)
+.extension();
+
 /// The further targets that only Ottla's tools have.
 pub(crate) const OWN_TARGETS: [&str; 3] = ["since", "offset", "from-group"];
 
@@ -24,7 +33,7 @@ pub(crate) fn own_targets(parsed: &Parsed, targets: &[&str]) -> Result<(), Failu
         excludes(parsed, option, &[targets, &OWN_TARGETS].concat())?;
     }
     excludes(parsed, "partitions", &["from-file"])?;
-    let mut options = OWN_TARGETS.into_iter().chain(["partitions"]);
+    let mut options = OWN_TARGETS.into_iter().chain(["partitions", "new-group"]);
     options.try_for_each(|option| needs_one(parsed, option, &["reset-offsets"]))
 }
 

@@ -1,16 +1,20 @@
 //! The CSV files of `--from-file` and `--export`: `topic,partition,offset` for one group, or
-//! `group,topic,partition,offset`. The offset `none` stands for a partition without one.
+//! `group,topic,partition,offset`. Semicolons or tabs may replace the commas. The offset `none` stands for a partition without one.
 
 use std::collections::BTreeMap;
 
 use csv::{ReaderBuilder, StringRecord};
 use ottla_client::{TopicPartition, admin::groups::PlannedOffset};
-use ottla_types::text::counted;
+use ottla_types::text::{Quoted, counted};
 
 use super::{session::Failure, table::length};
 use crate::{java::exception::Exception, shared::input};
 
 const NO_OFFSET: &str = "none";
+/// The separators of fields that spreadsheets write.
+const SEPARATORS: [u8; 3] = *b"\t;,";
+/// The names that a first row may give the columns.
+const HEADER: [&str; 4] = ["group", "topic", "partition", "offset"];
 
 /// The offsets of each group, in the order of the file.
 pub(crate) type OffsetsFile = BTreeMap<String, Vec<(TopicPartition, i64)>>;
@@ -37,7 +41,24 @@ pub(crate) fn read_with_lines(
 
 /// The error is the number of a line, and the mistake in it.
 fn parse(text: &str, group: Option<&str>) -> Result<(OffsetsFile, Lines), (usize, String)> {
+    // The name of a group may have any of the separators, but only one of them leaves two numbers at the end of a row.
+    let mut separators = SEPARATORS;
+    separators.sort_by_cached_key(|separator| text.bytes().filter(|it| it == separator).count());
+    let [rarest, rarer, commonest] = separators;
+    parse_with(commonest, text, group).or_else(|mistake| {
+        let other = parse_with(rarer, text, group).or_else(|_| parse_with(rarest, text, group));
+        other.ok().ok_or(mistake)
+    })
+}
+
+fn parse_with(
+    separator: u8,
+    text: &str,
+    group: Option<&str>,
+) -> Result<(OffsetsFile, Lines), (usize, String)> {
     let mut builder = ReaderBuilder::new();
+    builder.delimiter(separator);
+    let mut earlier_rows = BTreeMap::new();
     let mut reader = (builder.has_headers(false).flexible(true)).from_reader(text.as_bytes());
     let mut file = OffsetsFile::new();
     let mut lines = Lines::new();
@@ -56,12 +77,20 @@ fn parse(text: &str, group: Option<&str>) -> Result<(OffsetsFile, Lines), (usize
         let mut fields: Vec<_> = record.iter().collect();
         // Spreadsheets pad short rows with empty fields.
         while fields.pop_if(|field| field.trim().is_empty()).is_some() {}
-        if fields.is_empty() {
+        if fields.is_empty() || (implied.is_none() && is_header(&fields)) {
             continue;
         }
         // The first row decides the form of the file.
         let implied = *implied.get_or_insert_with(|| group.filter(|_| fields.len() != 4));
         let (group, partition, offset) = row(&fields, implied).map_err(at_line)?;
+        let (earlier_line, earlier) =
+            *(earlier_rows.entry((group.to_owned(), partition.clone()))).or_insert((line, offset));
+        if earlier != offset {
+            return Err(at_line(format!(
+                "{} has another offset on line {earlier_line}. Remove one of the lines",
+                Quoted(&partition)
+            )));
+        }
         let offsets = file.entry(group.to_owned()).or_default();
         lines.entry(partition.clone()).or_insert(line);
         offsets.push((partition, offset));
@@ -70,6 +99,14 @@ fn parse(text: &str, group: Option<&str>) -> Result<(OffsetsFile, Lines), (usize
         return Err((1, "the file has no offsets".to_owned()));
     }
     Ok((file, lines))
+}
+
+/// Whether a row has the names of the columns, or is the line `sep=;` that tells a spreadsheet the separator.
+fn is_header(fields: &[&str]) -> bool {
+    let names = Vec::from_iter(fields.iter().map(|field| field.trim().to_lowercase()));
+    matches!(&names[..], [only] if only.starts_with("sep="))
+        || names == HEADER
+        || names == HEADER[1..]
 }
 
 fn row<'a>(
@@ -83,7 +120,7 @@ fn row<'a>(
         _ => {
             let group = if implied.is_some() { "" } else { "group," };
             return Err(format!(
-                "expected {group}topic,partition,offset, separated by commas, but found {}",
+                "expected {group}topic,partition,offset, separated by commas, semicolons or tabs, but found {}",
                 counted(fields.len(), "field")
             ));
         }
@@ -160,13 +197,27 @@ mod tests {
     }
 
     #[test]
+    fn semicolons_and_tabs_give_the_same_result_as_commas() {
+        let expected = parse("\"a,b,c,d,e,f,g,h\",t,0,1\n", None).unwrap().0;
+        for text in [
+            "a,b,c,d,e,f,g,h;t;0;1\n",
+            "a,b,c,d,e,f,g,h\tt\t0\t1\t\n",
+            "sep=;\nGroup;Topic;Partition;Offset\n\"a,b,c,d,e,f,g,h\";\"t\";0;1\n",
+        ] {
+            assert_eq!(parse(text, None).map(|it| it.0), Ok(expected.clone()));
+        }
+    }
+
+    #[test]
     fn mistakes_are_reported_with_their_line() {
         for (text, line, words) in [
             ("t,0,1\n\n\nt,x,1\n", 4, "the partition must be"),
             ("\nt,0,-1", 2, "the offset must be"),
             ("t,0,1\nt,1\n", 2, "found 2 fields"),
             ("t,0,1\ng,t,1,1\n", 2, "expected topic,"),
-            ("t;0;1\n", 1, "separated by commas"),
+            ("t|0|1\n", 1, "separated by commas"),
+            ("t;0;1\nt;x;1\n", 2, "the partition must be"),
+            ("t,0,1\nt,1,1\nt,0,2\n", 3, "another offset on line 1"),
             ("t,0,1\n\"t,1,1\nt,2,1\n", 2, "found 1 field"),
             ("\n\n", 1, "no offsets"),
         ] {

@@ -49,6 +49,8 @@ pub(crate) struct Resets<'a> {
     file: Option<(OffsetsFile, Lines)>,
     /// The groups of the command, including those without a plan.
     groups: Vec<String>,
+    /// The groups that do not exist, or are of another kind.
+    unknown: BTreeSet<String>,
     plans: BTreeMap<String, Planned>,
 }
 
@@ -70,6 +72,7 @@ impl<'a> Resets<'a> {
             kind,
             file: None,
             groups: Vec::new(),
+            unknown: BTreeSet::new(),
             plans: BTreeMap::new(),
         }
     }
@@ -86,12 +89,8 @@ impl<'a> Resets<'a> {
             Ok(group) => group.state == GroupState::Dead,
             Err(error) => is_not_found(error),
         };
-        if is_unknown && self.session.io.err.is_ottla() && !self.session.has("all-topics") {
-            let noun = self.kind.name().to_lowercase();
-            self.session.remark(format_args!(
-                "Warning: The {noun} group {} does not exist, so the reset creates it.",
-                Quoted(id)
-            ));
+        if is_unknown {
+            self.unknown.insert(id.to_owned());
         }
         match described {
             Ok(group) if self.session.has("force") => {
@@ -146,7 +145,9 @@ impl<'a> Resets<'a> {
             };
             if session.io.err.is_plain() {
                 self.check_rows(path, &offsets).await?;
-                warn_of_repeats(session, path, &offsets);
+            }
+            if session.io.err.is_ottla() && (session.has("topic") || session.has("input-topic")) {
+                self.check_scope(path, &offsets, &partitions)?;
             }
             partitions = partition_order(offsets.iter().map(|(it, _)| it.clone()));
             ResetTarget::Offsets(offsets.into_iter().collect())
@@ -164,9 +165,13 @@ impl<'a> Resets<'a> {
                 Quoted(group)
             ));
         }
+        self.check_creation(group)?;
         let mut reset = OffsetReset::new(self.kind, group, partitions, target);
         reset.allows_no_offset = session.io.err.is_ottla() || session.has("from-file");
         let plan = session.admin.plan_offset_reset(&reset).await?;
+        if session.io.err.is_ottla() {
+            check_ends(&plan, &reset.target).map_err(Failure::Terse)?;
+        }
         let mut partitions = reset.partitions;
         if reset.target == ResetTarget::Current {
             // Apache Kafka's tools add the partitions without an offset last.
@@ -182,6 +187,53 @@ impl<'a> Resets<'a> {
         };
         self.plans.insert(group.to_owned(), planned);
         Ok(())
+    }
+
+    /// Under the name `ottla`, refuses to create a group unless an option shows that it is meant to be new.
+    fn check_creation(&self, group: &str) -> Result<(), Failure> {
+        let session = self.session;
+        let is_meant = session
+            .parsed
+            .count(&["new-group", "from-group", "from-file"])
+            > 0;
+        // A streams group is reset only in partitions that have an offset, so it exists, though perhaps as a classic group.
+        let is_new = self.unknown.contains(group) && self.kind != GroupKind::Streams;
+        if !session.io.err.is_ottla() || is_meant || !is_new {
+            return Ok(());
+        }
+        Err(Failure::Terse(Exception::kafka(format!(
+            "The {} group {} does not exist. `ottla groups list` shows the groups. To create it, add --new-group.",
+            self.kind.name().to_lowercase(),
+            Quoted(group)
+        ))))
+    }
+
+    /// Refuses the first row of the file that is outside the partitions that the command names.
+    fn check_scope(
+        &self,
+        path: &str,
+        rows: &[(TopicPartition, i64)],
+        scope: &[TopicPartition],
+    ) -> Result<(), Failure> {
+        let scope = BTreeSet::from_iter(scope);
+        let Some((partition, _)) = rows
+            .iter()
+            .find(|(partition, _)| !scope.contains(partition))
+        else {
+            return Ok(());
+        };
+        let line = self
+            .file
+            .as_ref()
+            .and_then(|(_, lines)| lines.get(partition));
+        let reason = format_args!(
+            "{partition} is not among the topics of the command. Remove the line, or name no topics"
+        );
+        Err(Failure::Malformed(input::malformed(
+            path,
+            line.copied().unwrap_or(1),
+            reason,
+        )))
     }
 
     fn offsets_in_file(
@@ -347,15 +399,34 @@ impl Planned {
     }
 }
 
-fn warn_of_repeats(session: &Session<'_>, path: &str, rows: &[(TopicPartition, i64)]) {
-    let mut seen = BTreeSet::new();
-    let repeated = BTreeSet::from_iter(rows.iter().map(|it| &it.0).filter(|it| !seen.insert(*it)));
-    if !repeated.is_empty() {
-        session.remark(format_args!(
-            "Warning: {path} names {} more than once. The last offset counts.",
-            abridged(repeated, 20)
-        ));
-    }
+/// Refuses a plan whose `target` names an offset beyond the end of a log. Its consumers would skip all unread records.
+pub(crate) fn check_ends(plan: &ResetPlan, target: &ResetTarget) -> Result<(), Exception> {
+    let (partition, requested, end) = match target {
+        ResetTarget::Offset(offset @ ..0) => {
+            return Err(Exception::kafka(format!(
+                "The offset {offset} does not exist. Use --to-earliest or --to-latest."
+            )));
+        }
+        ResetTarget::Offset(_) | ResetTarget::Offsets(_) | ResetTarget::Shift(_) => {
+            let mut planned = plan.partitions.iter();
+            match planned.find(|(_, it)| it.requested > Some(it.end)) {
+                Some((partition, it)) => (partition, it.requested.unwrap_or_default(), it.end),
+                None => return Ok(()),
+            }
+        }
+        _ => return Ok(()),
+    };
+    Err(Exception::kafka(format!(
+        "{partition} ends at offset {end}, before {requested}. Nothing was reset. Correct the offset, leave out the partition, or use --to-latest."
+    )))
+}
+
+/// The error for a plan that would leave out some of a group's topics.
+fn hidden_topics(group: &str) -> Failure {
+    Failure::Terse(Exception::kafka(format!(
+        "The group {} also has offsets in topics that you may not describe. To reset only the others, name them with --topic.",
+        Quoted(group)
+    )))
 }
 
 /// The `partitions` that `--partitions` selects.
@@ -425,10 +496,7 @@ pub(crate) async fn all_topics(
             .await
             .map_err(executed)?
     {
-        session.remark(format_args!(
-            "Warning: The plan leaves out topics of the group {} that you may not describe.",
-            Quoted(id)
-        ));
+        return Err(hidden_topics(id));
     }
     // A shift needs an offset to start from.
     if !session.io.err.is_ottla() || session.has("shift-by") {

@@ -155,7 +155,7 @@ impl<'a> Session<'a> {
                 "--dry-run works only for a reset of offsets. Nothing was deleted.".to_owned(),
             ));
         }
-        let properties = connect::properties_of(parsed.value("command-config")?);
+        let properties = connect::properties_of(parsed.value("command-config")?, &io.err);
         let mut properties = properties.map_err(|error| match error.class.as_str() {
             class if class.starts_with("java.io.") || class.starts_with("java.nio.") => {
                 in_runtime(&error)

@@ -12,7 +12,8 @@ use crate::{
     args::options::{Parsed, Usage},
     io::{Io, Sink},
     java::exception::Exception,
-    properties::{load_verbatim, pairs, resolve, support},
+    properties::{given, keys::Owner, resolve, support},
+    shared::new_topic,
 };
 
 /// The limit of each poll, after which the tools check their timeout.
@@ -59,15 +60,10 @@ pub(crate) fn properties(
 ) -> Result<Properties, Exception> {
     let file = parsed.value("consumer.config")?;
     let file = file.or(parsed.value("command-config")?);
-    let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
-    for (key, value) in pairs(&parsed.values("command-property"))?.iter() {
-        properties.set(key, value);
-    }
-    let mut properties = resolve(properties)?;
-    let buffer_size = parsed.number("socket-buffer-size")?;
-    // The default of this option is not set, because it would cause a warning.
-    if let Some(size) = buffer_size.filter(|_| parsed.has("socket-buffer-size")) {
-        properties.set("receive.buffer.bytes", size.to_string());
+    let arguments = parsed.values("command-property");
+    let mut properties = resolve(given::read(Owner::Client, file, &arguments, err)?)?;
+    if parsed.number("socket-buffer-size")?.is_some() && parsed.has("socket-buffer-size") {
+        support::ignore_buffer_size(err);
     }
     let fetch_size = parsed.number("fetch-size")?.unwrap_or_default().to_string();
     let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
@@ -76,9 +72,10 @@ pub(crate) fn properties(
         ("group.id", "group", group),
         (fetch_key, "fetch-size", &fetch_size),
     ] {
-        support::set_from_option(&mut properties, key, option, value, err);
+        support::set_from_option(&mut properties, key, option, value, err)?;
     }
-    support::set_fixed(&mut properties, "check.crcs", "false", err);
+    support::set_fixed(&mut properties, "check.crcs", "false", err)?;
+    new_topic::forbid_creation(&mut properties, err);
     Ok(properties)
 }
 

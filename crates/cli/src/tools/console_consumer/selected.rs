@@ -11,7 +11,7 @@ use crate::{
     args::options::Parsed,
     io::Sink,
     java::exception::Exception,
-    shared::selection::{Offset, Partitions, time_of},
+    shared::selection::{Offset, Partitions, check_start, time_of},
 };
 
 /// The interval at which a consumer looks for new partitions, and the time limit of that lookup.
@@ -99,11 +99,12 @@ impl Selection {
         for (partition, start) in &mut starts {
             *start = firsts.get(partition).copied().unwrap_or(0).max(*start);
         }
-        if let Offset::At(_) = self.start {
+        if let Offset::At(offset) = self.start {
             // The consumer cannot wait at an offset that a partition has not reached.
             let latest = Offset::Spec(OffsetSpec::Latest)
                 .look_up(admin, &partitions)
                 .await?;
+            check_start(offset, latest.values().copied())?;
             for (partition, end) in latest {
                 starts.entry(partition).and_modify(|it| *it = end.min(*it));
             }

@@ -14,9 +14,11 @@ use crate::{
     print::report,
     properties::{
         consumer::{ConsumerSettings, random_group},
+        given,
+        keys::Owner,
         support::{self, Client},
     },
-    shared::{console, selection::Offset},
+    shared::{console, new_topic, selection::Offset},
 };
 
 /// The topics or partitions that are read.
@@ -55,8 +57,8 @@ impl Settings {
         let topics = topics(parsed, io)?;
         let timeout = console::settings::timeout(parsed);
         let timeout = timeout.map_err(|exception| report::uncaught(io, &exception))?;
-        let mut given = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
-        let has_group = given.get("group.id").is_some();
+        let mut properties = console::settings::properties(&USAGE, parsed, "consumer.config", io)?;
+        let has_group = properties.get("group.id").is_some();
         if has_group && matches!(topics, Topics::Selected(_)) {
             let text = "A group reads all partitions from its own offsets, so --since, --until, --last, --offset and --partitions cannot be used with it.";
             report::on_terminal(
@@ -75,15 +77,17 @@ impl Settings {
             "last",
         ];
         let starts_by_default =
-            parsed.count(&starts) == 0 && given.get("auto.offset.reset").is_none();
+            parsed.count(&starts) == 0 && properties.get("auto.offset.reset").is_none();
         // If a selected start has been deleted meanwhile, the next records are the first ones. Aborted records are left out, as
         // in a search.
         for (key, value) in [
             ("auto.offset.reset", "earliest"),
             ("isolation.level", "read_committed"),
         ] {
-            if matches!(topics, Topics::Selected(_)) && given.get(key).is_none() {
-                given.set(key, value);
+            let has_option = key == "isolation.level" && parsed.has("isolation-level");
+            if matches!(topics, Topics::Selected(_)) && properties.get(key).is_none() && !has_option
+            {
+                properties.set(key, value);
             }
         }
         Ok(Self {
@@ -91,7 +95,7 @@ impl Settings {
             timeout,
             has_group,
             starts_by_default,
-            properties: with_defaults(given, parsed, io)?,
+            properties: with_defaults(properties, parsed, io)?,
         })
     }
 
@@ -151,7 +155,9 @@ fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result
     let isolation = parsed.value("isolation-level");
     let isolation = isolation.map_err(|error| report::uncaught(io, &error.into()))?;
     if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
-        properties.set("isolation.level", level);
+        let names = ("isolation.level", "isolation-level");
+        given::set_option(Owner::Client, &mut properties, names, level, &io.err)
+            .map_err(|exception| report::uncaught(io, &exception))?;
     }
     // A random group commits no offsets.
     if properties.get("group.id").is_none() {
@@ -160,7 +166,7 @@ fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result
             properties.set("enable.auto.commit", "false");
         }
     }
-    console::settings::forbid_creation(&mut properties, &io.err);
+    new_topic::forbid_creation(&mut properties, &io.err);
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-consumer");
     }
@@ -212,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn every_consumer_property_is_read_or_reported() {
+    fn every_consumer_property_is_read_or_refused() {
         support::tests::assert_no_key_is_dropped(|property, err| {
             let settings = settings(&format!("--command-property {property}"), err);
             format!("{settings:?}")

@@ -9,7 +9,7 @@ use ottla_operations::schemas::{
 use ottla_types::text::Quoted;
 
 use super::schema::SchemaChoice;
-use crate::{io::Sink, java::exception::Exception, properties::doubts::is_on, shared::registry};
+use crate::{io::Sink, java::exception::Exception, properties::given::is_on, shared::registry};
 
 /// The formats that can be written.
 const FORMATS: [Reading; 9] = [
@@ -87,6 +87,8 @@ impl Encoding {
         let mut codec = None;
         if key == Reading::Schema || value == Reading::Schema {
             codec = registry::connect(properties, client, err)?.map(Codec::new);
+        } else {
+            registry::refuse_unused(client, "--value-format schema", err)?;
         }
         let choice = |part, reading| match reading {
             Reading::Schema => {
@@ -195,10 +197,10 @@ mod tests {
         let properties = |line: &str| pairs(&Vec::from_iter(line.split_whitespace()));
         let (io, _) = Io::captured(b"");
         Encoding::of(
-            &properties(given)?,
+            &properties(given),
             None,
             false,
-            &properties(client)?,
+            &properties(client),
             &io.err,
         )
     }

@@ -35,7 +35,7 @@ pub(super) struct JsonRecord {
 
 /// Whether `line` seems to have been printed by one of the tools.
 pub(super) fn is_exported(line: &str) -> bool {
-    line.starts_with(r#"{"topic":"#) && line.contains(r#","timestampType":"#) && parse(line).is_ok()
+    line.contains(r#""offset""#) && line.contains(r#""timestampType""#) && parse(line).is_ok()
 }
 
 /// Whether a line that begins with `start` will be refused.
@@ -53,6 +53,7 @@ pub(super) fn parse(line: &str) -> Result<JsonRecord, String> {
     let members = object(line, MEMBERS, &DESCRIPTIVE).map_err(|mistake| match mistake {
         Mistake::NoObject => format!("{RULE}."),
         Mistake::Syntax(error) => format!("{RULE}: {error}.").replace(" at line 1 column", " at column"),
+        Mistake::Repeated(name) => format!("It has the member {name:?} twice, with different values."),
         Mistake::Unknown(name, reason) if name == INCOMPLETE => {
             format!("It says that the export is incomplete: {reason}")
         }
@@ -88,6 +89,8 @@ enum Mistake {
     Syntax(serde_json::Error),
     /// The name of a member, and the value of [`INCOMPLETE`].
     Unknown(String, String),
+    /// The name of a member that has two values.
+    Repeated(String),
 }
 
 impl Mistake {
@@ -105,20 +108,20 @@ fn object<'a, const N: usize>(
     if !text.trim_start().starts_with('{') {
         return Err(Mistake::NoObject);
     }
-    let (mut parser, mut unknown) = (serde_json::Deserializer::from_str(text), None);
+    let (mut parser, mut mistake) = (serde_json::Deserializer::from_str(text), None);
     let members = parser.deserialize_map(Members {
         names,
         ignored,
-        unknown: &mut unknown,
+        mistake: &mut mistake,
     });
     let members = members.and_then(|it| parser.end().map(|()| it));
-    members.map_err(|error| unknown.unwrap_or(Mistake::Syntax(error)))
+    members.map_err(|error| mistake.unwrap_or(Mistake::Syntax(error)))
 }
 
 struct Members<'b, const N: usize> {
     names: [&'b str; N],
     ignored: &'b [&'b str],
-    unknown: &'b mut Option<Mistake>,
+    mistake: &'b mut Option<Mistake>,
 }
 
 impl<'a, const N: usize> Visitor<'a> for Members<'_, N> {
@@ -137,12 +140,14 @@ impl<'a, const N: usize> Visitor<'a> for Members<'_, N> {
                     INCOMPLETE => shortened(map.next_value::<&RawValue>()?.get()),
                     _ => String::new(),
                 };
-                *self.unknown = Some(Mistake::Unknown(shortened(&name), reason));
+                *self.mistake = Some(Mistake::Unknown(shortened(&name), reason));
                 return Err(A::Error::custom("an unknown member"));
             }
             let value = map.next_value::<&RawValue>()?;
-            if let Some(index) = index {
-                found[index] = Some(value.get());
+            let earlier = index.and_then(|index| found[index].replace(value.get()));
+            if earlier.is_some_and(|earlier| earlier != value.get()) {
+                *self.mistake = Some(Mistake::Repeated(name));
+                return Err(A::Error::custom("a repeated member"));
             }
         }
         Ok(found)

@@ -1,59 +1,56 @@
-//! The properties that the reader knows, and the conditions under which each has an effect.
+//! The conditions under which the properties of the reader have an effect.
 
 use ottla_config::Properties;
-use ottla_operations::schemas::{Part, URL_PROPERTY, is_registry_property};
+use ottla_operations::schemas::{URL_PROPERTY, is_registry_property};
 
-use super::schema::{PROPERTIES, UNSUPPORTED};
 use crate::{
-    args::options::Parsed,
     io::Sink,
-    properties::doubts::{self, Known, is_on},
+    java::exception::Exception,
+    properties::{
+        given,
+        keys::{Owner, UNSUPPORTED},
+    },
 };
 
+const OF_SCHEMAS: [&str; 4] = [
+    "auto.register.schemas",
+    "auto.register",
+    "use.latest.version",
+    "normalize.schemas",
+];
+
+/// Refuses a property without an effect. A switch that is set to `false` shows that the user knows of it, and so counts as met.
+///
 /// `has_schema` says whether keys or values are written with a schema.
-pub(super) fn warn(parsed: &Parsed, properties: &Properties, has_schema: bool, err: &Sink) {
-    let [has_keys, has_headers] = ["parse.key", "parse.headers"].map(|it| is_on(properties, it));
-    let has_registry = has_schema || properties.get(URL_PROPERTY).is_some();
-    let mut known = vec![
-        Known::switch("parse.key"),
-        Known::switch("parse.headers"),
-        Known::switch("ignore.error").needs(has_keys || has_headers, "parse.key=true"),
-        Known::text("key.separator").needs(has_keys, "parse.key=true"),
-        Known::text("null.marker"),
-        Known::text(URL_PROPERTY),
-    ];
-    let of_headers = [
-        "headers.delimiter",
-        "headers.separator",
-        "headers.key.separator",
-    ];
-    known.extend(of_headers.map(|it| Known::text(it).needs(has_headers, "parse.headers=true")));
-    let of_schemas = [
-        "auto.register.schemas",
-        "auto.register",
-        "use.latest.version",
-        "normalize.schemas",
-    ];
-    let of_schemas = of_schemas.into_iter().chain(UNSUPPORTED);
-    known.extend(
-        of_schemas
-            .map(|it| Known::text(it).needs(has_schema, "a schema, such as value.schema.file")),
-    );
-    for part in [Part::Key, Part::Value].map(Part::name) {
-        let own = |name: &str| Known::text(format!("{part}.{name}"));
-        known.extend(PROPERTIES.into_iter().chain(["format"]).map(own));
-        known.push(own("serializer").needs(
-            has_registry,
-            "a schema registry. For a number, use --key-format or --value-format",
-        ));
-    }
-    let arguments = [parsed.values("property"), parsed.values("reader-property")].concat();
-    doubts::warn(
-        "reader",
-        properties,
-        &arguments,
-        &known,
-        is_registry_property,
-        err,
-    );
+pub(super) fn require_effects(
+    properties: &Properties,
+    has_schema: bool,
+    err: &Sink,
+) -> Result<(), Exception> {
+    let has = |key| properties.get(key).is_some();
+    given::require_effects(Owner::Reader, properties, |key| {
+        let (is_met, addition) = match key {
+            "key.separator" => (has("parse.key"), "parse.key=true"),
+            "headers.delimiter" | "headers.separator" | "headers.key.separator" => {
+                (has("parse.headers"), "parse.headers=true")
+            }
+            // Only a separator without its switch loses the keys or headers of records.
+            _ if !err.is_ottla() => return None,
+            "ignore.error" => (has("parse.key") || has("parse.headers"), "parse.key=true"),
+            "key.serializer" | "value.serializer" => (
+                has_schema || has(URL_PROPERTY),
+                "a schema registry. For a number, use --key-format or --value-format",
+            ),
+            // The URL turns on `key.serializer` and `value.serializer`.
+            URL_PROPERTY => return None,
+            _ if OF_SCHEMAS.contains(&key)
+                || UNSUPPORTED.contains(&key)
+                || is_registry_property(key) =>
+            {
+                (has_schema, "a schema, such as value.schema.file")
+            }
+            _ => return None,
+        };
+        (!is_met).then_some(addition)
+    })
 }

@@ -5,6 +5,7 @@ use ottla_types::text::Quoted;
 use crate::{
     args::options::{HELP, Kind, Opt, Parsed, Usage, VERSION, flag, shared, text},
     io::Sink,
+    shared::new_topic,
 };
 
 pub(super) const USAGE: Usage = Usage {
@@ -169,6 +170,7 @@ const OPTIONS: &[Opt] = &[
     text("header", "name:value", "A header of all records. It may be repeated.").extension(),
     text("partition", "partition", "The partition of all records. Otherwise the key chooses it.").of(Kind::Int).extension(),
     text("timestamp", "time", "The time of all records: an age such as 2h, or a date and time in UTC or with an offset.").extension(),
+    new_topic::OPTION,
     shared::KEY_FORMAT,
     shared::VALUE_FORMAT,
     shared::SCHEMA_REGISTRY,

@@ -8,8 +8,12 @@ use regex::Regex;
 use super::Mistake;
 use crate::{
     args::options::{Parsed, shared::DECODING},
+    io::Sink,
     java::exception::Exception,
-    properties::{doubts::is_on, load_verbatim, pairs},
+    properties::{
+        given::{self, is_on},
+        keys::Owner,
+    },
 };
 
 /// The default of `--line-reader`.
@@ -65,26 +69,29 @@ impl<'a> LineRecord<'a> {
 
 impl LineReader {
     /// The properties of the reader, and the schema format of its class.
-    pub(super) fn configuration(parsed: &Parsed) -> Result<(Properties, Option<Format>), Mistake> {
+    pub(super) fn configuration(
+        parsed: &Parsed,
+        err: &Sink,
+    ) -> Result<(Properties, Option<Format>), Mistake> {
         let class = parsed.value("line-reader")?.unwrap_or(DEFAULT_READER);
-        let mut properties = match parsed.value("reader-config")? {
-            Some(path) => load_verbatim(path)?,
-            None => Properties::default(),
+        let arguments = [parsed.values("property"), parsed.values("reader-property")].concat();
+        let file = parsed.value("reader-config")?;
+        let mut properties = given::read(Owner::Reader, file, &arguments, err)?;
+        let mut set = |key, option, value: &str| {
+            given::set_option(Owner::Reader, &mut properties, (key, option), value, err)
         };
-        for option in ["property", "reader-property"] {
-            let given = pairs(&parsed.values(option))?;
-            for (key, value) in given.iter() {
-                properties.set(key, value);
-            }
-        }
         for (option, key) in DECODING {
             if let Some(value) = parsed.value(option)? {
-                properties.set(key, value);
+                set(key, option, value)?;
             }
         }
         if let Some(separator) = parsed.value("key-separator")? {
-            properties.set("parse.key", "true");
-            properties.set("key.separator", separator.replace("\\t", "\t"));
+            set("parse.key", "key-separator", "true")?;
+            set(
+                "key.separator",
+                "key-separator",
+                &separator.replace("\\t", "\t"),
+            )?;
         }
         if parsed.has("key") && is_on(&properties, "parse.key") {
             let text =
@@ -124,6 +131,19 @@ impl LineReader {
         let delimiter = ("headers.delimiter", self.headers_delimiter.as_str());
         let separator = ("headers.separator", self.headers_separator.as_str());
         let header_key = ("headers.key.separator", self.headers_key_separator.as_str());
+        let used = [
+            (key, self.parse_key),
+            (delimiter, self.parse_headers),
+            (separator, self.parse_headers),
+            (header_key, self.parse_headers),
+        ];
+        if let Some(((name, _), _)) = used
+            .iter()
+            .find(|((_, text), is_used)| *is_used && text.is_empty())
+        {
+            let reason = "is empty. In a file, write a blank as \\u0020.";
+            return Err(given::refusal(Owner::Reader, name, reason));
+        }
         let mut clashes = vec![
             (delimiter, separator),
             (delimiter, header_key),

@@ -12,33 +12,12 @@ use ottla_types::{Saturate, text::joined};
 use super::encoding::Encoder;
 use crate::{
     java::exception::Exception,
-    properties::{Number, Typed, invalid},
+    properties::{
+        Number, Typed, invalid,
+        keys::{OF_SCHEMAS, UNSUPPORTED},
+    },
     shared::{input::read_text, registry, schema_type},
 };
-
-/// The properties after `key.` or `value.`.
-pub(super) const PROPERTIES: [&str; 12] = [
-    "schema",
-    "schema.file",
-    "schema.id",
-    "schema.version",
-    "schema.type",
-    "schema.full.name",
-    "schema.id.serializer",
-    "refs",
-    "subject",
-    "subject.name.strategy",
-    "metadata",
-    "rule.set",
-];
-
-/// The properties of Confluent's serializers that would change the id or the subject, and are not implemented.
-pub(super) const UNSUPPORTED: [&str; 4] = [
-    "use.schema.id",
-    "use.schema.guid",
-    "use.latest.with.metadata",
-    "context.name.strategy",
-];
 
 /// The way to find the schema of one part of the records.
 #[derive(Debug)]
@@ -146,7 +125,15 @@ impl<'a> Own<'a> {
         let typed = Typed(self.1);
         if let Some(definition) = self.definition(format)? {
             let registers = typed.boolean("auto.register.schemas")?;
-            let registers = registers.or(typed.boolean("auto.register")?);
+            let alias = typed.boolean("auto.register")?;
+            if registers
+                .zip(alias)
+                .is_some_and(|(one, other)| one != other)
+            {
+                let text = "auto.register.schemas and auto.register contradict each other.";
+                return Err(Exception::config(text));
+            }
+            let registers = registers.or(alias);
             let action = match (typed.boolean("use.latest.version")?, registers) {
                 (Some(true), _) => Action::UseLatest,
                 (_, Some(false)) => Action::LookUp,
@@ -184,7 +171,7 @@ impl SchemaChoice {
     /// The first of the properties that ask for a schema for `part`.
     pub(super) fn first_property(part: Part, properties: &Properties) -> Option<String> {
         let own = Own(part, properties);
-        let name = PROPERTIES.iter().find(|it| own.get(it).is_some())?;
+        let name = OF_SCHEMAS.iter().find(|it| own.get(it).is_some())?;
         Some(own.key(name))
     }
 

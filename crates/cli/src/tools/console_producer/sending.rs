@@ -1,6 +1,6 @@
 //! Turns each line of the input into a record, and sends it.
 
-use std::{cell::Cell, time::Duration};
+use std::{cell::Cell, io, time::Duration};
 
 use ottla_client::{ClientError, FailedRecord, ProduceRecord, Producer};
 use ottla_operations::schemas::Part;
@@ -9,7 +9,8 @@ use tokio::time::sleep;
 
 use super::{
     encoding::Encoder,
-    failures, json,
+    failures,
+    json::{self, JsonRecord},
     lines::{self, Lines},
     load::{Load, is_refusal},
     quote,
@@ -38,6 +39,8 @@ pub(super) struct Sending<'a> {
     /// Whether a record waits for its topic, or for room in the producer.
     pub(super) is_blocked: Cell<bool>,
     pub(super) retention: Retention,
+    /// Whether the topic is still to be created. That waits for the first valid line, so that a refused load leaves nothing.
+    pub(super) lacks_topic: Cell<bool>,
 }
 
 impl Sending<'_> {
@@ -55,11 +58,9 @@ impl Sending<'_> {
     ) -> Result<(), Exception> {
         let checks_encoding = self.checks_encoding();
         let mut number = 0_u64;
+        let mut is_first = true;
         while let Some(chunk) = lines.next().await {
-            let chunk = chunk.map_err(|error| {
-                let text = format!("Standard input cannot be read: {error}");
-                Exception::new("java.io.IOException", text)
-            })?;
+            let chunk = chunk.map_err(|error| unreadable(&error))?;
             let mut chunk = &chunk[..];
             if let Some(load) = self.load {
                 load.note_line_ends(chunk);
@@ -71,9 +72,8 @@ impl Sending<'_> {
                 chunk = chunk
                     .strip_prefix(BYTE_ORDER_MARK.as_bytes())
                     .unwrap_or(chunk);
-                if self.settings.input != Input::Text && utf16::is_unmarked(chunk) {
-                    let text = "The input seems to be UTF-16 without a byte order mark, or UTF-32. Save the file as UTF-8. If its zero bytes are intended, use --input text.";
-                    return Err(Exception::new(SERIALIZATION, text));
+                if self.settings.input != Input::Text {
+                    refuse_unmarked(chunk)?;
                 }
             }
             for bytes in lines::split(chunk) {
@@ -85,8 +85,9 @@ impl Sending<'_> {
                 if let Input::Json { keeps_partitions } = self.settings.input {
                     self.json(&line, number, keeps_partitions).await?;
                 } else {
-                    if number == 1 {
-                        self.suggest_json(&line);
+                    if is_first && !line.trim().is_empty() {
+                        self.refuse_export(&line)?;
+                        is_first = false;
                     }
                     self.text(&line, &mut reader).await?;
                 }
@@ -95,34 +96,34 @@ impl Sending<'_> {
             // The results and the signals are taken by the same task.
             tokio::task::yield_now().await;
         }
+        self.create_topic().await
+    }
+
+    async fn create_topic(&self) -> Result<(), Exception> {
+        if self.lacks_topic.take() {
+            Box::pin(self.settings.destination().create()).await?;
+        }
         Ok(())
     }
 
-    fn suggest_json(&self, line: &str) {
+    fn refuse_export(&self, line: &str) -> Result<(), Exception> {
         if self.settings.input == Input::Unspecified
             && self.err.is_ottla()
             && json::is_exported(line)
         {
-            self.err.line("warning: The lines look like exported records, but each is sent whole as a value. To load the records, use --input json.");
+            let text = "The lines are exported records. To load the records, add --input json. To send each line whole as a value, add --input text.";
+            return Err(Exception::new(SERIALIZATION, text));
         }
+        Ok(())
     }
 
     async fn json(&self, line: &str, number: u64, keeps_partitions: bool) -> Result<(), Exception> {
-        if line.trim().is_empty() {
+        let Some(record) = json_record(line, number, keeps_partitions)? else {
             return Ok(());
-        }
-        let invalid = |reason: &str| {
-            Exception::new(
-                SERIALIZATION,
-                format!("Line {number} cannot be loaded. {reason}"),
-            )
         };
-        let record = json::parse(line).map_err(|reason| invalid(&reason))?;
-        if keeps_partitions && record.partition.is_none() {
-            return Err(invalid(
-                "It has no partition, which --keep-partitions needs.",
-            ));
-        }
+        (self.retention)
+            .check(record.timestamp, Some(number), self.settings, self.err)
+            .await?;
         let headers = record.content.headers.iter().map(|(key, value)| Header {
             key,
             value: value.as_deref(),
@@ -194,6 +195,7 @@ impl Sending<'_> {
 
     async fn one(&self, record: &ProduceRecord<'_>) -> Result<(), Exception> {
         self.is_blocked.set(true);
+        self.create_topic().await?;
         let sent = self.producer.send(record).await;
         self.is_blocked.set(false);
         match (sent, self.load) {
@@ -246,17 +248,50 @@ impl Sending<'_> {
                 );
             }
         }
-        // The topic may exist only since this record was sent.
-        if let Some(timestamp) = record.timestamp.filter(|it| *it >= 0) {
-            let retention = &self.retention;
-            retention.check(timestamp, self.settings, self.err).await;
-        }
         Ok(())
     }
 }
 
+/// The record of line `number`; `None` if the line is blank.
+pub(super) fn json_record(
+    line: &str,
+    number: u64,
+    keeps_partitions: bool,
+) -> Result<Option<JsonRecord>, Exception> {
+    if line.trim().is_empty() {
+        return Ok(None);
+    }
+    let invalid = |reason: &str| {
+        Exception::new(
+            SERIALIZATION,
+            format!("Line {number} cannot be loaded. {reason}"),
+        )
+    };
+    let record = json::parse(line).map_err(|reason| invalid(&reason))?;
+    if keeps_partitions && record.partition.is_none() {
+        return Err(invalid(
+            "It has no partition, which --keep-partitions needs.",
+        ));
+    }
+    Ok(Some(record))
+}
+
+pub(super) fn unreadable(error: &io::Error) -> Exception {
+    let text = format!("Standard input cannot be read: {error}");
+    Exception::new("java.io.IOException", text)
+}
+
+/// Refuses input that begins with `chunk` if it is in a wide encoding without a byte order mark.
+pub(super) fn refuse_unmarked(chunk: &[u8]) -> Result<(), Exception> {
+    if utf16::is_unmarked(chunk) {
+        let text = "The input seems to be UTF-16 without a byte order mark, or UTF-32. Save the file as UTF-8. If its zero bytes are intended, use --input text.";
+        return Err(Exception::new(SERIALIZATION, text));
+    }
+    Ok(())
+}
+
 /// The text of line `number`, without a byte order mark. Joined files have one in later lines too.
-fn unicode(bytes: &[u8], number: u64) -> Result<&str, Exception> {
+pub(super) fn unicode(bytes: &[u8], number: u64) -> Result<&str, Exception> {
     let text = str::from_utf8(bytes).map_err(|_| {
         let text = format!("Line {number} is neither UTF-8 nor UTF-16. Save the file as UTF-8.");
         Exception::new(SERIALIZATION, text)

@@ -10,12 +10,13 @@ use crate::{
     io::Sink,
     java::exception::Exception,
     properties::{
-        load, pairs,
+        given,
+        keys::Owner,
         producer::ProducerSettings,
         resolve,
         support::{self, Client},
     },
-    shared::selection::time_of,
+    shared::{new_topic::Destination, selection::time_of},
 };
 
 /// The meaning of a line of input.
@@ -32,6 +33,7 @@ pub(super) enum Input {
 pub(super) struct Settings {
     pub(super) input: Input,
     pub(super) topic: String,
+    pub(super) creates_topic: bool,
     pub(super) sync: bool,
     /// The parts that the command line gives all records.
     pub(super) key: Option<String>,
@@ -63,7 +65,7 @@ impl Settings {
         let bootstrap = parsed.value("bootstrap-server")?.unwrap_or_default();
         let mut properties = properties(parsed, err)?;
         let (key, option) = ("bootstrap.servers", "bootstrap-server");
-        support::set_from_option(&mut properties, key, option, bootstrap, err);
+        support::set_from_option(&mut properties, key, option, bootstrap, err)?;
         let ProducerSettings { client, config, .. } = ProducerSettings::of(&properties, err)?;
         Ok(Self {
             input: match parsed.value("input")? {
@@ -74,6 +76,7 @@ impl Settings {
                 None => Input::Unspecified,
             },
             topic: parsed.value("topic")?.unwrap_or_default().to_owned(),
+            creates_topic: parsed.has("create-topic"),
             sync: parsed.has("sync"),
             key: parsed.value("key")?.map(str::to_owned),
             headers: (parsed.values("header").into_iter().map(header)).collect::<Result<_, _>>()?,
@@ -83,6 +86,15 @@ impl Settings {
             producer: config,
             properties,
         })
+    }
+
+    pub(super) fn destination(&self) -> Destination<'_> {
+        Destination {
+            topic: &self.topic,
+            may_create: self.creates_topic,
+            client: &self.client,
+            patience: self.producer.max_block,
+        }
     }
 }
 
@@ -110,25 +122,20 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
     for option in ["producer.config", "command-config"] {
         file = parsed.value(option)?.or(file);
     }
-    let mut properties = match file {
-        Some(path) => load(path)?,
-        None => Properties::default(),
-    };
-    for option in ["producer-property", "command-property"] {
-        let given = pairs(&parsed.values(option))?;
-        for (key, value) in given.iter() {
-            properties.set(key, value);
-        }
-    }
-    let mut properties = resolve(properties)?;
-    let codec = codec(parsed)?;
+    let arguments = [
+        parsed.values("producer-property"),
+        parsed.values("command-property"),
+    ]
+    .concat();
+    let mut properties = resolve(given::read(Owner::Client, file, &arguments, err)?)?;
+    let typed = properties.clone();
     let (key, option) = ("compression.type", "compression-codec");
-    support::set_from_option(&mut properties, key, option, &codec, err);
-    // The default of this option is not set, because it would cause a warning.
-    if parsed.has("socket-buffer-size")
-        && let Some(size) = parsed.number("socket-buffer-size")?
-    {
-        properties.set("send.buffer.bytes", size.to_string());
+    // In Apache Kafka's tool, even the default of the option replaces the property.
+    if parsed.has(option) || !err.is_ottla() {
+        support::set_from_option(&mut properties, key, option, &codec(parsed)?, err)?;
+    }
+    if parsed.number("socket-buffer-size")?.is_some() && parsed.has("socket-buffer-size") {
+        support::ignore_buffer_size(err);
     }
     if properties.get("client.id").is_none() {
         properties.set("client.id", "console-producer");
@@ -145,6 +152,7 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
             parsed.value(option)?.map(str::to_owned)
         };
         if let Some(value) = value {
+            given::check_option(Owner::Client, &typed, (key, option), &value, err)?;
             properties.set(key, value);
         }
     }
@@ -168,7 +176,7 @@ mod tests {
     use crate::tools::console_producer::USAGE;
 
     #[test]
-    fn every_producer_property_is_read_or_reported() {
+    fn every_producer_property_is_read_or_refused() {
         support::tests::assert_no_key_is_dropped(|property, err| {
             let arguments = [
                 "--bootstrap-server",

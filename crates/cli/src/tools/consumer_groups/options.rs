@@ -1,6 +1,9 @@
 //! The options of `kafka-consumer-groups`.
 
-use crate::args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, shared, text};
+use crate::{
+    args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, shared, text},
+    shared::group_tools::checks::NEW_GROUP,
+};
 
 pub(super) const USAGE: Usage = Usage {
     purpose: "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, \
@@ -67,6 +70,6 @@ const OPTIONS: &[Opt] = &[
     text("status", "statuses", "With --list, shows the status of groups of every kind, the worst first. A list such as 'stop,lost' \
          selects statuses, and 'attention' stands for warn, stall, stop, expiring and lost.").optional().extension(),
     HELP,
-    shared::RESET_SINCE, shared::RESET_OFFSET, shared::FROM_GROUP, shared::PARTITIONS,
+    shared::RESET_SINCE, shared::RESET_OFFSET, shared::FROM_GROUP, NEW_GROUP, shared::PARTITIONS,
     OUTPUT, VERSION,
 ];

@@ -15,7 +15,7 @@ use crate::{
         producer::ProducerSettings,
         support::{self, Client},
     },
-    shared::connect,
+    shared::{connect, new_topic::Destination},
 };
 
 /// The pause between checks while the topic is being prepared.
@@ -30,6 +30,10 @@ impl Clients {
     /// Creates `topic` if it is missing. The consumer starts at the end of all its partitions.
     pub(super) async fn open(parsed: &Parsed, topic: &str, io: &Io) -> Result<Self, Exception> {
         let (producer, consumer) = settings(parsed, &io.err)?;
+        // The tool creates its topic with one replica, as Apache Kafka's does.
+        Destination::of(&producer, topic, parsed.has("create-topic"))
+            .check(&io.err)
+            .await?;
         let admin = Admin::new(consumer.client.clone());
         let mut clients = Self {
             producer: producer.open().await?,
@@ -77,13 +81,13 @@ fn settings(
     parsed: &Parsed,
     err: &Sink,
 ) -> Result<(ProducerSettings, ConsumerSettings), Exception> {
-    let mut properties = connect::properties_of(parsed.value("command-config")?)?;
+    let mut properties = connect::properties_of(parsed.value("command-config")?, err)?;
     for (key, option) in [
         ("bootstrap.servers", "bootstrap-server"),
         ("acks", "producer-acks"),
     ] {
         let value = parsed.value(option)?.unwrap_or_default();
-        support::set_from_option(&mut properties, key, option, value, err);
+        support::set_from_option(&mut properties, key, option, value, err)?;
     }
     let group = format!("test-group-{}", Timestamp::now().as_millisecond());
     for (key, value) in [
@@ -94,7 +98,7 @@ fn settings(
         ("linger.ms", "0"),
         ("max.block.ms", &i64::MAX.to_string()),
     ] {
-        support::set_fixed(&mut properties, key, value, err);
+        support::set_fixed(&mut properties, key, value, err)?;
     }
     support::check_all(&[Client::Producer, Client::Consumer], &[], &properties, err)?;
     let consumer = ConsumerSettings::of(&properties, err)?;

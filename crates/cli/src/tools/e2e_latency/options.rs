@@ -1,6 +1,6 @@
 //! The options of `kafka-e2e-latency`.
 
-use crate::args::options::{HELP, Kind, Opt, Usage, VERSION, text};
+use crate::args::options::{HELP, Kind, Opt, Usage, VERSION, flag, text};
 
 pub(super) const USAGE: Usage = Usage {
     purpose: "This tool measures end-to-end latency in Kafka by sending messages and timing their reception.",
@@ -18,6 +18,7 @@ const OPTIONS: &[Opt] = &[
     text("record-header-size", "bytes", "Optional: The size of message header value in bytes. Use -1 for null header value.").of(Kind::Int).optional().or("0"),
     text("num-headers", "count", "Optional: The number of headers to include in each message.").of(Kind::Int).optional().or("0"),
     text("command-config", "config-file", "Optional: A property file for Kafka producer/consumer/admin client configuration.").optional(),
+    flag("create-topic", "Create the topic with one partition and one replica if it does not exist.").extension(),
     HELP,
     VERSION,
 ];

@@ -1,6 +1,9 @@
 //! The options of `kafka-producer-perf-test`.
 
-use crate::args::argparse::{Argument, Count, Group, Program, Type, flag, option};
+use crate::{
+    args::argparse::{Argument, Count, Group, Program, Type, flag, option},
+    shared::new_topic,
+};
 
 pub(super) const PROGRAM: Program = Program::new("kafka-producer-perf-test", "This tool is used to verify the producer performance. To enable transactions, you can specify a transactional id or set a transaction duration using --transaction-duration-ms. There are three ways to specify the transactional id: set transactional.id=<id> via --command-property, set transactional.id=<id> in the config file via --command-config, or use --transactional-id <id>.")
 .showing_defaults().helping_without_arguments().help_exit_code(1).arguments(ARGUMENTS);
@@ -28,4 +31,5 @@ const ARGUMENTS: &[Argument] = &[
     option("--record-key-range", "The number of different keys, which are the integers from 0 on. Required if --key-distribution is 'range' or 'random'.").metavar("KEY-RANGE").of(Type::Integer),
     option("--key-distribution", "How keys are chosen: 'none' for records without a key, 'range' for each key in turn, or 'random'.").metavar("KEY-DISTRIBUTION").choices(&["none", "range", "random"]).default("none"),
     option("--random-seed", "Seed of the random keys and payloads. Runs with the same seed send the same records.").metavar("RANDOM-SEED").of(Type::Long).default("0"),
+    new_topic::ARGUMENT,
 ];

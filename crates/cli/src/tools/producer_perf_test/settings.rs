@@ -8,9 +8,9 @@ use ottla_types::{Saturate, Uuid};
 use super::payload::{Keys, Payloads};
 use crate::{
     args::argparse::Matches,
-    io::{Io, Sink},
+    io::Io,
     java::exception::Exception,
-    properties::{load_verbatim, producer::ProducerSettings, resolve},
+    properties::{given, keys::Owner, producer::ProducerSettings, resolve},
     shared::perf::{random::SplitMix, throttle::Throttle},
 };
 
@@ -77,7 +77,7 @@ impl Settings {
     pub(super) fn of(matches: &Matches, io: &Io) -> Result<Self, Exception> {
         let number = |name: &str| -> u64 { matches.long(name).unwrap_or_default().saturate() };
         let payloads = Payloads::of(matches, &io.out)?;
-        let properties = properties(matches, &io.out)?;
+        let properties = properties(matches, io)?;
         let duration = matches.long("--transaction-duration-ms");
         let duration = duration.unwrap_or(DEFAULT_TRANSACTION_MS);
         Ok(Self {
@@ -100,29 +100,37 @@ impl Settings {
     }
 }
 
-fn properties(matches: &Matches, out: &Sink) -> Result<Properties, Exception> {
+fn properties(matches: &Matches, io: &Io) -> Result<Properties, Exception> {
     let choose = |old: &'static str, new: &'static str| {
         if !matches.has(old) {
             return new;
         }
-        out.line(format_args!(
+        io.out.line(format_args!(
             "Option {old} has been deprecated and will be removed in a future version. Use {new} instead."
         ));
         old
     };
     let pairs = matches.values(choose("--producer-props", "--command-property"));
     let file = matches.value(choose("--producer.config", "--command-config"));
-    let mut properties = file.map(load_verbatim).transpose()?.unwrap_or_default();
+    let mut arguments = Vec::new();
     for argument in pairs {
         let (key, value) = pair(argument)?;
-        properties.set(key, value);
+        arguments.push(format!("{key}={value}"));
     }
-    for (option, key) in [
-        ("--bootstrap-server", "bootstrap.servers"),
-        ("--transactional-id", "transactional.id"),
+    let arguments = Vec::from_iter(arguments.iter().map(String::as_str));
+    let mut properties = given::read(Owner::Client, file, &arguments, &io.err)?;
+    for (key, option) in [
+        ("bootstrap.servers", "bootstrap-server"),
+        ("transactional.id", "transactional-id"),
     ] {
-        if let Some(value) = matches.value(option) {
-            properties.set(key, value);
+        if let Some(value) = matches.value(&format!("--{option}")) {
+            given::set_option(
+                Owner::Client,
+                &mut properties,
+                (key, option),
+                value,
+                &io.err,
+            )?;
         }
     }
     if matches.has("--transaction-duration-ms") && properties.get("transactional.id").is_none() {

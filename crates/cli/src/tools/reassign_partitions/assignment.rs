@@ -11,13 +11,21 @@ use crate::{
     io::Sink,
     java::hash_order::{duplicates, hash_set, joined},
     shared::{
-        json_input::{Document, Node, OnInvalid, repeated},
+        json_input::{Document, Known, Members, Node, OnInvalid, repeated},
         tool_error::ToolError,
     },
 };
 
 /// The log directory of a replica that may be in any.
 const ANY_DIRECTORY: &str = "any";
+
+const MEMBERS: Known = &[
+    ("", &["version", "partitions"]),
+    (
+        "partitions",
+        &["topic", "partition", "replicas", "log_dirs"],
+    ),
+];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Assignment {
@@ -36,18 +44,8 @@ pub(super) enum Checks {
 
 impl Assignment {
     pub(super) fn read(path: &str, checks: Checks, err: &Sink) -> Result<Self, ToolError> {
-        let document = Document::parse(path, Document::read(path)?, OnInvalid::Jackson)?;
-        document.warn_of_extras(
-            &[
-                "version",
-                "partitions",
-                "topic",
-                "partition",
-                "replicas",
-                "log_dirs",
-            ],
-            err,
-        );
+        let members = Members::of_plan(MEMBERS, false, err);
+        let document = Document::parse(path, Document::read(path)?, members, OnInvalid::Jackson)?;
         let root = document.root()?;
         root.check_version()?;
         let entries = root.get("partitions")?.map(|list| list.elements());
@@ -77,6 +75,8 @@ impl Assignment {
         }
         if checks == Checks::All {
             check(&root, &entries, &partitions, &lists)?;
+        } else if err.is_ottla() {
+            refuse_repeats(&entries, &partitions)?;
         }
         Ok(Self {
             replicas: partitions.into_iter().zip(lists).collect(),
@@ -162,6 +162,14 @@ pub(super) fn unknown(message: &str) -> ClientError {
     ClientError::api_with(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, Some(message))
 }
 
+fn refuse_repeats(entries: &[Node<'_>], partitions: &[TopicPartition]) -> Result<(), ToolError> {
+    repeated(entries, partitions).map_or(Ok(()), |(entry, repeated)| {
+        let list = joined(repeated, ",");
+        let message = format!("Partition reassignment contains duplicate topic partitions: {list}");
+        Err(entry.blame(ToolError::command_failed, message))
+    })
+}
+
 fn check(
     root: &Node<'_>,
     entries: &[Node<'_>],
@@ -176,11 +184,7 @@ fn check(
     if let Some((entry, _)) = entries.iter().zip(lists).find(|(_, list)| list.is_empty()) {
         return refuse(entry, "Partition replica list cannot be empty");
     }
-    if let Some((entry, repeated)) = repeated(entries, partitions) {
-        let list = joined(repeated, ",");
-        let message = format!("Partition reassignment contains duplicate topic partitions: {list}");
-        return refuse(entry, &message);
-    }
+    refuse_repeats(entries, partitions)?;
     let (mut first, mut faults) = (None, Vec::new());
     for ((entry, partition), list) in entries.iter().zip(partitions).zip(lists) {
         let brokers = joined(duplicates(list.iter().copied()), ",");

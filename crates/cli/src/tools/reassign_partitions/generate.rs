@@ -15,10 +15,12 @@ use crate::{
     },
     print::output::{self, Format},
     shared::{
-        json_input::{Document, OnInvalid, repeated},
+        json_input::{Document, Known, Members, OnInvalid, repeated},
         tool_error::ToolError,
     },
 };
+
+const MEMBERS: Known = &[("", &["version", "topics"]), ("topics", &["topic"])];
 
 pub(super) async fn generate(
     admin: &Admin,
@@ -32,8 +34,8 @@ pub(super) async fn generate(
         .unwrap_or_default();
     let text = Document::read(path)?;
     let ids = broker_ids(parsed.value("broker-list")?.unwrap_or_default())?;
-    let document = Document::parse(path, text, OnInvalid::NOT_JSON)?;
-    document.warn_of_extras(&["version", "topics", "topic"], &io.err);
+    let members = Members::of_plan(MEMBERS, false, &io.err);
+    let document = Document::parse(path, text, members, OnInvalid::NOT_JSON)?;
     let topics = topics_in(&document)?;
     let mut brokers = admin.brokers().await?;
     let metadata = describe(admin, &hash_set(topics)).await?;

@@ -1,14 +1,32 @@
 //! `ottla schemas config`: the compatibility level, the mode and the other settings of a subject, a context or the registry.
 
+use ottla_config::near_miss;
 use ottla_operations::schemas::{self, RegistryClient, RegistryError, optional};
-use ottla_types::text::Escaped;
+use ottla_types::text::{Escaped, Quoted};
 use serde_json::{Map, Value, json};
 
 use super::{Session, options::Config};
 use crate::java::exception::Exception;
 
+/// The settings of Confluent's registry, apart from the compatibility level.
+const SETTINGS: [&str; 12] = [
+    "alias",
+    "aliasForDeks",
+    "compatibilityGroup",
+    "compatibilityPolicy",
+    "defaultMetadata",
+    "defaultRuleSet",
+    "normalize",
+    "overrideMetadata",
+    "overrideRuleSet",
+    "validateFields",
+    "validateNewSchemas",
+    "validateRules",
+];
+
 pub(super) async fn run(config: &Config, session: &Session<'_>) -> Result<(), Exception> {
     let (client, scope) = (&session.client, config.subject.as_deref());
+    check_settings(&config.settings)?;
     match scope.filter(|_| config.reset) {
         Some(subject) => reset(client, subject).await?,
         None => change(client, config).await?,
@@ -31,6 +49,27 @@ pub(super) async fn run(config: &Config, session: &Session<'_>) -> Result<(), Ex
         ))),
         None => Ok(()),
     }
+}
+
+/// Refuses a setting that is mistyped or has two values. Other registries may have settings that [`SETTINGS`] lacks.
+fn check_settings(settings: &[(String, Value)]) -> Result<(), Exception> {
+    for (key, value) in settings {
+        let reason = if settings
+            .iter()
+            .any(|other| other.0 == *key && other.1 != *value)
+        {
+            "is given twice, with different values. Remove one.".to_owned()
+        } else if let Some(meant) = near_miss(key, SETTINGS).filter(|meant| meant != key) {
+            format!("is unknown. Did you mean {meant}?")
+        } else {
+            continue;
+        };
+        return Err(Exception::illegal_argument(format!(
+            "The setting {} {reason}",
+            Quoted(key)
+        )));
+    }
+    Ok(())
 }
 
 async fn reset(client: &RegistryClient, subject: &str) -> Result<(), RegistryError> {

@@ -1,13 +1,18 @@
 //! `ottla schemas register` and `check`: the commands that take the text of a schema.
 
+use std::collections::BTreeMap;
+
 use ottla_operations::schemas::{
     Compatibility, Definition, Format, RegistryClient, RegistryError, Version, optional, qualified,
 };
-use ottla_types::text::Escaped;
+use ottla_types::{
+    properties::is_invisible,
+    text::{Escaped, Quoted, is_unprintable},
+};
 use serde_json::json;
 
 use super::{DONE, FORBIDDEN, REFUSED, Session, options::Draft};
-use crate::{java::exception::Exception, shared::schema_type};
+use crate::{args::suggest::closest, java::exception::Exception, shared::schema_type};
 
 /// The HTTP status for an incompatible schema.
 const CONFLICT: u16 = 409;
@@ -24,6 +29,9 @@ pub(super) async fn register(
         Err(error) if error.status() == Some(FORBIDDEN) => Vec::new(),
         versions => versions?.unwrap_or_default(),
     };
+    if before.is_empty() {
+        check_new_name(subject)?;
+    }
     let id = match client.register(subject, &definition, draft.normalize).await {
         Err(error) if error.status() == Some(CONFLICT) => {
             // The message of the error has the same findings, in one long line with the old schema.
@@ -55,18 +63,19 @@ pub(super) async fn check(
     draft: &Draft,
     text: &str,
     version: Option<Version>,
+    allows_new: bool,
     session: &Session<'_>,
 ) -> Result<i32, Exception> {
     let (client, subject) = (&session.client, &*draft.subject);
     let definition = definition(draft, text, session).await?;
+    if optional(client.versions(subject, false).await)?.is_none() {
+        check_new_name(subject)?;
+        if !allows_new {
+            return Err(unknown(client, subject).await);
+        }
+    }
     let result = client.compatibility(subject, version, &definition, draft.normalize);
     let result = result.await?;
-    if result.is_compatible && optional(client.versions(subject, false).await)?.is_none() {
-        session.err.line(format_args!(
-            "warning: The subject {} does not exist, so there is nothing to compare with.",
-            Escaped(subject)
-        ));
-    }
     match client.mode(Some(subject)).await {
         Ok(mode) if mode != "READWRITE" => session.err.line(format_args!(
             "warning: The subject is in the mode {}, so a new version would be refused.",
@@ -77,6 +86,33 @@ pub(super) async fn check(
         _ => {}
     }
     Ok(print_result(subject, &result, session))
+}
+
+/// Refuses a name for a new subject that looks like another name.
+fn check_new_name(subject: &str) -> Result<(), Exception> {
+    let trimmed = subject
+        .trim_matches(|it: char| it.is_whitespace() || is_invisible(it) || is_unprintable(it));
+    if trimmed != subject {
+        return Err(Exception::illegal_argument(format!(
+            "The subject {} begins or ends with a blank or an invisible character. Did you mean {}?",
+            Quoted(subject),
+            Quoted(trimmed)
+        )));
+    }
+    Ok(())
+}
+
+/// The error for a check against a subject that does not exist.
+async fn unknown(client: &RegistryClient, subject: &str) -> Exception {
+    // The suggestion is only a help, so a failure to list the subjects is not reported.
+    let subjects = client.subjects(false).await.unwrap_or_default();
+    let meant = closest(subject, subjects.iter().map(String::as_str));
+    let suggestion = meant.map(|it| format!(" Did you mean {}?", Escaped(it)));
+    Exception::kafka(format!(
+        "The subject {} does not exist, so there is nothing to compare with.{} If the subject is new, add --new-subject.",
+        Quoted(subject),
+        suggestion.unwrap_or_default()
+    ))
 }
 
 /// The schema, with a version number in each reference.
@@ -90,6 +126,17 @@ async fn definition(
         return Err(Exception::illegal_argument("The schema is empty."));
     }
     let mut references = draft.references.clone();
+    let mut targets = BTreeMap::new();
+    for reference in &draft.references {
+        if targets
+            .insert(&reference.name, reference)
+            .is_some_and(|earlier| earlier != reference)
+        {
+            let name = Quoted(&reference.name);
+            let text = format!("--reference gives {name} two targets. Remove one.");
+            return Err(Exception::illegal_argument(text));
+        }
+    }
     for reference in references.iter_mut().filter(|it| it.version < 0) {
         reference.version = latest(
             &session.client,

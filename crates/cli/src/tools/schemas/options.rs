@@ -70,6 +70,9 @@ pub(super) enum Action {
         /// Compare with this version only [default: those that the compatibility level names]
         #[arg(long, value_parser = version)]
         version: Option<Version>,
+        /// Accept a subject that does not exist yet, and check only that the schema is valid
+        #[arg(long)]
+        new_subject: bool,
     },
     /// Delete a subject or one of its versions
     #[command(alias = "remove")]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_operations::schemas::{Entry, ImportPlan, Snapshot, qualified};
 use ottla_types::{
     Saturate,
-    text::{Escaped, counted},
+    text::{Escaped, Quoted, counted},
 };
 use serde_json::{Value, json};
 
@@ -13,34 +13,61 @@ use super::{DONE, REFUSED, Session, options::Import};
 use crate::{
     java::exception::Exception,
     print::progress,
-    shared::{connect, registry},
+    shared::{
+        connect,
+        json_input::{self, Known},
+        registry,
+    },
 };
 
 /// The most conflicts that are printed as text.
 const MAX_CONFLICTS: usize = 20;
 
+/// The members of an export.
+const MEMBERS: Known = &[
+    ("", &["format", "settings", "versions", "highestIds"]),
+    ("settings", &["scope", "config", "mode"]),
+    (
+        "versions",
+        &[
+            "subject",
+            "version",
+            "id",
+            "guid",
+            "schemaType",
+            "references",
+            "metadata",
+            "ruleSet",
+            "schema",
+            "ts",
+            "deleted",
+        ],
+    ),
+    ("references", &["name", "subject", "version"]),
+];
+
 pub(super) async fn export(session: &Session<'_>) -> Result<(), Exception> {
     let snapshot = Snapshot::read(&session.client).await?;
-    let written = session.out.bytes(snapshot.to_json().as_bytes());
-    written
-        .and_then(|()| session.out.flush())
-        .map_err(|error| Exception::kafka(format!("The export cannot be written: {error}")))?;
-    let summary = versions(snapshot.versions());
-    session.err.line(format_args!("Exported {summary}."));
     let subjects = BTreeSet::from_iter(snapshot.versions().iter().map(|it| &it.subject));
-    let targets = snapshot.versions().iter().flat_map(|entry| {
+    let mut targets = snapshot.versions().iter().flat_map(|entry| {
         entry
             .definition
             .references
             .iter()
             .map(|it| qualified(&it.subject, &entry.subject))
     });
-    for missing in BTreeSet::from_iter(targets.filter(|it| !subjects.contains(it))) {
-        session.err.line(format_args!(
-            "warning: The export refers to {}, which the registry does not list for this user. It cannot be imported.",
-            Escaped(missing)
-        ));
+    if let Some(missing) = targets.find(|it| !subjects.contains(it)) {
+        return Err(Exception::kafka(format!(
+            "A schema refers to {}, which the registry does not list for this user, so the export could not be imported. Export as a user who may read that subject.",
+            Quoted(missing)
+        )));
     }
+    let written = session.out.bytes(snapshot.to_json().as_bytes());
+    written
+        .and_then(|()| session.out.flush())
+        .map_err(|error| Exception::kafka(format!("The export cannot be written: {error}")))?;
+    let summary = versions(snapshot.versions());
+    session.err.line(format_args!("Exported {summary}."));
     Ok(())
 }
 
@@ -73,9 +100,10 @@ pub(super) async fn import(
 
 async fn source(import: &Import, text: &str, session: &Session<'_>) -> Result<Snapshot, Exception> {
     let Some(urls) = &import.from else {
+        json_input::check_members(import.file.as_deref().unwrap_or_default(), text, MEMBERS)?;
         return Ok(Snapshot::from_json(text)?);
     };
-    let properties = connect::properties_of(import.from_config.as_deref())?;
+    let properties = connect::properties_of(import.from_config.as_deref(), session.err)?;
     let client = registry::connect_to(Some(urls), &properties, session.err)?;
     let client = client.ok_or_else(|| registry::unnamed("--from URL"))?;
     let snapshot = Snapshot::read(&client).await;

@@ -1,6 +1,9 @@
 //! The options of `kafka-share-groups`.
 
-use crate::args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, shared, text};
+use crate::{
+    args::options::{HELP, Kind, OUTPUT, Opt, Usage, VERSION, flag, shared, text},
+    shared::group_tools::checks::NEW_GROUP,
+};
 
 pub(super) const USAGE: Usage = Usage {
     purpose: "This tool helps to list, describe, reset and delete share groups.",
@@ -46,6 +49,6 @@ const OPTIONS: &[Opt] = &[
     flag("verbose", "Provide additional information, if any, when describing the group. This option may be used with the \
          '--describe' option only."),
     HELP,
-    shared::RESET_SINCE, shared::RESET_OFFSET, shared::FROM_GROUP, shared::PARTITIONS,
+    shared::RESET_SINCE, shared::RESET_OFFSET, shared::FROM_GROUP, NEW_GROUP, shared::PARTITIONS,
     OUTPUT, VERSION,
 ];

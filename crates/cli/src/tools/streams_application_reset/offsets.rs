@@ -1,6 +1,6 @@
 //! Resets the offsets of the input and intermediate topics.
 
-use std::collections::BTreeMap;
+use std::{cell::OnceCell, collections::BTreeMap};
 
 use ottla_client::{
     Admin, AutoOffsetReset, ClientError, ConsumerConfig, TopicPartition,
@@ -14,11 +14,13 @@ use crate::{
         exception::Exception,
         java_map::{JavaMap, partition_order},
     },
-    shared::group_tools::{offsets_file, session::Failure, time},
+    shared::group_tools::{
+        offsets_file::{self, OffsetsFile},
+        reset::check_ends,
+        session::Failure,
+        time,
+    },
 };
-
-/// The consumer settings that affect a reset.
-pub(super) const CONSUMER_KEYS: [&str; 2] = ["auto.offset.reset", "isolation.level"];
 
 /// The application that is reset.
 #[derive(Debug)]
@@ -30,6 +32,8 @@ pub(super) struct Application<'a> {
     pub(super) consumer: ConsumerConfig,
     pub(super) inputs: Vec<String>,
     pub(super) intermediates: Vec<String>,
+    /// The contents of `--from-file`, which may be a pipe.
+    pub(super) file: OnceCell<Result<OffsetsFile, Exception>>,
 }
 
 impl Application<'_> {
@@ -81,6 +85,24 @@ impl Application<'_> {
         }
         out.line("Done.");
         Ok(has_all)
+    }
+
+    /// Refuses a target that is invalid, or beyond the end of an input partition.
+    pub(super) async fn check_offsets(&self) -> Result<(), Exception> {
+        if self.inputs.is_empty() {
+            return Ok(());
+        }
+        let mut inputs = Vec::new();
+        for partitions in self
+            .admin
+            .partitions_by_topic(&self.inputs)
+            .await?
+            .into_values()
+        {
+            inputs.extend(partitions?);
+        }
+        let target = self.target(&inputs).await?;
+        check_ends(&self.plan(&inputs, target.clone()).await?, &target)
     }
 
     fn announce(&self) {
@@ -191,7 +213,8 @@ impl Application<'_> {
         path: &str,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, i64>, Exception> {
-        let mut file = offsets_file::read(path, Some(self.id)).map_err(Failure::into_exception)?;
+        let read = || offsets_file::read(path, Some(self.id)).map_err(Failure::into_exception);
+        let mut file = self.file.get_or_init(read).clone()?;
         let mut offsets: BTreeMap<_, _> = file.remove(self.id).into_iter().flatten().collect();
         offsets.retain(|_, offset| *offset >= 0);
         if let Some(missing) = partitions.iter().find(|it| !offsets.contains_key(it)) {

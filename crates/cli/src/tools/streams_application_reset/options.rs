@@ -1,6 +1,9 @@
 //! The options of `kafka-streams-application-reset`.
 
-use crate::args::options::{HELP, Kind, Opt, Usage, VERSION, flag, text};
+use crate::{
+    args::options::{HELP, Kind, Opt, Usage, VERSION, flag, text},
+    shared::group_tools::checks::NEW_GROUP,
+};
 
 pub(super) const USAGE: Usage = Usage {
     purpose: "This tool helps to quickly reset an application in order to reprocess its data from scratch.\n* \
@@ -101,6 +104,7 @@ const OPTIONS: &[Opt] = &[
         "dry-run",
         "Display the actions that would be performed without executing the reset commands.",
     ),
+    NEW_GROUP,
     HELP,
     VERSION,
 ];

@@ -2,7 +2,7 @@
 
 use crate::{
     args::argparse::{Argument, Program, Type, option},
-    shared::verifiable::CONNECTION,
+    shared::{new_topic, verifiable::CONNECTION},
 };
 
 pub(super) const PROGRAM: Program = Program::new("verifiable-producer", "This tool produces increasing integers to the specified topic and prints JSON metadata to stdout on each \"send\" request, making externally visible which messages have been acked and which have not.")
@@ -19,4 +19,5 @@ const ARGUMENTS: &[Argument] = &[
     option("--value-prefix", "If specified, each produced value will have this prefix with a dot separator").metavar("VALUE-PREFIX").of(Type::Integer),
     option("--repeating-keys", "If specified, each produced record will have a key starting at 0 increment by 1 up to the number specified (exclusive), then the key is set to 0 again").metavar("REPEATING-KEYS").of(Type::Integer),
     option("--command-config", "Config properties file (config options shared with command line parameters will be overridden).").metavar("CONFIG-FILE"),
+    new_topic::ARGUMENT,
 ];

@@ -35,9 +35,7 @@ pub(super) async fn offsets(
         scope.to_vec()
     } else {
         if admin.has_hidden_topics(source).await.map_err(executed)? {
-            session.remark(format_args!(
-                "Warning: The plan leaves out topics of the group {name} that you may not describe."
-            ));
+            return Err(super::hidden_topics(source));
         }
         let topics = BTreeSet::from_iter(committed.keys().map(|it| it.topic.to_string()));
         let found = admin.partitions_by_topic(&Vec::from_iter(topics)).await;

@@ -1,0 +1,68 @@
+//! The checks of a load that precede its first change: of the topic, of `--timestamp`, and of every line of a JSON file.
+
+use std::{
+    fs::File,
+    io::{self, Seek as _, SeekFrom},
+    os::fd::AsFd as _,
+};
+
+use super::{
+    json,
+    lines::{self, Lines},
+    retention::Retention,
+    sending::{json_record, refuse_unmarked, unicode, unreadable},
+    settings::{Input, Settings},
+    utf16::Transcoder,
+};
+use crate::{io::Sink, java::exception::Exception, shared::waiting};
+
+/// Returns whether the topic has to be created.
+pub(super) async fn check(
+    settings: &Settings,
+    retention: &Retention,
+    err: &Sink,
+) -> Result<bool, Exception> {
+    let addresses = settings.properties.get("bootstrap.servers");
+    let awaited = async || addresses.map(waiting::brokers);
+    let destination = settings.destination();
+    let is_new = tokio::select! {
+        is_new = Box::pin(destination.check(err)) => is_new?,
+        never = Box::pin(waiting::explain(err, || 0, awaited)) => match never {},
+    };
+    retention
+        .check(settings.timestamp, None, settings, err)
+        .await?;
+    if let (Some(mut file), Input::Json { keeps_partitions }) = (input_file(err), settings.input) {
+        let start = file.stream_position().map_err(|error| unreadable(&error))?;
+        let copy = file.try_clone().map_err(|error| unreadable(&error))?;
+        let mut chunks = Lines::spawn(
+            Box::new(Transcoder::new(Box::new(copy))),
+            None,
+            json::is_hopeless,
+        );
+        let mut number = 0;
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.map_err(|error| unreadable(&error))?;
+            if number == 0 {
+                refuse_unmarked(&chunk)?;
+            }
+            for bytes in lines::split(&chunk) {
+                number += 1;
+                let record = json_record(unicode(bytes, number)?, number, keeps_partitions)?;
+                let timestamp = record.and_then(|it| it.timestamp);
+                retention
+                    .check(timestamp, Some(number), settings, err)
+                    .await?;
+            }
+        }
+        file.seek(SeekFrom::Start(start))
+            .map_err(|error| unreadable(&error))?;
+    }
+    Ok(is_new)
+}
+
+/// Standard input, if it is a regular file and so can be read twice. Only `ottla TOOL` is sure to read that of the process.
+fn input_file(err: &Sink) -> Option<File> {
+    let file = File::from(io::stdin().as_fd().try_clone_to_owned().ok()?);
+    (err.is_ottla() && file.metadata().ok()?.is_file()).then_some(file)
+}
