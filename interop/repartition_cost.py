@@ -41,7 +41,7 @@ def load(ottla: Path, node: servers.Node, work: Path, records: int, codec: str) 
     producer.stdin.close()
     if producer.wait():
         raise Failure("the topic could not be filled")
-    tool(ottla, node, f"consumer-groups --reset-offsets --group readers --topic {TOPIC} --to-latest --execute")
+    tool(ottla, node, f"consumer-groups --reset-offsets --group readers --topic {TOPIC} --to-latest --new-group --execute")
 
 
 def mirror_seconds(ottla: Path, source: servers.Node, home: Path, records: int) -> float:

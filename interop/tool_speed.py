@@ -41,7 +41,7 @@ def add_topics(tools: Tools, numbers: range) -> None:
     for number in numbers:
         tools.ours(f"topics --create --topic t{number} --partitions 100")
         groups = " ".join(f"--group g{number}-{index}" for index in range(10))
-        tools.ours(f"consumer-groups {groups} --topic t{number}:0,1,2,3,4,5,6,7,8,9 --reset-offsets --to-earliest --execute")
+        tools.ours(f"consumer-groups {groups} --topic t{number}:0,1,2,3,4,5,6,7,8,9 --reset-offsets --to-earliest --new-group --execute")
 
 
 def compare_describes(tools: Tools, topics: int) -> None:

@@ -86,11 +86,11 @@ class Cluster:
     def produce(self, topic: str, records: Iterable[tuple[str, str]]) -> None:
         """Writes keys and values, which hold no tabs or line breaks."""
         lines = "".join(f"{key}\t{value}\n" for key, value in records)
-        self.run("console-producer", "--topic", topic, "--reader-property", "parse.key=true", stdin=lines)
+        self.run("console-producer", "--topic", topic, "--create-topic", "--reader-property", "parse.key=true", stdin=lines)
 
     def commit(self, group: str, topic: str, offset: int) -> None:
         """Commits `offset` in each partition of `topic`, or in those of `topic:0,1`."""
-        reset = ["--reset-offsets", "--topic", topic, "--to-offset", str(offset), "--execute"]
+        reset = ["--reset-offsets", "--topic", topic, "--to-offset", str(offset), "--new-group", "--execute"]
         self.run("consumer-groups", "--group", group, *reset)
 
     def add_user(self, name: str) -> None:

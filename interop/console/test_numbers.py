@@ -45,7 +45,7 @@ def test_no_number_is_cut_off_or_broken(page: Page, screenshot: Screenshot) -> N
 
 def test_a_queue_shows_its_order_and_its_retries(page: Page, cluster: Cluster, screenshot: Screenshot) -> None:
     cluster.run("configs", "--alter", "--group", "ordered", "--add-config", "ottla.share.ordering=key,ottla.share.retry.backoff.ms=2000")
-    cluster.run("share-groups", "--reset-offsets", "--group", "ordered", "--topic", "payments", "--to-latest", "--execute")
+    cluster.run("share-groups", "--reset-offsets", "--group", "ordered", "--topic", "payments", "--to-latest", "--new-group", "--execute")
     page.goto("/groups/ordered")
     expect(page.locator("#queue dd")).to_contain_text(["same key", "doubled with each retry", "5"])
     screenshot(page, "queue")

@@ -94,7 +94,7 @@ def test_use_since_the_listing_stops_a_deletion(page: Page, cluster: Cluster, ev
         cluster.create_topic(topic)
         check_refusal("created again")
     elif event == "committed":
-        cluster.run("consumer-groups", "--group", topic, "--topic", topic, "--reset-offsets", "--to-earliest", "--execute")
+        cluster.run("consumer-groups", "--group", topic, "--topic", topic, "--reset-offsets", "--to-earliest", "--new-group", "--execute")
         check_refusal("offsets changed")
     elif event == "read":
         with running(cluster, "console-consumer", "--topic", topic, "--group", topic):

@@ -105,5 +105,7 @@ up --nodes 1 --secure
 tool configs --alter --user app --add-config 'SCRAM-SHA-512=[password=training]'
 tool configs --alter --user app --add-config producer_byte_rate=1000000000,consumer_byte_rate=1000000000
 tool acls --add --allow-principal User:app --operation All --topic '*' --group '*' --transactional-id '*'
-echo 'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="app" password="training";' >>cluster/client.properties
+login='org.apache.kafka.common.security.scram.ScramLoginModule required username="app" password="training";'
+properties=$(grep -v '^sasl\.jaas\.config' cluster/client.properties)
+printf '%s\n' "$properties" "sasl.jaas.config=$login" >cluster/client.properties
 requests

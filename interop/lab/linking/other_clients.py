@@ -49,7 +49,7 @@ COMMANDS = (
     (f"console-share-consumer --topic shop --group shop-queue --max-messages {COUNT}", None),
     ("search shop --text line-", None),
     ("groups --list", "shop-queue Share"),
-    ("consumer-groups --reset-offsets --group shop-old --topic shop --to-offset 1 --execute", "shop-old shop 2 1"),
+    ("consumer-groups --reset-offsets --group shop-old --topic shop --to-offset 1 --new-group --execute", "shop-old shop 2 1"),
     ("consumer-groups --describe --group shop-old", "shop-old shop 2 1"),
     ("share-groups --describe --group shop-queue", "shop-queue shop 2"),
     ("why lag shop-old", f"{COUNT - 3} records behind"),

@@ -21,7 +21,7 @@ class DeletedTopic:
         self._written: list[Row] = []
         context.create(self._name, PARTITIONS, {})
         self._write()
-        self._tool("consumer-groups", "--reset-offsets", "--group", self._name, "--topic", self._name, "--to-offset", "2", "--execute")
+        self._tool("consumer-groups", "--reset-offsets", "--group", self._name, "--topic", self._name, "--to-offset", "2", "--new-group", "--execute")
 
     def delete(self) -> None:
         """Deletes the topic right after a write, whose records may be only in the journals."""

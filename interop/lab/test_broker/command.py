@@ -23,7 +23,7 @@ print(json.dumps([first_line, answer, os.environ["KAFKA_BOOTSTRAP_SERVERS"], os.
 """
 
 ROUND_TRIP = """\
-"$0" console-producer --bootstrap-server "$KAFKA_BOOTSTRAP_SERVERS" --topic orders &&
+"$0" console-producer --bootstrap-server "$KAFKA_BOOTSTRAP_SERVERS" --topic orders --create-topic &&
 "$0" console-consumer --bootstrap-server "$KAFKA_BOOTSTRAP_SERVERS" --topic orders --group g --from-beginning --max-messages 1
 """
 

@@ -49,7 +49,7 @@ class Peer(OttlaNode):
             written = [it for it in held.records if it.topic == topic]
             _await_records(target, topic, written)
             check_equal(f"the link's copy of {topic}", load.read(target, [topic]), written)
-        self._tool("consumer-groups", "--reset-offsets", "--group", READERS, "--topic", LINKED, "--to-latest", "--execute")
+        self._tool("kafka-consumer-groups.sh", "--reset-offsets", "--group", READERS, "--topic", LINKED, "--to-latest", "--execute")
         held.groups[READERS] = [f"{READERS} {it.replace(':', ' ')}" for it in self._tool("get-offsets", "--topic", LINKED).splitlines()]
 
         def has_offsets() -> bool:

@@ -78,7 +78,7 @@ def _fill(cluster: Cluster, peer: Peer) -> Contents:
         contents.compact(cluster, load.updater)
         held.add_load(cluster, load)
         peer.finish(linked, held)
-    cluster.tool("consumer-groups", "--reset-offsets", "--group", PAUSED, "--topic", ORDERS, "--to-offset=7", "--execute")
+    cluster.tool("kafka-consumer-groups.sh", "--reset-offsets", "--group", PAUSED, "--topic", ORDERS, "--to-offset=7", "--execute")
     held.groups[PAUSED], held.rules = contents.group_offsets(cluster, PAUSED), contents.rules(cluster)
     _await_only_remote(cluster, held)
     return held
@@ -90,7 +90,7 @@ def _fill_and_delete(cluster: Cluster) -> tuple[list[Record], list[str]]:
     with closing(Client(cluster, DELETED, "write", "0", DELETED)) as writer:
         writer.await_progress()
         records = writer.finish()
-    cluster.tool("consumer-groups", "--reset-offsets", "--group", DELETED, "--topic", DELETED, "--to-offset=7", "--execute")
+    cluster.tool("kafka-consumer-groups.sh", "--reset-offsets", "--group", DELETED, "--topic", DELETED, "--to-offset=7", "--execute")
     offsets = contents.group_offsets(cluster, DELETED)
     cluster.tool("topics", "--delete", "--topic", DELETED)
     return records, offsets

@@ -23,7 +23,7 @@ read_node_settings() {
 
 # Prints the client properties with which the nodes connect to each other. A later line overrides an earlier one.
 node_login() {
-  local -A node
+  local -A node login
   local map protocol mechanism prefix key
   read_node_settings
   map=${node[listener.security.protocol.map]//\\[nr]/}
@@ -42,10 +42,14 @@ node_login() {
       case ${key#"$prefix"} in
       ssl.*.filename | ssl.*.credentials | ssl.client.auth | ssl.principal.*) ;;
       config.providers* | ssl.* | ottla.ssl.crl.location | sasl.jaas.config | sasl.login.* | sasl.kerberos.service.name | sasl.oauthbearer.*)
-        printf '%s=%s\n' "${key#"$prefix"}" "${node[$key]}"
+        login[${key#"$prefix"}]=${node[$key]}
         ;;
       esac
     done
+  done
+  # The tools refuse a key with two values, so only the most specific setting is printed.
+  for key in "${!login[@]}"; do
+    printf '%s=%s\n' "$key" "${login[$key]}"
   done
 }
 
