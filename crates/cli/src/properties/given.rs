@@ -199,7 +199,8 @@ pub(crate) fn is_typed(properties: &Properties, key: &str) -> bool {
 pub(crate) fn check_option(
     owner: Owner,
     properties: &Properties,
-    (key, option): (&str, &str),
+    key: &str,
+    option: &str,
     value: &str,
     err: &Sink,
 ) -> Result<(), Exception> {
@@ -214,11 +215,12 @@ pub(crate) fn check_option(
 pub(crate) fn set_option(
     owner: Owner,
     properties: &mut Properties,
-    (key, option): (&str, &str),
+    key: &str,
+    option: &str,
     value: &str,
     err: &Sink,
 ) -> Result<(), Exception> {
-    check_option(owner, properties, (key, option), value, err)?;
+    check_option(owner, properties, key, option, value, err)?;
     properties.set(key, value);
     Ok(())
 }

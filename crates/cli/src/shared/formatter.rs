@@ -185,7 +185,7 @@ impl Formatter {
             ("value-deserializer", "value.deserializer"),
         ] {
             if let Some(class) = parsed.value(option)?.filter(|class| !class.is_empty()) {
-                given::check_option(OWNER, &properties, (key, option), class, err)?;
+                given::check_option(OWNER, &properties, key, option, class, err)?;
                 // In Apache Kafka's tool, a property on the command line takes precedence.
                 if !given::is_typed(&properties, key) {
                     properties.set(key, class);
@@ -194,7 +194,7 @@ impl Formatter {
         }
         for (option, key) in DECODING {
             if let Some(value) = parsed.value(option)? {
-                given::set_option(OWNER, &mut properties, (key, option), value, err)?;
+                given::set_option(OWNER, &mut properties, key, option, value, err)?;
             }
         }
         for part in ["key", "value"]

@@ -167,7 +167,8 @@ impl New {
             given::set_option(
                 Owner::Client,
                 &mut merged,
-                (ADDRESS, "bootstrap-server"),
+                ADDRESS,
+                "bootstrap-server",
                 address,
                 err,
             )?;

@@ -155,8 +155,8 @@ fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result
     let isolation = parsed.value("isolation-level");
     let isolation = isolation.map_err(|error| report::uncaught(io, &error.into()))?;
     if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
-        let names = ("isolation.level", "isolation-level");
-        given::set_option(Owner::Client, &mut properties, names, level, &io.err)
+        let (key, option) = ("isolation.level", "isolation-level");
+        given::set_option(Owner::Client, &mut properties, key, option, level, &io.err)
             .map_err(|exception| report::uncaught(io, &exception))?;
     }
     // A random group commits no offsets.

@@ -78,7 +78,7 @@ impl LineReader {
         let file = parsed.value("reader-config")?;
         let mut properties = given::read(Owner::Reader, file, &arguments, err)?;
         let mut set = |key, option, value: &str| {
-            given::set_option(Owner::Reader, &mut properties, (key, option), value, err)
+            given::set_option(Owner::Reader, &mut properties, key, option, value, err)
         };
         for (option, key) in DECODING {
             if let Some(value) = parsed.value(option)? {

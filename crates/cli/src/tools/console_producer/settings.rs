@@ -152,7 +152,7 @@ fn properties(parsed: &Parsed, err: &Sink) -> Result<Properties, Mistake> {
             parsed.value(option)?.map(str::to_owned)
         };
         if let Some(value) = value {
-            given::check_option(Owner::Client, &typed, (key, option), &value, err)?;
+            given::check_option(Owner::Client, &typed, key, option, &value, err)?;
             properties.set(key, value);
         }
     }

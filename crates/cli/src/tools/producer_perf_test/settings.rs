@@ -124,13 +124,7 @@ fn properties(matches: &Matches, io: &Io) -> Result<Properties, Exception> {
         ("transactional.id", "transactional-id"),
     ] {
         if let Some(value) = matches.value(&format!("--{option}")) {
-            given::set_option(
-                Owner::Client,
-                &mut properties,
-                (key, option),
-                value,
-                &io.err,
-            )?;
+            given::set_option(Owner::Client, &mut properties, key, option, value, &io.err)?;
         }
     }
     if matches.has("--transaction-duration-ms") && properties.get("transactional.id").is_none() {
