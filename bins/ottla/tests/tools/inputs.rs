@@ -2,6 +2,8 @@
 
 use std::fs::{self, File};
 
+use ottla_test_wait as wait;
+
 use crate::{
     daily::produce,
     replicas::tool,
@@ -283,4 +285,31 @@ fn records_that_would_expire_at_once_are_not_loaded() {
         assert!(load(&format!("k{index}")).status.success(), "{setting}");
         assert_eq!(values(&cluster, &format!("k{index}")), "newold");
     }
+}
+
+#[test]
+fn a_user_who_may_not_see_everything_gets_no_partial_result() {
+    let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true";
+    let cluster = Cluster::up_with("--nodes 1", settings);
+    for line in [
+        "topics create t u",
+        "groups reset g -t t -t u --to-earliest --new-group --execute",
+        "acls --add --allow-principal User:ANONYMOUS --operation Read --operation Write --topic t",
+        "acls --add --allow-principal User:other --operation Read --topic u",
+    ] {
+        tool(&cluster, line).ok();
+    }
+    wait::until("the ACLs hide the topic", || {
+        tool(&cluster, "topics list --exclude-internal").ok() == "t\n"
+    });
+    for options in ["g --all-topics --to-latest", "h --from-group g"] {
+        let ran = tool(&cluster, &format!("groups reset {options} --execute"));
+        assert_refused(&ran, "may not describe");
+    }
+    assert_refused(
+        &produce(&cluster, "t --timestamp 8d", "a\n"),
+        "DescribeConfigs",
+    );
+    produce(&cluster, "t --timestamp 2h", "b\n").ok();
+    assert_eq!(values(&cluster, "t"), "b");
 }
