@@ -40,6 +40,8 @@ pub use java::KAFKA_VERSION;
 #[doc(hidden)]
 pub use local::LocalServer;
 #[doc(hidden)]
+pub use properties::given::check_client_file;
+#[doc(hidden)]
 pub use shared::runtime::heed_hang_up;
 #[doc(hidden)]
 pub use spelling::{complete_word, respell};

@@ -190,7 +190,7 @@ async fn the_overview_has_sizes_rates_and_lag() {
 
     run(
         &cluster,
-        "consumer-groups --group billing --reset-offsets --topic orders --to-earliest --execute",
+        "consumer-groups --group billing --reset-offsets --topic orders --to-earliest --new-group --execute",
     )
     .ok();
     let top = run(&cluster, "top --interval-ms 100 --output json").json();

@@ -77,7 +77,7 @@ fn no_listing_passes_escapes_to_a_terminal_or_is_widened_by_a_long_name() {
             "consumer-groups --reset-offsets -t t -o earliest --new-group --execute --group",
             "configs --alter --add-config consumer.session.timeout.ms=50000 --group",
             "configs --alter --add-config producer_byte_rate=1000000 --client",
-            "configs --alter --add-config producer_byte_rate=1000000 --user",
+            "kafka-configs.sh --alter --add-config producer_byte_rate=1000000 --user",
             "acls --add --allow-principal User:a --operation Read --group",
             "client-metrics --alter --interval 1000 --name",
         ] {

@@ -15,6 +15,7 @@ mod drain;
 mod group_status;
 mod groups;
 mod health;
+mod inputs;
 mod listings;
 mod loads;
 mod local_cluster;

@@ -109,7 +109,7 @@ fn the_old_script_prints_a_file_that_continues_its_work() {
         "old\nnew\n",
     )
     .ok();
-    run(from, "consumer-groups --bootstrap-server {B} --group mm1 --topic orders --reset-offsets --to-offset 1 --execute").ok();
+    run(from, "consumer-groups --bootstrap-server {B} --group mm1 --topic orders --reset-offsets --to-offset 1 --new-group --execute").ok();
     let write = |name, text: String| fs::write(directory.path().join(name), text).unwrap();
     write(
         "c",

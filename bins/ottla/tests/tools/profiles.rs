@@ -43,7 +43,7 @@ fn a_profile_applies_unless_the_command_names_another_cluster() {
         "a new profile is not the default"
     );
     run("--profile secure topics --create --topic secret").ok();
-    run("topics --create --topic --profile --profile=plain").ok();
+    run("topics --create --topic=--profile --profile=plain").ok();
     run("profile use secure").ok();
 
     // The plain cluster would not answer a client with the secure profile's properties.

@@ -18,10 +18,10 @@ fn verbs_do_what_the_options_do() {
     run("topics --partitions 1 create a-b").ok();
     run("topics create list").ok();
     run("topics alter list -p 3").ok();
-    run("group reset billing -t list --to-earliest").ok();
+    run("group reset billing --new-group -t list --to-earliest").ok();
     assert!(!run("groups list").ok().contains("billing"));
-    run("group reset billing -t list --to-earliest --execute").ok();
-    run("share-groups reset workers -t list --to-earliest --execute").ok();
+    run("group reset billing -t list --to-earliest --new-group --execute").ok();
+    run("share-groups reset workers -t list --to-earliest --new-group --execute").ok();
     for (short, long) in [
         ("topics list", "kafka-topics.sh --list"),
         (
@@ -111,7 +111,7 @@ fn bash_completes_verbs_topics_groups_and_profiles() {
     for line in [
         "profile add prod --bootstrap-server {B}",
         "topics create orders --profile prod",
-        "groups reset app:$(id) -t orders --to-earliest --execute --profile prod",
+        "groups reset app:$(id) -t orders --to-earliest --new-group --execute --profile prod",
     ] {
         finish(
             command(server.address(), line).env("XDG_CONFIG_HOME", home.path()),

@@ -89,7 +89,7 @@ pub(crate) fn run(arguments: Vec<OsString>, io: Io) -> i32 {
     if let Err(code) = check_action(&parsed, &io) {
         return code;
     }
-    if let Err(exception) = check_values(&parsed) {
+    if let Err(exception) = check_values(&parsed, &io) {
         return report::trace(&io, &exception);
     }
     runtime::run(&io, async {
@@ -126,7 +126,7 @@ fn check_action(parsed: &Parsed, io: &Io) -> Result<(), i32> {
     USAGE.exclude(parsed, "list", &others, &io.err)
 }
 
-fn check_values(parsed: &Parsed) -> Result<(), Exception> {
+fn check_values(parsed: &Parsed, io: &Io) -> Result<(), Exception> {
     let selectors = parsed.separated("match").into_iter();
     let selectors = selectors.filter_map(|it| it.split_once('='));
     check_entries(
@@ -141,7 +141,7 @@ fn check_values(parsed: &Parsed) -> Result<(), Exception> {
     } else if parsed.has("delete") && !parsed.has("name") {
         "A client metrics resource name must be specified with --delete."
     } else {
-        return connect::properties_of(parsed.value("command-config")?).map(drop);
+        return connect::properties_of(parsed.value("command-config")?, &io.err).map(drop);
     };
     Err(Exception::illegal_argument(message))
 }

@@ -102,7 +102,7 @@ async fn execute(matches: &Matches, io: &Io) -> Result<(), ToolError> {
         Format::Text => &io.out,
         Format::Json => &io.err,
     };
-    let properties = connect::properties_of(config_file(matches, notices)?)?;
+    let properties = connect::properties_of(config_file(matches, notices)?, &io.err)?;
     let admin = connect::admin(admin_tool::bootstrap(matches)?, &properties, &io.err)?;
     match (matches.command, matches.integer("--id")) {
         ("unregister", Some(id)) => unregister(&admin, id, &io.out).await,

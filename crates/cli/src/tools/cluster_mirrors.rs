@@ -20,7 +20,6 @@ use crate::{
         output::{self, Format},
         report,
     },
-    properties,
     shared::{
         connect::{self, Bootstrap, Connection},
         runtime,
@@ -235,7 +234,7 @@ impl Arguments {
 
 /// A client from the file of `--source-config`.
 fn source(path: &str, io: &Io) -> Result<Connector, Exception> {
-    let properties = properties::load(path)?;
+    let properties = connect::properties_of(Some(path), &io.err)?;
     let servers = properties.get("bootstrap.servers");
     let servers = servers
         .ok_or_else(|| Exception::kafka(format!("{path} lacks the source's bootstrap.servers.")))?;

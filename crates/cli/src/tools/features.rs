@@ -55,7 +55,7 @@ async fn execute(matches: &Matches, io: &Io) -> Result<i32, ToolError> {
             })?;
         }
         command => {
-            let properties = connect::properties_of(matches.value("--command-config"))?;
+            let properties = connect::properties_of(matches.value("--command-config"), &io.err)?;
             let admin = match admin_tool::bootstrap(matches) {
                 Ok(bootstrap) => connect::admin(bootstrap, &properties, &io.err)?,
                 Err(message) => return Ok(PROGRAM.refuse(message, &io.err)),

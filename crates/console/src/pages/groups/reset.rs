@@ -108,7 +108,7 @@ pub(super) async fn apply(visit: Visit, Name(id): Name, form: Fields) -> Result<
         .collect();
     let is_forced = form.has("force") && group.allows_forced_reset();
     let mut change = describe(&plan).pin("plan", reset_plan::encode(&steps));
-    change = match equivalent(&visit, group, &reset.target, &steps, is_forced) {
+    change = match equivalent(&visit, group, &reset.target, &plan, &steps, is_forced) {
         Some(line) => change.command(line),
         None => change.fact(
             "Command line",
@@ -279,11 +279,14 @@ fn equivalent(
     visit: &Visit,
     group: &GroupDescription,
     target: &ResetTarget,
+    plan: &ResetPlan,
     steps: &Steps,
     is_forced: bool,
 ) -> Option<CommandLine> {
     let line = command(visit, group).arg("--reset-offsets");
     let line = if is_forced { line.arg("--force") } else { line };
+    // The tool refuses an offset beyond the end, so it then gets the planned offsets instead.
+    let is_within = (plan.partitions.values()).all(|it| it.requested <= Some(it.end));
     let line = match target {
         ResetTarget::Earliest => line.arg("--to-earliest"),
         ResetTarget::Latest => line.arg("--to-latest"),
@@ -292,8 +295,8 @@ fn equivalent(
             format_args!("{:.3}", Timestamp::from_millisecond(*time).ok()?),
         ),
         _ if group.kind == GroupKind::Share => return None,
-        ResetTarget::Offset(offset) => line.option("--to-offset", offset),
-        ResetTarget::Shift(shift) => line.option("--shift-by", shift),
+        ResetTarget::Offset(offset) if is_within => line.option("--to-offset", offset),
+        ResetTarget::Shift(shift) if is_within => line.option("--shift-by", shift),
         _ => {
             let rows = steps
                 .iter()
