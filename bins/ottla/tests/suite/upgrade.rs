@@ -1,9 +1,11 @@
 //! Log directories that earlier releases wrote. `tests/fixtures/releases/README.md` describes their contents.
 
 mod features;
+mod lenient;
 mod losses;
 mod mirror;
 mod recovery;
+mod repartitions;
 mod security;
 
 use std::{
@@ -331,6 +333,24 @@ fn logins_acls_quotas_and_a_mirror_of_982f3abd_work_after_a_crash() {
 #[test]
 fn records_that_are_only_in_a_journal_of_982f3abd_are_recovered() {
     let server = start(unpack("982f3abd-power-cut"));
+    check_contents(&server);
+    check_transactions(&server);
+    check_after_restart(server);
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_5fcdac0f_work_after_a_clean_stop() {
+    check_secured("5fcdac0f-stopped");
+}
+
+#[test]
+fn logins_acls_quotas_and_a_mirror_of_5fcdac0f_work_after_a_crash() {
+    check_secured("5fcdac0f-killed");
+}
+
+#[test]
+fn records_that_are_only_in_a_journal_of_5fcdac0f_are_recovered() {
+    let server = start(unpack("5fcdac0f-power-cut"));
     check_contents(&server);
     check_transactions(&server);
     check_after_restart(server);

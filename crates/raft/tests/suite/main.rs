@@ -3,5 +3,6 @@
 
 mod corpus;
 mod quorum;
+mod releases;
 #[path = "../simulation/mod.rs"]
 mod simulation;

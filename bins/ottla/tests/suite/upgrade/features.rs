@@ -188,3 +188,13 @@ fn schemas_tiers_dead_letters_and_the_balancer_of_982f3abd_work_after_a_clean_st
 fn schemas_tiers_dead_letters_and_the_balancer_of_982f3abd_work_after_a_crash() {
     check_archive("982f3abd-features-killed", DRAIN_OF_982F3ABD);
 }
+
+#[test]
+fn schemas_tiers_dead_letters_and_the_balancer_of_5fcdac0f_work_after_a_clean_stop() {
+    check_archive("5fcdac0f-features-stopped", DRAIN_OF_982F3ABD);
+}
+
+#[test]
+fn schemas_tiers_dead_letters_and_the_balancer_of_5fcdac0f_work_after_a_crash() {
+    check_archive("5fcdac0f-features-killed", DRAIN_OF_982F3ABD);
+}

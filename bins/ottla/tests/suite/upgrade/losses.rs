@@ -144,6 +144,16 @@ fn listed_logs_losses_a_share_group_and_a_link_of_982f3abd_continue_after_a_cras
 }
 
 #[test]
+fn listed_logs_losses_a_share_group_and_a_link_of_5fcdac0f_continue_after_a_clean_stop() {
+    check_archive("5fcdac0f-losses-stopped");
+}
+
+#[test]
+fn listed_logs_losses_a_share_group_and_a_link_of_5fcdac0f_continue_after_a_crash() {
+    check_archive("5fcdac0f-losses-killed");
+}
+
+#[test]
 fn the_segment_lists_of_982f3abd_reveal_deleted_segments() {
     for name in [STOPPED, KILLED] {
         let home = unpack(name);

@@ -11,8 +11,8 @@ use super::{
 };
 use crate::server::binary;
 
-/// Restores the newest point of an archive.
-fn check_restore(name: &str) {
+/// Restores the newest point of an archive. `share_lag` is the share group's lag afterwards.
+fn check_restore(name: &str, share_lag: i64) {
     let (source, target) = (unpack(name), TempDir::new().unwrap());
     fs::create_dir(target.path().join("bucket")).unwrap();
     let (server, registry) = start(target);
@@ -38,8 +38,7 @@ fn check_restore(name: &str) {
     // A topic that is neither tiered nor compacted is empty, and continues at its end.
     let bounds = [EARLIEST, LATEST].map(|it| list_offset(&server, "dlq.jobs", 0, it));
     assert_eq!(bounds, [1, 1]);
-    // The backup has only the start offset, so the accepted record at offset 3 counts again.
-    assert_eq!(dead_letters::progress(&server), (2, 3));
+    assert_eq!(dead_letters::progress(&server), (2, share_lag));
     schemas::check(&server, &registry);
     // The lost cluster may have given out ids after its last backup.
     schemas::check_next_id(&registry, 10_007);
@@ -48,10 +47,17 @@ fn check_restore(name: &str) {
 
 #[test]
 fn a_backup_of_5b66f9c_is_restored_into_an_empty_cluster() {
-    check_restore("5b66f9c-features-killed");
+    // The backup has only the start offset, so the accepted record at offset 3 counts again.
+    check_restore("5b66f9c-features-killed", 3);
 }
 
 #[test]
 fn a_backup_of_982f3abd_is_restored_into_an_empty_cluster() {
-    check_restore("982f3abd-features-killed");
+    check_restore("982f3abd-features-killed", 3);
+}
+
+#[test]
+fn a_backup_of_5fcdac0f_is_restored_into_an_empty_cluster() {
+    // The backup also has the finished records after the start offset.
+    check_restore("5fcdac0f-features-killed", 2);
 }
