@@ -15,7 +15,7 @@ from .process import Failure
 from .streams import CLIENTS, Notes, Streams
 from .table import Table
 
-RELEASE = "982f3abd"
+RELEASE = "5fcdac0f"
 MEMBERS = [("ottla", "broker,controller")] * 3
 PARTITIONS = 6
 # The group that commits once before the upgrade, and reads on after it.
