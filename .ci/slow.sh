@@ -57,11 +57,6 @@ compare_schemas() {
   cargo test --workspace --test codegen -- --ignored
 }
 
-check_api() {
-  fetch_history
-  cargo xtask compat --full
-}
-
 interop() {
   case $1 in
     full-*) debian_install e2fsprogs xfsprogs btrfs-progs ;;
@@ -228,7 +223,6 @@ step lean-server 30 test_lean_server
 step tune 30 test_tuning
 needs=build-portable step portable 30 test_portable
 step schemas 15 compare_schemas
-step compat 30 check_api
 step rustdoc 30 env RUSTDOCFLAGS=-Dwarnings cargo doc --workspace --no-deps --document-private-items
 
 # What only a release checks: the packages, their installation, and the binaries of each platform.

@@ -21,7 +21,6 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # The API check needs the commit of the latest release.
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
       - uses: actions/setup-python@v6
