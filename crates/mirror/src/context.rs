@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tokio::sync::Notify;
+
 use crate::{config::Flow, retry::Retry, status::FlowStatus, stop::Stop};
 
 /// The settings, status and stop request of a flow. Cheap to clone.
@@ -15,6 +17,8 @@ pub(crate) struct Context {
     pub(crate) enabled_flows: Arc<[Flow]>,
     pub(crate) status: Arc<FlowStatus>,
     pub(crate) stop: Stop,
+    /// Asks discovery to look up the remote topics, because a slot has found one with another id.
+    pub(crate) new_remote_id: Arc<Notify>,
 }
 
 impl Context {

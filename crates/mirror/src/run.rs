@@ -37,6 +37,7 @@ impl Mirror {
                 enabled_flows: Arc::clone(&config.enabled_flows),
                 status: FlowStatus::new(flow.to_string()),
                 stop: stop.clone(),
+                new_remote_id: Arc::default(),
             };
             flows.push(context.clone());
             tasks.spawn(async {

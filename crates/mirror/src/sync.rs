@@ -3,8 +3,8 @@
 //! | Job | Runs in | Writes |
 //! |---|---|---|
 //! | [`topics`] | every process | remote topics and partitions, if the process owns slot 0 |
+//! | [`retention`] | every process | the retention settings of remote topics that would keep less than their sources |
 //! | [`settings`], [`acls`] | the owner of slot 0 | settings and ACLs of remote topics |
-//! | [`retention`] | the owner of slot 0 | nothing: it warns of copies that expire sooner than their sources |
 //! | [`heartbeats`] | the owner of slot 0; every process if the flow is not enabled | heartbeats |
 //! | [`checkpoints`], [`group_offsets`] | the owner of slot 0 | checkpoints, and offsets of groups on the target |
 //!
@@ -30,12 +30,13 @@ mod skipped;
 mod topics;
 mod translate;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_client::Admin;
-use tokio::sync::{Notify, watch};
+use parking_lot::Mutex;
+use tokio::sync::watch;
 
-pub(crate) use self::mirrored::{MirroredTopic, MirroredTopics};
+pub(crate) use self::mirrored::{Hazard, MirroredTopic, MirroredTopics};
 use crate::context::Context;
 
 /// The values that the jobs of an enabled flow share.
@@ -44,7 +45,10 @@ struct Shared {
     context: Context,
     source: Admin,
     target: Admin,
+    /// The result of discovery.
     topics: watch::Sender<MirroredTopics>,
+    /// The source topics whose remote topics this process has created, until their retention is right.
+    created: Mutex<BTreeSet<Arc<str>>>,
     skipped: skipped::Skipped,
 }
 
@@ -58,13 +62,13 @@ impl Shared {
     }
 }
 
-/// Runs the jobs of a flow until the stop request, and publishes the topics to copy in `topics`.
+/// Runs the jobs of a flow until the stop request, and publishes the topics to copy in `to_copy`.
 ///
 /// `is_owner` says whether this process owns slot 0; a flow that is not
 /// enabled has no slots, and ignores it.
 pub(crate) async fn run(
     context: Context,
-    topics: watch::Sender<MirroredTopics>,
+    to_copy: watch::Sender<MirroredTopics>,
     is_owner: watch::Receiver<bool>,
 ) {
     let stop = context.stop.clone();
@@ -77,23 +81,23 @@ pub(crate) async fn run(
         source: Admin::new(context.flow.source.admin.clone()),
         target,
         context,
-        topics,
+        topics: watch::Sender::default(),
+        created: Mutex::default(),
         skipped: skipped::Skipped::default(),
     };
     let discovery = topics::run(&shared, is_owner.clone());
-    stop.or(async { tokio::join!(discovery, run_while_owner(&shared, is_owner)) })
+    let retention = retention::run(&shared, &to_copy);
+    stop.or(async { tokio::join!(discovery, retention, run_while_owner(&shared, is_owner)) })
         .await;
 }
 
 async fn run_while_owner(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
     while is_owner.wait_for(|is_owner| *is_owner).await.is_ok() {
         let (translated, to_commit) = watch::channel(Arc::default());
-        let settings_synced = Notify::new();
         let jobs = async {
             tokio::join!(
                 heartbeats::run(&shared.context, &shared.target),
-                settings::run(shared, &settings_synced),
-                retention::run(shared, &settings_synced),
+                settings::run(shared),
                 acls::run(shared),
                 internal::claim_existing(shared),
                 checkpoints::run(shared, translated),

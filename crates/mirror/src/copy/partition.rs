@@ -25,7 +25,7 @@ use super::{
     syncs::{Tracker, Waiting},
     wall_ms,
 };
-use crate::{format::RemoteId, status::Copied};
+use crate::{format::RemoteId, status::Copied, sync::MirroredTopic};
 
 /// Fetched batches are merged only if more than this many wait.
 const BACKLOG: usize = 5;
@@ -353,6 +353,35 @@ impl Partition {
         let mut plan = plan::plan(fetched.bytes(), fetched.batches(), cursor, &limits, budget);
         refusal::cut_at_oversized(flow, &mut plan, cursor);
         Some(plan)
+    }
+
+    /// Whether the remote topic is known to keep the batches of `plan`. If not, the partition pauses or stops.
+    pub(super) fn admit(&mut self, plan: &Plan, checked: Option<&MirroredTopic>) -> bool {
+        let Some(first) = plan.origins.first() else {
+            return true;
+        };
+        let id = self
+            .position
+            .map(|position| position.target_id)
+            .unwrap_or_default();
+        let Some(checked) = checked.filter(|topic| id.is_zero() || topic.remote_id == id) else {
+            self.shared.context.new_remote_id.notify_one();
+            self.pause(format!(
+                "waiting for the check of the topic {}, which has a new id",
+                self.target.topic
+            ));
+            return false;
+        };
+        if let Some(hazard) = &checked.hazard
+            && plan
+                .origins
+                .iter()
+                .any(|origin| hazard.threatens(origin.max_timestamp, wall_ms()))
+        {
+            self.stop(first.first_offset(), &hazard.explanation);
+            return false;
+        }
+        true
     }
 
     /// Applies the outcome of writing `batches`, which were taken from `plan`.

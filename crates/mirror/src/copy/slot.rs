@@ -306,11 +306,18 @@ impl Slot {
     async fn write(&mut self) -> Result<bool, WriteError> {
         let mut budget = ENCODING_BUDGET;
         let (mut planned, mut writes, mut has_work) = (Vec::new(), Vec::new(), false);
+        let topics = Arc::clone(&self.topics.borrow());
         for partition in self.partitions.values_mut() {
             let Some(mut plan) = partition.plan(&mut budget) else {
                 continue;
             };
             has_work = true;
+            if !partition.admit(&plan, topics.get(&partition.source.topic)) {
+                // This slot may be the one that has an outdated id of the remote topic.
+                let at = partition.health.resume_at().unwrap_or(self.refresh_at);
+                self.refresh_at = self.refresh_at.min(at);
+                continue;
+            }
             if plan.batches.is_empty() {
                 partition.settle(plan, &[], Written::default())?;
             } else {

@@ -57,7 +57,7 @@ pub struct FlowSnapshot {
     /// The activities that are failing, each with its last error.
     pub problems: Vec<(String, String)>,
     /// The source topics whose copies may lose records sooner than they do, or for which that cannot be checked, each
-    /// with the logged warning. Only the process that owns slot 0 checks this.
+    /// with the logged warning. The mirror holds back the records that such a copy could lose at once.
     pub retention_warnings: Vec<(String, String)>,
 }
 

@@ -174,6 +174,7 @@ fn report(
                 tracing::info!("[{flow}] Increased the topic {remote} to {count} partitions");
             }
             Some(Ok(())) => {
+                shared.created.lock().insert(Arc::clone(&wanted.source));
                 tracing::info!("[{flow}] Created the topic {remote} with {count} partitions");
             }
             Some(Err(error)) if !is_recent || error.code() != Some(done_before) => {

@@ -1,281 +1,237 @@
-//! Warns of remote topics that may lose records sooner than their sources.
+//! Makes each remote topic keep all that its source keeps, and only then passes it on for copying.
 //!
-//! The settings sync cannot rule that out: it skips excluded keys and values from `server.properties`, and it can be
-//! turned off. So this job compares the effective values, wherever they are set. It asks every broker of both clusters,
-//! because each describes a topic with its own defaults.
+//! Records keep their timestamps, so a target with a shorter retention would delete old ones as soon as they arrive. This job
+//! compares the effective settings, wherever they come from, and sets the source's values where the copy would keep less. It
+//! lowers no limit. Every process runs it, because every process writes records.
+//!
+//! R1  no record is written to a remote topic before the topic with that id has been checked
+//! R2  if the settings cannot be read or corrected, the topic has a [`Hazard`], which holds back the records at risk
 
+mod describe;
 mod limits;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
-use ottla_client::{
-    Admin, ClientError, ConfigResource, ErrorCode,
-    protocol::messages::{
-        DescribeConfigsRequest, DescribeConfigsResponse,
-        describe_configs_request::DescribeConfigsResource,
-    },
-};
-use tokio::{
-    sync::Notify,
-    time::{Instant, sleep_until},
-};
+use ottla_client::{AlterConfig, ConfigResource, ErrorCode, Uuid};
+use ottla_types::text::joined;
+use tokio::{sync::watch, time::Instant};
 
-use self::limits::{Difference, KEYS, Limits};
+use self::describe::Unreadable;
+pub(super) use self::{
+    describe::{compare, target_defaults},
+    limits::keys,
+};
 use super::{
-    MirroredTopic, MirroredTopics, Shared, schedule::Schedule, settings::TOPICS_PER_REQUEST,
+    Hazard, MirroredTopic, MirroredTopics, Shared, schedule::Schedule, settings::TOPICS_PER_REQUEST,
 };
-use crate::status::FlowStatus;
 
 /// The longest time between two checks of all topics.
 const INTERVAL: Duration = Duration::from_secs(600);
 
-/// The time in which a new topic or setting reaches all brokers.
+/// The time in which a new topic, and the settings that its creator adds, reach all brokers.
 const PROPAGATION: Duration = Duration::from_secs(1);
 
-/// The broker's error code and the warning for a check that has failed.
-type Unchecked = (Option<ErrorCode>, String);
-
-/// The warnings by source topic. They are in the flow's status until this value is dropped.
-struct Warnings<'a> {
-    status: &'a FlowStatus,
-    by_topic: BTreeMap<Arc<str>, String>,
+enum Outcome {
+    /// The copy keeps all that the source keeps, apart from excluded settings.
+    Safe,
+    /// The settings were corrected. The next check shows whether all brokers have the change.
+    Corrected,
+    /// The check has failed for a reason that may pass. The previous result still holds.
+    Failed(String),
+    Unsafe(Hazard),
 }
 
-impl Warnings<'_> {
-    /// Sets or clears the warning for `topic`, and logs a change.
-    fn set(&mut self, topic: &Arc<str>, warning: Option<String>) {
-        let (flow, old) = (self.status.name(), self.by_topic.remove(topic));
+/// The state of the checks of one remote topic.
+struct Check {
+    remote_id: Uuid,
+    first_seen: Instant,
+    /// Whether the topic is checked in the next retry, and not only in the next full round.
+    is_due: bool,
+    /// The id of the remote topic at the last conclusive check, and the hazard that it found.
+    result: Option<(Uuid, Option<Hazard>)>,
+    warning: Option<String>,
+}
+
+/// Checks the discovered topics, and publishes those that have a result in `to_copy`.
+pub(super) async fn run(shared: &Shared, to_copy: &watch::Sender<MirroredTopics>) {
+    let rules = &shared.context.flow.topics;
+    let interval = rules.sync_configs.or(rules.refresh).unwrap_or(INTERVAL);
+    let mut schedule = Schedule::new(Some(interval.min(INTERVAL)));
+    let mut discovered = shared.topics.subscribe();
+    let mut checks = BTreeMap::<Arc<str>, Check>::new();
+    loop {
+        let topics: MirroredTopics = Arc::clone(&discovered.borrow_and_update());
+        let is_full = schedule.take_due();
+        checks.retain(|name, _| topics.contains_key(name));
+        let mut due = Vec::new();
+        for (name, topic) in &*topics {
+            let check = checks.entry(Arc::clone(name));
+            let check = check.or_insert_with(|| Check::new(topic.remote_id));
+            if check.remote_id != topic.remote_id {
+                (check.remote_id, check.first_seen) = (topic.remote_id, Instant::now());
+                check.is_due = true;
+            }
+            if check.is_due && check.first_seen.elapsed() < PROPAGATION {
+                schedule.retry_soon();
+            }
+            due.extend((is_full || check.is_due).then_some((&**name, &*topic.remote)));
+        }
+        for batch in due.chunks(TOPICS_PER_REQUEST) {
+            let (outcomes, is_complete) = correct(shared, batch).await;
+            for (&(name, _), outcome) in batch.iter().zip(outcomes) {
+                if let Some(check) = checks.get_mut(name) {
+                    check.note(shared, name, outcome);
+                    check.is_due |= !is_complete;
+                }
+            }
+        }
+        publish(shared, &topics, &checks, to_copy);
+        tokio::select! {
+            () = schedule.wait(checks.values().all(|check| !check.is_due)) => {}
+            Ok(()) = discovered.changed() => {}
+        }
+    }
+}
+
+impl Check {
+    fn new(remote_id: Uuid) -> Self {
+        Self {
+            remote_id,
+            first_seen: Instant::now(),
+            is_due: true,
+            result: None,
+            warning: None,
+        }
+    }
+
+    /// Takes in the `outcome` for the source topic `name`, and logs a change.
+    fn note(&mut self, shared: &Shared, name: &str, outcome: Outcome) {
+        self.is_due = !matches!(outcome, Outcome::Safe);
+        let warning = match outcome {
+            Outcome::Safe => {
+                shared.created.lock().remove(name);
+                self.result = Some((self.remote_id, None));
+                None
+            }
+            Outcome::Corrected => return,
+            _ if self.first_seen.elapsed() < PROPAGATION => return,
+            Outcome::Failed(cause) => Some(format!(
+                "The retention of the copy of {name} cannot be checked. {cause}"
+            )),
+            Outcome::Unsafe(hazard) => {
+                let warning = hazard.explanation.to_string();
+                self.result = Some((self.remote_id, Some(hazard)));
+                Some(warning)
+            }
+        };
+        let flow = &shared.context.flow;
         match &warning {
-            _ if warning == old => {}
+            _ if warning == self.warning => {}
             Some(warning) => tracing::warn!("[{flow}] {warning}"),
             None => {
-                tracing::info!("[{flow}] The copy of {topic} keeps records as long as its source")
+                tracing::info!("[{flow}] The copy of {name} keeps records as long as its source")
             }
         }
-        self.by_topic
-            .extend(warning.map(|it| (Arc::clone(topic), it)));
-    }
-
-    fn publish(&self) {
-        let all = self
-            .by_topic
-            .iter()
-            .map(|(topic, it)| (topic.to_string(), it.clone()));
-        self.status.set_retention_warnings(all.collect());
+        self.warning = warning;
     }
 }
 
-impl Drop for Warnings<'_> {
-    fn drop(&mut self) {
-        self.status.set_retention_warnings(Vec::new());
-    }
-}
-
-/// Checks each new topic at once, since its old records can expire as soon as they are copied. Checks all topics after
-/// `settings_synced` is notified, or [`INTERVAL`] has passed.
-pub(super) async fn run(shared: &Shared, settings_synced: &Notify) {
-    let mut warnings = Warnings {
-        status: &shared.context.status,
-        by_topic: BTreeMap::new(),
-    };
-    let mut topics = shared.topics.subscribe();
-    let mut schedule = Schedule::new(Some(INTERVAL));
-    // The topics that need no check before the next full round.
-    let mut done = BTreeSet::new();
-    let mut first_seen = BTreeMap::new();
-    let mut propagated_at = None;
-    loop {
-        let mirrored: MirroredTopics = Arc::clone(&topics.borrow_and_update());
-        if schedule.take_due() {
-            done.clear();
-        }
-        done.retain(|name| mirrored.contains_key(name));
-        first_seen.retain(|name, _| mirrored.contains_key(name));
-        warnings
-            .by_topic
-            .retain(|name, _| mirrored.contains_key(name));
-        let due: Vec<_> = mirrored.iter().filter(|it| !done.contains(it.0)).collect();
-        for batch in due.chunks(TOPICS_PER_REQUEST) {
-            let asked_at = Instant::now();
-            for (&(name, _), result) in batch.iter().zip(check(shared, batch).await) {
-                let age = asked_at - *first_seen.entry(Arc::clone(name)).or_insert(asked_at);
-                let (warning, is_done) = match result {
-                    Ok(warning) => (warning, true),
-                    Err((Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), _)) if age < PROPAGATION => {
-                        continue;
-                    }
-                    // Retries would fill the broker's log with denials.
-                    Err((code, warning)) => (
-                        Some(warning),
-                        code == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
-                    ),
-                };
-                warnings.set(name, warning);
-                done.extend(is_done.then(|| Arc::clone(name)));
-            }
-        }
-        warnings.publish();
-        tokio::select! {
-            () = schedule.wait(done.len() == mirrored.len()) => {}
-            () = settings_synced.notified(), if propagated_at.is_none() => {
-                propagated_at = Some(Instant::now() + PROPAGATION);
-            }
-            () = sleep_until(propagated_at.unwrap_or_else(Instant::now)), if propagated_at.is_some() => {
-                propagated_at = None;
-                schedule.start_interval();
-                done.clear();
-            }
-            Ok(()) = topics.changed() => {}
-        }
-    }
-}
-
-/// The warning for each of `topics` that needs one.
-async fn check(
+fn publish(
     shared: &Shared,
-    topics: &[(&Arc<str>, &MirroredTopic)],
-) -> Vec<Result<Option<String>, Unchecked>> {
-    let flow = &shared.context.flow;
-    let (names, remotes): (Vec<_>, Vec<_>) = topics
-        .iter()
-        .map(|(name, it)| (&***name, &*it.remote))
-        .unzip();
-    let (sources, targets) = tokio::join!(
-        describe(&shared.source, &names),
-        describe(&shared.target, &remotes)
-    );
-    let described = names
-        .iter()
-        .zip(&remotes)
-        .zip(sources.into_iter().zip(targets));
-    let results = described.map(|((name, remote), (source, target))| {
-        let source =
-            source.map_err(|it| (it.code(), unchecked(name, &flow.source.name, name, &it)))?;
-        let target =
-            target.map_err(|it| (it.code(), unchecked(name, &flow.target.name, remote, &it)))?;
-        Ok(shorter(
-            shared,
-            name,
-            remote,
-            &limits::differences(&source, &target),
-        ))
-    });
-    results.collect()
-}
-
-/// The warning for a copy with these `differences`, if there are any.
-fn shorter(
-    shared: &Shared,
-    name: &str,
-    remote: &str,
-    differences: &[Difference],
-) -> Option<String> {
-    if differences.is_empty() {
-        return None;
-    }
-    let flow = &shared.context.flow;
-    let (source, target) = (&flow.source.name, &flow.target.name);
-    let sentences = differences.iter().map(|Difference { key, on_source, on_target }| {
-        if let Some(reason) = shared.skipped.rejection(remote, key) {
-            return format!("{key} is {on_target} on {target}, which rejects the value {on_source} of {source} ({reason}).");
-        }
-        // The settings sync copies a value that is set on the source topic, and may remove one from the remote topic.
-        let (topic, cluster) = if flow.syncs_setting(key) { (name, source) } else { (remote, target) };
-        format!(
-            "{key} is {on_target} on {target}, but {on_source} on {source}: set {key}={on_source} for the topic {topic} \
-             on {cluster}."
-        )
-    });
-    Some(format!(
-        "The copy of {name} has a shorter retention than its source, so {remote} on {target} may lose records sooner. {}",
-        sentences.collect::<Vec<_>>().join(" ")
-    ))
-}
-
-/// The warning for the source topic `name`, if the settings of `topic` on `cluster` cannot be read.
-fn unchecked(name: &str, cluster: &str, topic: &str, error: &ClientError) -> String {
-    let advice = match error.code() {
-        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
-            " (the mirror's user needs DescribeConfigs on it)"
-        }
-        _ => "",
-    };
-    format!(
-        "The retention of the copy of {name} cannot be checked, so it may lose records sooner than its source. Reading \
-         the settings of {topic} on {cluster} failed: {}{advice}",
-        error.to_string().replace(char::is_control, " ")
-    )
-}
-
-/// The distinct limits that the brokers apply to each of `topics`.
-async fn describe(admin: &Admin, topics: &[&str]) -> Vec<Result<BTreeSet<Limits>, ClientError>> {
-    let answers = match admin.describe_partitions(&[]).await {
-        Ok(cluster) if cluster.brokers.is_empty() => {
-            vec![Err(ClientError::api(ErrorCode::BROKER_NOT_AVAILABLE))]
-        }
-        Ok(cluster) => {
-            join_all(
-                cluster
-                    .brokers
-                    .keys()
-                    .map(|id| describe_at(admin, *id, topics)),
-            )
-            .await
-        }
-        Err(error) => vec![Err(error)],
-    };
-    let of_topic = |topic: &&str| {
-        let limits = answers.iter().map(|answer| {
-            let found = answer.as_ref().map_err(Clone::clone)?.get(*topic).cloned();
-            found.unwrap_or_else(|| Err(malformed("The response has no result for it.")))
-        });
-        limits.collect()
-    };
-    topics.iter().map(of_topic).collect()
-}
-
-/// The limits of `topics` as one broker describes them.
-async fn describe_at(
-    admin: &Admin,
-    broker: i32,
-    topics: &[&str],
-) -> Result<BTreeMap<String, Result<Limits, ClientError>>, ClientError> {
-    let resources = topics.iter().map(|topic| DescribeConfigsResource {
-        resource_type: ConfigResource::TOPIC,
-        resource_name: (*topic).into(),
-        configuration_keys: Some(KEYS.map(Into::into).into()),
-        ..DescribeConfigsResource::default()
-    });
-    let request = DescribeConfigsRequest {
-        resources: resources.collect(),
-        ..DescribeConfigsRequest::default()
-    };
-    let reply = admin.cluster().node(broker).await?.call(&request).await?;
-    let response = reply.decode(DescribeConfigsResponse::decode)?;
-    let results = response.results.iter().map(|result| {
-        let value = |key: &str| {
-            result
-                .configs
-                .iter()
-                .find(|it| it.name == key)?
-                .value
-                .as_deref()
+    topics: &MirroredTopics,
+    checks: &BTreeMap<Arc<str>, Check>,
+    to_copy: &watch::Sender<MirroredTopics>,
+) {
+    let checked = topics.iter().filter_map(|(name, topic)| {
+        let (remote_id, hazard) = checks.get(name)?.result.clone()?;
+        let topic = MirroredTopic {
+            remote_id,
+            hazard,
+            ..topic.clone()
         };
-        let limits = ClientError::check(result.error_code, result.error_message.as_deref())
-            .and_then(|()| {
-                Limits::read(value)
-                    .map_err(|key| malformed(&format!("The response has no valid {key}.")))
-            });
-        (result.resource_name.to_string(), limits)
+        Some((Arc::clone(name), topic))
     });
-    Ok(results.collect())
+    let checked = Arc::new(checked.collect());
+    to_copy.send_if_modified(|published| {
+        *std::mem::replace(published, Arc::clone(&checked)) != *checked
+    });
+    let warnings = checks.iter();
+    let warnings =
+        warnings.filter_map(|(name, check)| Some((name.to_string(), check.warning.clone()?)));
+    shared
+        .context
+        .status
+        .set_retention_warnings(warnings.collect());
 }
 
-fn malformed(text: &str) -> ClientError {
-    ClientError::api_with(ErrorCode::UNKNOWN_SERVER_ERROR, Some(text))
+/// Raises the settings of the copies that would keep less than their sources. `topics` has the names on the source and on
+/// the target. Also returns whether all brokers were asked.
+async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, bool) {
+    let flow = &shared.context.flow;
+    let excluded = &flow.topics.excluded_configs;
+    if keys().all(|key| excluded.matches(key)) {
+        return (topics.iter().map(|_| Outcome::Safe).collect(), true);
+    }
+    let compared = compare(shared, topics).await;
+    let mut changes = BTreeMap::new();
+    for (&(name, remote), comparison) in topics.iter().zip(&compared.topics) {
+        // Without the settings sync, the mirror chooses the settings only of the topics that it creates.
+        let may_change = flow.topics.sync_configs.is_some() || shared.created.lock().contains(name);
+        let needed = comparison.iter().flat_map(|it| it.shortfalls(excluded));
+        let needed = Vec::from_iter(needed.map(|(key, value)| AlterConfig::set(key, value)));
+        if may_change && !needed.is_empty() {
+            changes.insert(ConfigResource::topic(remote), needed);
+        }
+    }
+    let results = shared.target.alter_each_config(&changes).await;
+    let outcomes = topics.iter().zip(&compared.topics).map(|(&(name, remote), comparison)| {
+        let comparison = match comparison {
+            Ok(comparison) => comparison,
+            Err(unreadable) => return unchecked(name, unreadable),
+        };
+        let needed = comparison.shortfalls(excluded);
+        if needed.is_empty() {
+            return Outcome::Safe;
+        }
+        let values = joined(needed.iter().map(|(key, value)| format!("{key}={value}")));
+        let cause = match results.get(&ConfigResource::topic(remote)) {
+            Some(Ok(())) => {
+                tracing::info!("[{flow}] Set {values} for the topic {remote}, so that it keeps all that {name} keeps");
+                return Outcome::Corrected;
+            }
+            Some(Err(error)) if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+                "the mirror's user lacks AlterConfigs on it".to_owned()
+            }
+            Some(Err(error)) => error.to_string().replace(char::is_control, " "),
+            None => "the settings sync is turned off".to_owned(),
+        };
+        let explanation = format!(
+            "{remote} on {} would lose records that {name} keeps, and its settings cannot be changed: {}. Set {values} for \
+             that topic. To accept the loss, add {} to config.properties.exclude.",
+            flow.target.name,
+            cause.trim_end_matches('.'),
+            joined(needed.keys()),
+        );
+        Outcome::Unsafe(Hazard {
+            age_limit_ms: comparison.only_age_limit(excluded),
+            explanation: explanation.into(),
+        })
+    });
+    (outcomes.collect(), compared.is_complete)
+}
+
+fn unchecked(name: &str, Unreadable { is_denied, text }: &Unreadable) -> Outcome {
+    if !is_denied {
+        return Outcome::Failed(text.clone());
+    }
+    let explanation = format!(
+        "The copy of {name} may lose records that its source keeps. {}. The mirror's user needs DescribeConfigs on that \
+         topic. To copy without this check, add {} to config.properties.exclude.",
+        text.trim_end_matches('.'),
+        joined(keys()),
+    );
+    Outcome::Unsafe(Hazard {
+        age_limit_ms: None,
+        explanation: explanation.into(),
+    })
 }

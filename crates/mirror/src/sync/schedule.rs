@@ -49,6 +49,11 @@ impl Schedule {
     /// Schedules the next round one interval from now.
     pub(super) fn start_interval(&mut self) {
         self.due = self.interval.and_then(|it| Instant::now().checked_add(it));
+        self.retry_soon();
+    }
+
+    /// Makes the pause before the next retry the shortest one again.
+    pub(super) const fn retry_soon(&mut self) {
         self.retries = 0;
     }
 

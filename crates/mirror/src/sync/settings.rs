@@ -7,12 +7,11 @@ use std::{
 
 use ottla_client::{Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode};
 use ottla_types::system_topics::{OwnSetting, RESTORE_SOURCE};
-use tokio::sync::Notify;
 
 use super::{
     Shared,
     failures::{Errors, Failures},
-    remote,
+    remote, retention,
     schedule::Schedule,
     skipped::{Omissions, Settings},
 };
@@ -23,12 +22,11 @@ use crate::config::Topics;
 pub(super) const TOPICS_PER_REQUEST: usize = 200;
 
 /// The [`ConfigEntry::source`] of a value that is set on the topic.
-const TOPIC_SOURCE: i8 = 1;
+pub(super) const TOPIC_SOURCE: i8 = 1;
 /// The [`ConfigEntry::source`] of a value from the broker's file.
 const STATIC_BROKER_SOURCE: i8 = 4;
 
-/// `synced` is notified after each round that covers all topics, or changes one.
-pub(super) async fn run(shared: &Shared, synced: &Notify) {
+pub(super) async fn run(shared: &Shared) {
     let Some(interval) = shared.context.flow.topics.sync_configs else {
         return;
     };
@@ -45,21 +43,16 @@ pub(super) async fn run(shared: &Shared, synced: &Notify) {
             }
         }
         errors.clear();
-        let mut has_changed = false;
         for batch in topics.chunks(TOPICS_PER_REQUEST) {
-            has_changed |= copy(shared, batch, &mut errors).await;
-        }
-        if is_full || has_changed {
-            synced.notify_one();
+            copy(shared, batch, &mut errors).await;
         }
         failures.set(&errors);
         schedule.wait(errors.is_empty()).await;
     }
 }
 
-/// Changes the settings that differ, and returns whether it has changed any. `topics` has the names on the source and
-/// on the target.
-async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> bool {
+/// Changes the settings that differ. `topics` has the names on the source and on the target.
+async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) {
     let flow = &shared.context.flow;
     let (names, remote_names): (Vec<_>, Vec<_>) = topics.iter().copied().unzip();
     let (sources, targets) = tokio::join!(
@@ -86,6 +79,7 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
                     source: name,
                     remote,
                     changes: changes(wanted, target),
+                    needed: Vec::new(),
                     skipped: Omissions::of_unknown(unknown),
                 });
                 continue;
@@ -99,7 +93,35 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) -> 
         };
         errors.insert(Arc::from(name), error);
     }
-    apply(shared, updates, errors).await
+    let (at_risk, others) = updates.into_iter().partition(Update::changes_retention);
+    apply(shared, others, errors).await;
+    apply_with_retention(shared, at_risk, errors).await;
+}
+
+/// Like [`apply`], but corrects the changes with which a copy would keep less than its source. For example, a value that the
+/// source inherits stays set on the remote topic if the target's default is lower.
+async fn apply_with_retention(shared: &Shared, updates: Vec<Update<'_>>, errors: &mut Errors) {
+    if updates.is_empty() {
+        return;
+    }
+    let topics = Vec::from_iter(updates.iter().map(|update| (update.source, update.remote)));
+    let (compared, defaults) = tokio::join!(
+        retention::compare(shared, &topics),
+        retention::target_defaults(shared)
+    );
+    let excluded = &shared.context.flow.topics.excluded_configs;
+    let mut corrected = Vec::new();
+    for (mut update, comparison) in updates.into_iter().zip(&compared.topics) {
+        match comparison {
+            Ok(comparison) => {
+                comparison.protect(&mut update.changes, &defaults, excluded);
+                update.needed = comparison.needed(&update.changes, &defaults, excluded);
+                corrected.push(update);
+            }
+            Err(unreadable) => drop(errors.insert(update.source.into(), unreadable.text.clone())),
+        }
+    }
+    apply(shared, corrected, errors).await;
 }
 
 /// The changes for one remote topic.
@@ -107,10 +129,16 @@ struct Update<'a> {
     source: &'a str,
     remote: &'a str,
     changes: Settings<'a>,
+    /// The keys in `changes` without which the other changes would make the copy keep less than its source.
+    needed: Vec<&'static str>,
     skipped: Omissions,
 }
 
 impl Update<'_> {
+    fn changes_retention(&self) -> bool {
+        retention::keys().any(|key| self.changes.contains_key(key))
+    }
+
     fn operations(&self) -> Vec<AlterConfig> {
         let operations = self.changes.iter().map(|(key, value)| match value {
             Some(value) => AlterConfig::set(*key, *value),
@@ -120,10 +148,9 @@ impl Update<'_> {
     }
 }
 
-/// Makes the changes that the target accepts, and returns whether it has made any.
-async fn apply(shared: &Shared, mut updates: Vec<Update<'_>>, errors: &mut Errors) -> bool {
+/// Makes the changes that the target accepts.
+async fn apply(shared: &Shared, mut updates: Vec<Update<'_>>, errors: &mut Errors) {
     let flow = &shared.context.flow;
-    let mut has_changed = false;
     // One rejected value fails all changes of its topic, so they are tried again without it.
     while !updates.is_empty() {
         let needed = updates.iter().filter(|it| !it.changes.is_empty());
@@ -134,7 +161,12 @@ async fn apply(shared: &Shared, mut updates: Vec<Update<'_>>, errors: &mut Error
             let remote = update.remote;
             match results.get(&ConfigResource::topic(remote)) {
                 Some(Err(error)) => {
-                    if update.skipped.take(&mut update.changes, error) {
+                    if update.skipped.take(&mut update.changes, error)
+                        && update
+                            .needed
+                            .iter()
+                            .all(|key| update.changes.contains_key(key))
+                    {
                         updates.push(update);
                     } else {
                         errors.insert(Arc::from(update.source), remote::explain(remote, error));
@@ -143,14 +175,12 @@ async fn apply(shared: &Shared, mut updates: Vec<Update<'_>>, errors: &mut Error
                 }
                 Some(Ok(())) => {
                     tracing::info!("[{flow}] Changed the settings of the topic {remote}");
-                    has_changed = true;
                 }
                 None => {}
             }
             shared.skipped.report(flow, remote, update.skipped);
         }
     }
-    has_changed
 }
 
 pub(super) async fn describe(

@@ -94,13 +94,6 @@ impl Skipped {
             logged.insert(remote.to_owned(), now);
         }
     }
-
-    /// The message with which the target has rejected the source's value of `key` for the topic `remote`, if it has.
-    pub(super) fn rejection(&self, remote: &str, key: &str) -> Option<String> {
-        let logged = self.0.lock();
-        let reason = logged.get(remote)?.rejected.get(key)?;
-        Some(reason.replace(char::is_control, " "))
-    }
 }
 
 fn list<'a>(keys: impl IntoIterator<Item = &'a String>) -> String {

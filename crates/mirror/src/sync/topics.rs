@@ -35,6 +35,7 @@ pub(super) async fn run(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
     let mut schedule = Schedule::new(flow.topics.refresh).with_longest_pause(LONGEST_PAUSE);
     let mut known = Known::default();
     let mut was_idle = false;
+    let mut has_new_id = false;
     loop {
         let is_full = schedule.take_due();
         if is_full || known.is_source_incomplete {
@@ -54,7 +55,7 @@ pub(super) async fn run(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
             }
             was_idle = is_idle;
         }
-        let names = known.remote_names(is_full);
+        let names = known.remote_names(std::mem::take(&mut has_new_id) || is_full);
         let describe = || shared.target.describe_partitions(&names);
         let mut errors = known.learn(&target_retry.until_ok(describe).await.topics);
         known.drop_own_copies();
@@ -75,6 +76,7 @@ pub(super) async fn run(shared: &Shared, mut is_owner: watch::Receiver<bool>) {
 
         tokio::select! {
             () = schedule.wait(is_finished) => {}
+            () = context.new_remote_id.notified() => has_new_id = true,
             Ok(()) = is_owner.changed() => {
                 // The previous owner may have left work that this process has not seen yet.
                 if flow.topics.refresh.is_some() {
@@ -224,7 +226,9 @@ impl Known {
         let ready = ready.map(|(name, topic)| {
             let mirrored = MirroredTopic {
                 remote: Arc::clone(&topic.remote),
+                remote_id: topic.remote_id,
                 partitions: topic.partitions.min(topic.remote_partitions),
+                hazard: None,
             };
             (Arc::clone(name), mirrored)
         });

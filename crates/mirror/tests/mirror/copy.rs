@@ -303,7 +303,7 @@ async fn compacted_and_append_time_topics_keep_their_records() {
         a,
         Broker::builder()
             .topic("A.stamped", 1)
-            .topic("A.compacted", 1),
+            .topic_with(Topic::new("A.compacted", 1).set("retention.ms", -1)),
     );
     // Distant timestamps start new segments.
     for (time, keys) in [

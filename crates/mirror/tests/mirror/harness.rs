@@ -7,13 +7,14 @@ use ottla_client::{
     Admin, AutoOffsetReset, ClientConfig, Consumer, ConsumerConfig, Decompressor, ErrorCode,
     Isolation, NewTopic, ProduceRecord, Producer, ProducerConfig, TopicPartition,
 };
+use ottla_config::Properties;
 use ottla_mirror::{FlowSnapshot, Mirror, MirrorConfig};
 use tokio::time::{Instant, sleep};
 
 /// The time after which a test gives up. No test that passes waits for it.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
-/// Settings for clusters of one node, and the shortest intervals. Later lines override earlier ones.
+/// Settings for clusters of one node, and the shortest intervals. A test's own lines replace them.
 const DEFAULTS: &str = "
     clusters = A, B
     replication.factor = 1
@@ -57,7 +58,10 @@ impl Clusters {
     /// A complete file that ends with `properties`, such as `A->B.enabled = true`.
     pub(crate) fn file(&self, properties: &str) -> String {
         let (a, b) = (self.a.bootstrap_servers(), self.b.bootstrap_servers());
-        format!("{DEFAULTS}\nA.bootstrap.servers = {a}\nB.bootstrap.servers = {b}\n{properties}")
+        let lines = format!(
+            "{DEFAULTS}\nA.bootstrap.servers = {a}\nB.bootstrap.servers = {b}\n{properties}"
+        );
+        Properties::decode(lines.as_bytes()).unwrap().to_text()
     }
 
     /// Starts a mirror with [`Self::file`]. Dropping it is a crash; [`stop`] is a clean stop.
@@ -151,6 +155,17 @@ pub(crate) async fn write(
     partition: i32,
     values: impl IntoIterator<Item = impl AsRef<[u8]>>,
 ) {
+    write_at(cluster, topic, partition, None, values).await;
+}
+
+/// Like [`write`], for records with this timestamp instead of the current time.
+pub(crate) async fn write_at(
+    cluster: &EmbeddedCluster,
+    topic: &str,
+    partition: i32,
+    timestamp: Option<i64>,
+    values: impl IntoIterator<Item = impl AsRef<[u8]>>,
+) {
     let producer = Producer::new(client(cluster), ProducerConfig::default());
     let mut deliveries = Vec::new();
     for value in values {
@@ -158,6 +173,7 @@ pub(crate) async fn write(
             topic,
             partition: Some(partition),
             value: Some(value.as_ref()),
+            timestamp,
             ..ProduceRecord::default()
         };
         deliveries.push(producer.send(&record).await.unwrap());

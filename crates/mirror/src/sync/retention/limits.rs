@@ -1,156 +1,324 @@
-//! The settings that decide when a topic loses records, and their comparison.
+//! The settings that decide when a topic loses records, and their comparison. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-const POLICY: &str = "cleanup.policy";
+use ottla_config::patterns::Patterns;
 
-/// The cleanup policy, then the two limits of deletion, then the two of compaction.
-pub(super) const KEYS: [&str; 5] = [
-    POLICY,
-    "retention.ms",
-    "retention.bytes",
-    "min.compaction.lag.ms",
-    "delete.retention.ms",
+const POLICY: &str = "cleanup.policy";
+pub(super) const RETENTION_MS: &str = "retention.ms";
+const RETENTION_BYTES: &str = "retention.bytes";
+
+const DELETE: &str = "delete";
+const COMPACT: &str = "compact";
+
+/// Each limit, with the cleanup policy that applies it. A higher limit keeps more.
+const LIMITS: [(&str, &str); 5] = [
+    (RETENTION_MS, DELETE),
+    (RETENTION_BYTES, DELETE),
+    ("delete.retention.ms", COMPACT),
+    ("min.compaction.lag.ms", COMPACT),
+    ("max.compaction.lag.ms", COMPACT),
 ];
 
-/// The effective settings of a topic on one broker.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Limits {
-    policy: String,
-    /// The limits that the policy applies, by key. A negative value means no limit.
-    applied: BTreeMap<&'static str, i64>,
+/// The cleanup policy and its limits.
+pub(in crate::sync) fn keys() -> impl Iterator<Item = &'static str> {
+    LIMITS.into_iter().map(|(key, _)| key).chain([POLICY])
 }
 
-/// A setting through which a copy may lose records sooner than its source.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Difference {
-    pub(super) key: &'static str,
-    pub(super) on_source: String,
-    pub(super) on_target: String,
-}
+/// The effective settings of a topic on one broker. A key that the broker does not describe is not compared.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::sync) struct Limits(BTreeMap<&'static str, String>);
 
 impl Limits {
-    /// Reads the limits from the `value` of each key. The error is a key whose value is missing or invalid.
-    pub(super) fn read<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Result<Self, &'static str> {
-        let policy = value(POLICY).ok_or(POLICY)?;
-        let mut applied = BTreeMap::new();
-        for name in policy.split(',').map(str::trim) {
-            let keys = match name {
-                "delete" => &KEYS[1..3],
-                "compact" => &KEYS[3..],
-                "" => &[],
-                _ => return Err(POLICY),
-            };
-            for &key in keys {
-                applied.insert(key, value(key).and_then(|it| it.parse().ok()).ok_or(key)?);
-            }
-        }
-        Ok(Self {
-            policy: policy.to_owned(),
-            applied,
-        })
+    pub(super) fn read<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Self {
+        let values = keys().filter_map(|key| Some((key, value(key)?.trim().to_owned())));
+        Self(values.collect())
     }
 
-    /// The limit for `key`, or the largest number if there is none.
-    fn limit(&self, key: &str) -> i64 {
-        let limit = self.applied.get(key).copied();
-        limit.filter(|it| *it >= 0).unwrap_or(i64::MAX)
+    fn cleans_by(&self, mode: &str) -> bool {
+        let policy = self.0.get(POLICY).map_or(DELETE, String::as_str);
+        policy.split(',').any(|word| word.trim() == mode)
+    }
+
+    /// The value of `key`. A negative value means no limit, and becomes the largest number.
+    fn limit(&self, key: &str) -> Option<i64> {
+        let limit: i64 = self.0.get(key)?.parse().ok()?;
+        Some(if limit < 0 { i64::MAX } else { limit })
+    }
+
+    fn removes_by(&self, mode: &str) -> bool {
+        let is_limited = |key| self.limit(key).is_some_and(|limit| limit < i64::MAX);
+        self.cleans_by(mode)
+            && (mode == COMPACT || is_limited(RETENTION_MS) || is_limited(RETENTION_BYTES))
     }
 }
 
-/// The settings for which some broker of the target has a lower limit than some broker of the source.
-pub(super) fn differences(
-    sources: &BTreeSet<Limits>,
-    targets: &BTreeSet<Limits>,
-) -> Vec<Difference> {
-    let mut differences: Vec<Difference> = Vec::new();
-    for &key in &KEYS[1..] {
-        let source = sources.iter().max_by_key(|it| it.limit(key));
-        let target = targets.iter().min_by_key(|it| it.limit(key));
-        let Some((source, target)) = source
-            .zip(target)
-            .filter(|(from, to)| to.limit(key) < from.limit(key))
-        else {
-            continue;
+/// The settings of a source topic and of its copy. Brokers with different defaults add an element each.
+#[derive(Clone, Debug, Default)]
+pub(in crate::sync) struct Comparison {
+    pub(super) sources: BTreeSet<Limits>,
+    pub(super) targets: BTreeSet<Limits>,
+}
+
+/// The changes of a topic's settings. `None` removes a value.
+type Changes<'a> = BTreeMap<&'a str, Option<&'a str>>;
+
+impl Comparison {
+    /// The source's values that the copy needs in order to keep all that the source keeps.
+    pub(super) fn shortfalls(&self, excluded: &Patterns) -> BTreeMap<&'static str, &str> {
+        self.shortfalls_of(&self.targets, excluded)
+    }
+
+    fn shortfalls_of(
+        &self,
+        targets: &BTreeSet<Limits>,
+        excluded: &Patterns,
+    ) -> BTreeMap<&'static str, &str> {
+        let mut needed = BTreeMap::new();
+        let source_cleans_by = |mode| self.sources.iter().all(|source| source.cleans_by(mode));
+        let is_extra =
+            |mode| !source_cleans_by(mode) && targets.iter().any(|target| target.removes_by(mode));
+        let replaces_policy = !excluded.matches(POLICY) && (is_extra(COMPACT) || is_extra(DELETE));
+        if replaces_policy {
+            let policy = match (source_cleans_by(COMPACT), source_cleans_by(DELETE)) {
+                (true, _) => COMPACT,
+                (_, true) => DELETE,
+                _ => "",
+            };
+            needed.insert(POLICY, policy);
+        }
+        for (key, mode) in LIMITS.into_iter().filter(|(key, _)| !excluded.matches(key)) {
+            let values = self.sources.iter();
+            let values = values.filter_map(|source| source.limit(key).zip(source.0.get(key)));
+            let Some((highest, value)) = values.max() else {
+                continue;
+            };
+            let is_short = |target: &Limits| {
+                let applies = match replaces_policy {
+                    true => source_cleans_by(mode),
+                    false => target.cleans_by(mode),
+                };
+                applies && target.limit(key).is_some_and(|limit| limit < highest)
+            };
+            if targets.iter().any(is_short) {
+                needed.insert(key, value.as_str());
+            }
+        }
+        needed
+    }
+
+    /// The copy's `retention.ms`, if nothing else removes records that the source keeps.
+    pub(super) fn only_age_limit(&self, excluded: &Patterns) -> Option<i64> {
+        let ageless = self.after(
+            &Changes::from([(RETENTION_MS, Some("-1"))]),
+            &BTreeSet::new(),
+        );
+        let ages = self
+            .targets
+            .iter()
+            .filter_map(|target| target.limit(RETENTION_MS));
+        ages.min()
+            .filter(|_| self.shortfalls_of(&ageless, excluded).is_empty())
+    }
+
+    /// Corrects `changes`, so that the copy keeps all that the source keeps once they are made. A removed value is
+    /// replaced by one of the target's `defaults`, so it stays if these are unknown.
+    pub(in crate::sync) fn protect<'a>(
+        &'a self,
+        changes: &mut Changes<'a>,
+        defaults: &BTreeSet<Limits>,
+        excluded: &Patterns,
+    ) {
+        let has_default = |key: &str| {
+            !defaults.is_empty() && defaults.iter().all(|limits| limits.0.contains_key(key))
         };
-        let difference = match source.applied.get(key) {
-            Some(limit) => Difference {
-                key,
-                on_source: limit.to_string(),
-                on_target: target.limit(key).to_string(),
-            },
-            None => Difference {
-                key: POLICY,
-                on_source: source.policy.clone(),
-                on_target: target.policy.clone(),
-            },
-        };
-        if !differences.contains(&difference) {
-            differences.push(difference);
+        for key in keys().filter(|key| !has_default(key)) {
+            if changes.get(key) == Some(&None) {
+                changes.remove(key);
+            }
+        }
+        for (key, value) in self.shortfalls_of(&self.after(changes, defaults), excluded) {
+            let is_current = |target: &Limits| target.0.get(key).is_some_and(|it| it == value);
+            if self.targets.iter().all(is_current) {
+                changes.remove(key);
+            } else {
+                changes.insert(key, Some(value));
+            }
         }
     }
-    differences
+
+    /// The keys in `changes` that must not be left out, because the copy would then keep less than the source.
+    pub(in crate::sync) fn needed(
+        &self,
+        changes: &Changes<'_>,
+        defaults: &BTreeSet<Limits>,
+        excluded: &Patterns,
+    ) -> Vec<&'static str> {
+        let is_needed = |key: &&str| {
+            let mut others = changes.clone();
+            others.remove(*key).is_some()
+                && !self
+                    .shortfalls_of(&self.after(&others, defaults), excluded)
+                    .is_empty()
+        };
+        keys().filter(is_needed).collect()
+    }
+
+    /// The settings of the copy after `changes`, on a broker with any of `defaults`.
+    fn after(&self, changes: &Changes<'_>, defaults: &BTreeSet<Limits>) -> BTreeSet<Limits> {
+        let changed = |target: &Limits, defaults: &Limits| {
+            Limits::read(|key| match changes.get(key) {
+                Some(Some(value)) => Some(*value),
+                Some(None) => defaults.0.get(key).map(String::as_str),
+                None => target.0.get(key).map(String::as_str),
+            })
+        };
+        let unknown = defaults.is_empty().then(Limits::default);
+        let mut all = BTreeSet::new();
+        for defaults in defaults.iter().chain(&unknown) {
+            all.extend(self.targets.iter().map(|target| changed(target, defaults)));
+        }
+        all
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Kafka's defaults, with the `key=value` in `changes` applied.
-    fn read(changes: &str) -> Result<Limits, &'static str> {
-        let defaults = KEYS
-            .into_iter()
-            .zip(["delete", "604800000", "-1", "0", "86400000"]);
-        let changes = changes.split(' ').filter_map(|it| it.split_once('='));
-        let values: BTreeMap<_, _> = defaults.chain(changes).collect();
-        Limits::read(|key| values.get(key).copied())
+    const DEFAULTS: &str = "cleanup.policy=delete retention.ms=700 retention.bytes=-1 delete.retention.ms=100 \
+        min.compaction.lag.ms=0 max.compaction.lag.ms=9223372036854775807";
+
+    fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
+        text.split(' ').filter_map(|pair| pair.split_once('='))
+    }
+
+    /// The brokers in `text`, which `|` separates. Each has the `key=value` that differ from [`DEFAULTS`].
+    fn brokers(text: &str) -> BTreeSet<Limits> {
+        let read = |own| {
+            let values = BTreeMap::from_iter(pairs(DEFAULTS).chain(pairs(own)));
+            Limits::read(|key| values.get(key).copied())
+        };
+        text.split('|').map(read).collect()
+    }
+
+    fn compare(source: &str, target: &str) -> Comparison {
+        Comparison {
+            sources: brokers(source),
+            targets: brokers(target),
+        }
     }
 
     #[test]
-    fn only_limits_that_apply_and_are_lower_count() {
-        // Brokers with different settings are separated by `|`.
-        for (source, target, expected) in [
+    fn a_value_is_needed_only_where_the_copy_then_keeps_more() {
+        for (source, target, needed) in [
             ("", "", ""),
             ("", "retention.ms=-1", ""),
-            ("retention.ms=-1", "", "retention.ms"),
+            ("retention.ms=-1", "", "retention.ms=-1"),
             ("retention.ms=-1", "retention.ms=9223372036854775807", ""),
             (
                 "",
                 "retention.ms=0 retention.bytes=9",
-                "retention.ms retention.bytes",
+                "retention.ms=700 retention.bytes=-1",
             ),
             ("retention.bytes=9", "retention.bytes=10", ""),
-            ("|retention.ms=-1", "", "retention.ms"),
-            ("", "retention.ms=-1|retention.ms=5", "retention.ms"),
-            ("cleanup.policy=compact", "", POLICY),
+            ("|retention.ms=-1", "", "retention.ms=-1"),
+            ("", "retention.ms=-1|retention.ms=5", "retention.ms=700"),
+            ("cleanup.policy=compact", "", "cleanup.policy=compact"),
             ("cleanup.policy=compact", "retention.ms=-1", ""),
-            ("cleanup.policy=", "retention.bytes=9", POLICY),
-            ("", "cleanup.policy=compact", POLICY),
-            ("", "cleanup.policy=compact,delete", POLICY),
-            ("cleanup.policy=compact,delete", "", ""),
             (
                 "cleanup.policy=compact",
+                "cleanup.policy=compact,delete",
+                "cleanup.policy=compact",
+            ),
+            ("cleanup.policy=", "", "cleanup.policy="),
+            ("cleanup.policy=compact|", "", "cleanup.policy="),
+            ("", "cleanup.policy=compact,delete", "cleanup.policy=delete"),
+            (
+                "",
+                "cleanup.policy=compact retention.ms=1",
+                "cleanup.policy=delete retention.ms=700",
+            ),
+            ("cleanup.policy=compact,delete", "", ""),
+            (
+                "cleanup.policy=compact,delete",
                 "cleanup.policy=compact retention.ms=1",
                 "",
             ),
             ("min.compaction.lag.ms=9", "", ""),
             (
                 "cleanup.policy=compact min.compaction.lag.ms=9",
-                "cleanup.policy=compact delete.retention.ms=9",
-                "min.compaction.lag.ms delete.retention.ms",
+                "delete.retention.ms=9 max.compaction.lag.ms=5",
+                "cleanup.policy=compact min.compaction.lag.ms=9 delete.retention.ms=100 \
+                 max.compaction.lag.ms=9223372036854775807",
             ),
         ] {
-            let brokers = |all: &str| all.split('|').map(|it| read(it).unwrap()).collect();
-            let found = differences(&brokers(source), &brokers(target));
-            let keys: Vec<_> = found.iter().map(|it| it.key).collect();
-            assert_eq!(keys.join(" "), expected, "{source} -> {target}");
+            let comparison = compare(source, target);
+            let found = comparison.shortfalls(&Patterns::default());
+            assert_eq!(found, pairs(needed).collect(), "{source} -> {target}");
         }
     }
 
     #[test]
-    fn a_value_that_cannot_be_read_is_an_error() {
-        assert_eq!(read("retention.ms=week"), Err("retention.ms"));
-        assert_eq!(read("cleanup.policy=archive"), Err(POLICY));
-        assert_eq!(Limits::read(|_| None), Err(POLICY));
+    fn excluded_keys_are_left_alone() {
+        let comparison = compare(
+            "cleanup.policy=compact retention.ms=-1",
+            "retention.bytes=9",
+        );
+        let excluded = Patterns::parse("cleanup.policy, retention.bytes").unwrap();
+        assert_eq!(
+            comparison.shortfalls(&excluded),
+            [(RETENTION_MS, "-1")].into()
+        );
+    }
+
+    #[test]
+    fn an_age_limit_is_told_from_other_causes_of_loss() {
+        for (source, target, age) in [
+            ("retention.ms=-1", "|retention.ms=5", Some(5)),
+            ("cleanup.policy=compact", "", Some(700)),
+            ("retention.ms=-1", "retention.bytes=9", None),
+            ("", "cleanup.policy=compact", None),
+        ] {
+            let found = compare(source, target).only_age_limit(&Patterns::default());
+            assert_eq!(found, age, "{source} -> {target}");
+        }
+    }
+
+    #[test]
+    fn no_change_makes_the_copy_keep_less_than_the_source() {
+        /// An empty value is a removal.
+        fn changes(text: &str) -> Changes<'_> {
+            let changes =
+                pairs(text).map(|(key, value)| (key, Some(value).filter(|it| !it.is_empty())));
+            changes.collect()
+        }
+        let (removal, unlimited) = ("retention.ms=", "retention.ms=-1");
+        for (source, target, defaults, planned, made) in [
+            ("", unlimited, Some(""), removal, removal),
+            (
+                "",
+                unlimited,
+                Some("|retention.ms=5"),
+                removal,
+                "retention.ms=700",
+            ),
+            ("", "", Some("retention.ms=5"), removal, ""),
+            ("", unlimited, None, removal, ""),
+            ("", "retention.ms=5", None, removal, "retention.ms=700"),
+            (
+                "cleanup.policy=compact retention.ms=1",
+                unlimited,
+                Some(""),
+                "retention.ms=1",
+                "retention.ms=1 cleanup.policy=compact",
+            ),
+        ] {
+            let comparison = compare(source, target);
+            let defaults = defaults.map(brokers).unwrap_or_default();
+            let mut found = changes(planned);
+            comparison.protect(&mut found, &defaults, &Patterns::default());
+            assert_eq!(found, changes(made), "{source} -> {target}");
+        }
     }
 }

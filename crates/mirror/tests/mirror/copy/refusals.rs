@@ -70,7 +70,7 @@ async fn a_refused_record_stops_its_partition_until_the_setting_is_fixed() {
             write_batch(&clusters.a, Compression::None, batch).await;
         }
     }
-    let running = mirror(&clusters, "");
+    let running = mirror(&clusters, "config.properties.exclude = cleanup.policy");
     for (topic, key, ..) in cases {
         let reason = until_stopped(&running, topic).await;
         let start = format!(
@@ -212,6 +212,7 @@ async fn a_topic_that_denies_writes_stops_only_its_own_partition() {
     };
     allow(AclOperation::CREATE).await;
     allow(AclOperation::DESCRIBE).await;
+    allow(AclOperation::DESCRIBE_CONFIGS).await;
     write(&clusters.a, "denied", 0, ["0"]).await;
     for partition in 0..16 {
         write(&clusters.a, "other", partition, ["0"]).await;

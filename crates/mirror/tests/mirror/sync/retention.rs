@@ -1,173 +1,236 @@
-//! Warnings about copies that expire sooner than their sources.
+//! A copy keeps all that its source keeps, or else the records at risk are not copied.
 
-use ottla_broker::{Broker, Builder, Topic};
+use ottla_broker::{Broker, Builder, EmbeddedCluster, Topic};
 use ottla_client::{
-    AlterConfig, ConfigResource, NewTopic,
-    admin::acls::{AclOperation, Permission},
+    AlterConfig, ConfigResource, Isolation, OffsetSpec, TopicPartition,
+    admin::acls::{AclFilter, AclOperation, Permission},
 };
 use ottla_mirror::Mirror;
 
-use super::{create_acls, topic_acl, topics::alter, with_authorizer};
-use crate::{
-    harness::{Clusters, admin, stop, until_status},
-    logged,
+use super::{
+    create_acls, topic_acl,
+    topics::{alter, create, settings},
+    with_authorizer,
 };
+use crate::harness::{Clusters, admin, read, recreate, stop, until, until_status, write, write_at};
 
 const FLOW: &str = "A->B.enabled = true\nemit.heartbeats.enabled = false";
-
-/// Waits until the warning for `topic` contains `text`, and checks that it was logged once.
-async fn until_warning(mirror: &Mirror, topic: &str, text: &str) {
-    let is_wanted = |it: &&(String, String)| it.0 == topic && it.1.contains(text);
-    let flow = until_status(mirror, text, |it| {
-        it.retention_warnings.iter().any(|it| is_wanted(&it))
-    })
-    .await;
-    let (_, warning) = flow.retention_warnings.iter().find(is_wanted).unwrap();
-    assert_eq!(logged::with(warning).len(), 1, "{warning}");
-}
+const NO_SYNC: &str = "sync.topic.configs.enabled = false";
+const YEAR_2001_MS: i64 = 1_000_000_000_000;
 
 fn with(key: &str, value: &str) -> Builder {
     Broker::builder().set(key, value)
 }
 
+async fn write_old(cluster: &EmbeddedCluster, topic: &str) {
+    write_at(cluster, topic, 0, Some(YEAR_2001_MS), ["old"]).await;
+}
+
+async fn until_settings(cluster: &EmbeddedCluster, topic: &str, expected: &[&str]) {
+    let is_equal = async || (settings(cluster, topic).await == expected).then_some(());
+    until(&format!("{expected:?} for {topic}"), is_equal).await;
+}
+
+/// Waits until the copying of `topic` is stopped for a reason with `text`, and checks that the copy is empty.
+async fn check_held(mirror: &Mirror, target: &EmbeddedCluster, topic: &str, text: &str) {
+    let flow = until_status(mirror, text, |flow| {
+        let topics = flow.topics.iter().filter(|it| &*it.name == topic);
+        let mut partitions = topics.flat_map(|it| &it.partitions);
+        partitions.any(|it| it.stopped.as_ref().is_some_and(|it| it.contains(text)))
+    })
+    .await;
+    assert!(flow.retention_warnings.iter().any(|it| it.0 == topic));
+    let copy = [TopicPartition::new(format!("A.{topic}"), 0)];
+    let admin = admin(target);
+    let ends = admin.list_offsets(&copy, OffsetSpec::Latest, Isolation::ReadUncommitted);
+    assert_eq!(ends.await.unwrap()[&copy[0]], 0);
+}
+
 #[tokio::test]
-async fn a_shorter_retention_from_either_server_properties_is_named() {
-    let plain = Broker::builder;
-    for (source, target, text) in [
-        (
-            with("log.retention.ms", "-1"),
-            plain(),
-            "set retention.ms=-1 for the topic t on A",
-        ),
-        (
-            with("log.retention.minutes", "20000"),
-            plain(),
-            "but 1200000000 on A",
-        ),
-        (
-            with("log.retention.hours", "1000"),
-            plain(),
-            "but 3600000000 on A",
-        ),
-        (
-            with("log.cleanup.policy", "compact"),
-            plain(),
-            "cleanup.policy is delete on B",
-        ),
-        (
-            plain(),
-            with("log.retention.hours", "1"),
-            "retention.ms is 3600000 on B",
-        ),
-        (
-            plain(),
-            with("log.retention.bytes", "5000"),
-            "retention.bytes is 5000 on B",
-        ),
-    ] {
-        logged::start();
-        let clusters = Clusters::of(source.topic("t", 1), target);
-        let mirror = clusters.mirror(FLOW);
-        until_warning(&mirror, "t", text).await;
-        stop(mirror).await;
+async fn inherited_settings_are_copied_before_the_records_where_the_copy_then_keeps_more() {
+    let compacted = Topic::new("compacted", 1).set("cleanup.policy", "compact");
+    let source = with("log.retention.hours", "-1")
+        .set("log.retention.bytes", 9_000_000)
+        .set("log.cleaner.min.compaction.lag.ms", 5000)
+        .set("log.cleaner.delete.retention.ms", 1000)
+        .topic("new", 1)
+        .topic("existing", 1)
+        .topic_with(compacted);
+    let existing = Topic::new("A.existing", 1).set("retention.bytes", 5000);
+    let target = with("log.cleanup.policy", "compact,delete").topic_with(existing);
+    let clusters = Clusters::of(source, target);
+    let (a, b) = (&clusters.a, &clusters.b);
+    for topic in ["new", "existing"] {
+        write_old(a, topic).await;
     }
-}
-
-#[tokio::test]
-async fn a_retention_that_the_target_rejects_is_named() {
-    logged::start();
-    let topic = Topic::new("t", 1)
-        .set("cleanup.policy", "compact")
-        .set("min.compaction.lag.ms", 9000);
-    let target = with("log.cleaner.max.compaction.lag.ms", "5000");
-    let clusters = Clusters::of(Broker::builder().topic_with(topic), target);
-    let mirror = clusters.mirror(FLOW);
-    let text = "min.compaction.lag.ms is 0 on B, which rejects the value 9000 of A";
-    until_warning(&mirror, "t", text).await;
-    stop(mirror).await;
-}
-
-#[tokio::test]
-async fn the_advice_ends_the_warning() {
-    logged::start();
-    let sized = Topic::new("sized", 1)
-        .set("retention.ms", 1000)
-        .set("retention.bytes", 9000);
-    let source = with("log.retention.ms", "-1")
-        .topic("t", 1)
-        .topic_with(sized);
-    let clusters = Clusters::of(source, with("log.retention.bytes", "5000"));
     let mirror = clusters.mirror(&format!(
-        "{FLOW}\nconfig.properties.exclude = retention.bytes"
+        "{FLOW}\nsync.topic.configs.interval.seconds = 3600\nrefresh.topics.interval.seconds = 3600"
     ));
-    until_warning(&mirror, "t", "set retention.ms=-1 for the topic t on A").await;
-    until_warning(
-        &mirror,
-        "t",
-        "set retention.bytes=-1 for the topic A.t on B",
+    let kept = ["cleanup.policy=delete", "retention.ms=-1"];
+    read(b, "A.new", 0, 1).await;
+    assert_eq!(settings(b, "A.new").await, kept);
+    read(b, "A.existing", 0, 1).await;
+    assert_eq!(
+        settings(b, "A.existing").await,
+        [kept[0], "retention.bytes=9000000", kept[1]]
+    );
+    until_settings(
+        b,
+        "A.compacted",
+        &["cleanup.policy=compact", "min.compaction.lag.ms=5000"],
     )
     .await;
-    until_warning(
-        &mirror,
-        "sized",
-        "set retention.bytes=9000 for the topic A.sized on B",
-    )
-    .await;
-    let gauge = r#"ottla_mirror_retention_warnings{source="A",target="B"} 2"#;
-    assert!(mirror.monitor().metrics().contains(gauge));
 
-    alter(&clusters.a, "t", &[AlterConfig::set("retention.ms", "-1")]).await;
-    alter(
-        &clusters.b,
-        "A.t",
-        &[AlterConfig::set("retention.bytes", "-1")],
-    )
-    .await;
-    alter(
-        &clusters.b,
-        "A.sized",
-        &[AlterConfig::set("retention.bytes", "9000")],
-    )
-    .await;
-    until_status(&mirror, "no warning", |it| it.retention_warnings.is_empty()).await;
+    // Only the slot notices the new topic, since no round of discovery is due.
+    recreate(b, "A.new").await;
+    write_old(a, "new").await;
+    read(b, "A.new", 0, 2).await;
+    assert_eq!(settings(b, "A.new").await, kept);
     stop(mirror).await;
 }
 
 #[tokio::test]
-async fn dynamic_defaults_of_each_broker_count_without_the_settings_sync() {
-    let clusters = Clusters::of(Broker::builder(), Broker::builder().nodes(3));
-    let target = admin(&clusters.b);
-    let mirror = clusters.mirror(&format!("{FLOW}\nsync.topic.configs.enabled = false"));
-    // The empty name stands for all brokers. Each value is the shortest so far.
-    for (broker, value) in [("", "9000"), ("1", "8000"), ("2", "7000"), ("3", "6000")] {
-        logged::start();
+async fn changes_of_the_defaults_of_any_broker_are_followed() {
+    let own = Topic::new("t", 1).set("retention.ms", -1);
+    let clusters = Clusters::of(
+        Broker::builder().topic_with(own),
+        Broker::builder().nodes(2),
+    );
+    let (a, b) = (&clusters.a, &clusters.b);
+    let set_default = async |cluster, broker, change| {
         let resource = ConfigResource::new(ConfigResource::BROKER, broker);
-        let change = [AlterConfig::set("log.retention.ms", value)];
-        target.alter_configs(&resource, &change).await.unwrap();
-        let topic = format!("t{value}");
-        let created = admin(&clusters.a)
-            .create_topics(&[NewTopic::new(&topic)])
-            .await;
-        created.unwrap().remove(0).result.unwrap();
-        until_warning(&mirror, &topic, &format!("retention.ms is {value} on B")).await;
+        admin(cluster)
+            .alter_configs(&resource, &[change])
+            .await
+            .unwrap();
+    };
+    let mirror = clusters.mirror(FLOW);
+    until_settings(b, "A.t", &["retention.ms=-1"]).await;
+
+    // The removal of the source's value must not expose the copy to a lower default.
+    set_default(b, "2", AlterConfig::set("log.retention.ms", "9000")).await;
+    alter(a, "t", &[AlterConfig::delete("retention.ms")]).await;
+    until_settings(b, "A.t", &["retention.ms=604800000"]).await;
+
+    set_default(b, "2", AlterConfig::delete("log.retention.ms")).await;
+    until_settings(b, "A.t", &[]).await;
+    set_default(b, "1", AlterConfig::set("log.cleanup.policy", "compact")).await;
+    until_settings(b, "A.t", &["cleanup.policy=delete"]).await;
+    set_default(a, "", AlterConfig::set("log.retention.ms", "-1")).await;
+    until_settings(b, "A.t", &["cleanup.policy=delete", "retention.ms=-1"]).await;
+    stop(mirror).await;
+}
+
+#[tokio::test]
+async fn an_excluded_setting_is_left_to_the_target() {
+    let source = with("log.retention.ms", "-1").topic("t", 1);
+    let target = with("log.retention.bytes", "5000").set("log.initial.task.delay.ms", 3_600_000);
+    let clusters = Clusters::of(source, target);
+    write_old(&clusters.a, "t").await;
+    let mirror = clusters.mirror(&format!(
+        "{FLOW}\nconfig.properties.exclude = retention.ms, min.insync.replicas"
+    ));
+    read(&clusters.b, "A.t", 0, 1).await;
+    assert_eq!(settings(&clusters.b, "A.t").await, ["retention.bytes=-1"]);
+    stop(mirror).await;
+}
+
+#[tokio::test]
+async fn without_the_settings_sync_old_records_wait_for_an_existing_topic() {
+    let source = with("log.retention.ms", "-1")
+        .topic("old", 1)
+        .topic("recent", 1);
+    let target = Broker::builder().topic("A.old", 1).topic("A.recent", 1);
+    let clusters = Clusters::of(source, target);
+    let (a, b) = (&clusters.a, &clusters.b);
+    create(a, "new").await;
+    write_old(a, "new").await;
+    write_old(a, "old").await;
+    write(a, "recent", 0, ["recent"]).await;
+    let mirror = clusters.mirror(&format!("{FLOW}\n{NO_SYNC}"));
+
+    read(b, "A.new", 0, 1).await;
+    assert_eq!(settings(b, "A.new").await, ["retention.ms=-1"]);
+    read(b, "A.recent", 0, 1).await;
+    assert_eq!(settings(b, "A.recent").await, [""; 0]);
+    check_held(
+        &mirror,
+        b,
+        "old",
+        "sync is turned off. Set retention.ms=-1 for that topic",
+    )
+    .await;
+
+    alter(b, "A.old", &[AlterConfig::set("retention.ms", "-1")]).await;
+    read(b, "A.old", 0, 1).await;
+    let gauge = r#"ottla_mirror_retention_warnings{source="A",target="B"} 1"#;
+    assert!(mirror.monitor().metrics().contains(gauge));
+    stop(mirror).await;
+}
+
+#[tokio::test]
+async fn records_wait_while_a_right_is_missing() {
+    use AclOperation as Op;
+    let source = ["t", "u", "v"]
+        .into_iter()
+        .fold(with_authorizer(), |it, topic| it.topic(topic, 1));
+    let target = ["A.t", "A.u", "A.v"]
+        .into_iter()
+        .fold(with_authorizer(), |it, topic| it.topic(topic, 1));
+    let clusters = Clusters::of(source.set("log.retention.ms", -1), target);
+    let (a, b) = (&clusters.a, &clusters.b);
+    let allow = |topic, operation| topic_acl(topic, "ANONYMOUS", operation, Permission::ALLOW);
+    for topic in ["t", "u", "v"] {
+        write_old(a, topic).await;
+    }
+    create_acls(a, &[allow("t", Op::READ)]).await;
+    let on_target = [
+        ("A.u", Op::WRITE),
+        ("A.v", Op::WRITE),
+        ("A.v", Op::DESCRIBE_CONFIGS),
+    ];
+    create_acls(
+        b,
+        &on_target.map(|(topic, operation)| allow(topic, operation)),
+    )
+    .await;
+    let mirror = clusters.mirror(&format!("{FLOW}\nsync.topic.acls.enabled = false"));
+    check_held(&mirror, b, "t", "settings of t on A failed").await;
+    check_held(&mirror, b, "u", "needs DescribeConfigs").await;
+    check_held(&mirror, b, "v", "lacks AlterConfigs").await;
+
+    admin(b).delete_acls(&[AclFilter::default()]).await.unwrap();
+    for topic in ["A.u", "A.v"] {
+        read(b, topic, 0, 1).await;
+        assert_eq!(settings(b, topic).await, ["retention.ms=-1"]);
     }
     stop(mirror).await;
 }
 
 #[tokio::test]
-async fn a_check_that_cannot_be_made_is_a_warning() {
-    logged::start();
-    let source = with_authorizer().topic("t", 1).topic("u", 1);
-    let clusters = Clusters::of(source, with_authorizer().topic("A.t", 1).topic("A.u", 1));
-    for (cluster, topic) in [(&clusters.a, "t"), (&clusters.b, "A.u")] {
-        let read = topic_acl(topic, "ANONYMOUS", AclOperation::READ, Permission::ALLOW);
-        create_acls(cluster, &[read]).await;
-    }
+async fn records_wait_while_the_target_rejects_a_needed_value() {
+    let target = with("log.cleaner.max.compaction.lag.ms", "5000");
+    let clusters = Clusters::of(Broker::builder().topic("t", 1), target);
+    write(&clusters.a, "t", 0, ["waits"]).await;
+    let compacted = [
+        ("cleanup.policy", "compact"),
+        ("min.compaction.lag.ms", "9000"),
+    ];
+    alter(
+        &clusters.a,
+        "t",
+        &compacted.map(|(key, value)| AlterConfig::set(key, value)),
+    )
+    .await;
     let mirror = clusters.mirror(&format!(
-        "{FLOW}\nsync.topic.configs.enabled = false\nsync.topic.acls.enabled = false"
+        "{FLOW}\nconfig.properties.exclude = max.compaction.lag.ms"
     ));
-    until_warning(&mirror, "t", "settings of t on A failed").await;
-    until_warning(&mirror, "u", "settings of A.u on B failed").await;
-    assert_eq!(logged::with("needs DescribeConfigs").len(), 2);
+    check_held(
+        &mirror,
+        &clusters.b,
+        "t",
+        "Set min.compaction.lag.ms=9000 for that topic",
+    )
+    .await;
     stop(mirror).await;
 }

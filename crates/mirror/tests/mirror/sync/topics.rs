@@ -40,7 +40,7 @@ async fn visible(cluster: &EmbeddedCluster) -> Vec<String> {
 }
 
 /// The settings that are set on a topic, as sorted `key=value`.
-async fn settings(cluster: &EmbeddedCluster, topic: &str) -> Vec<String> {
+pub(super) async fn settings(cluster: &EmbeddedCluster, topic: &str) -> Vec<String> {
     until_topic_exists(cluster, topic).await;
     let resources = [ConfigResource::topic(topic)];
     let described = admin(cluster).describe_configs(&resources).await;
@@ -61,7 +61,7 @@ pub(super) async fn alter(cluster: &EmbeddedCluster, topic: &str, changes: &[Alt
         .unwrap();
 }
 
-async fn create(cluster: &EmbeddedCluster, topic: &str) {
+pub(super) async fn create(cluster: &EmbeddedCluster, topic: &str) {
     let created = admin(cluster).create_topics(&[NewTopic::new(topic)]).await;
     created.unwrap().remove(0).result.unwrap();
 }
