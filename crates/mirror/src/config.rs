@@ -1,6 +1,6 @@
 //! MirrorMaker 2's properties file.
 //!
-//! Every key is either applied, reported as having no effect, or refused.
+//! Every key is either applied, reported as having no effect, or refused. A key that is probably a mistake is refused.
 
 mod clients;
 mod describe;
@@ -10,6 +10,7 @@ mod loops;
 mod mistakes;
 mod resolve;
 mod rules;
+mod spelling;
 #[cfg(test)]
 mod tests;
 mod unread;
@@ -18,7 +19,7 @@ use std::sync::Arc;
 
 use std::collections::BTreeMap;
 
-use ottla_config::Properties;
+use ottla_config::{Properties, near_miss};
 use thiserror::Error;
 
 pub use self::flow::Flow;
@@ -110,7 +111,7 @@ impl MirrorConfig {
     /// contacts no cluster.
     ///
     /// # Errors
-    /// - [`ConfigError::Invalid`] if a value is invalid or a setting cannot be honoured, or if the file has more than
+    /// - [`ConfigError::Invalid`] if a value is invalid, a setting cannot be honoured or is probably a mistake, or if the file has more than
     ///   [`Self::MAX_BYTES`], 10,000 settings or 32 clusters.
     /// - [`ConfigError::NoFlows`] if there is nothing to run.
     pub fn parse_with(content: &[u8], options: &ParseOptions) -> Result<Self, ConfigError> {
@@ -131,8 +132,9 @@ impl MirrorConfig {
             .resolve(&options.environment)
             .map_err(ConfigError::of)?;
         let file = File::new(written, resolved);
+        file.refuse_contradictions();
         let (flows, enabled_flows) =
-            read_flows(&file, content, &options.targets).map_err(ConfigError::of)?;
+            read_flows(&file, &options.targets).map_err(ConfigError::of)?;
         let (problems, warnings) = file.finish();
         if !problems.is_empty() {
             return Err(ConfigError::Invalid(problems));
@@ -161,19 +163,16 @@ impl MirrorConfig {
 }
 
 /// The flows to the clusters in `targets`, and all enabled flows.
-fn read_flows(
-    file: &File,
-    content: &[u8],
-    targets: &[String],
-) -> Result<(Vec<Flow>, Arc<[Flow]>), String> {
+fn read_flows(file: &File, targets: &[String]) -> Result<(Vec<Flow>, Arc<[Flow]>), String> {
     let Some(clusters) = read_clusters(file) else {
         return Ok(Default::default());
     };
     let is_selected = |name: &str| targets.is_empty() || targets.iter().any(|it| it == name);
     for target in targets.iter().filter(|it| !clusters.contains(&it.as_str())) {
-        file.warning(format!(
-            "the selected cluster {} is not listed in clusters",
-            shown(target)
+        file.problem(format!(
+            "the selected cluster {} is not listed in clusters. Select among {}",
+            shown(target),
+            shown(&clusters.join(", "))
         ));
     }
     let clients = Clients::new(file)?;
@@ -184,7 +183,7 @@ fn read_flows(
         }
     }
     unread::report(file, &clusters, &flows);
-    mistakes::report(file, content, &clusters, &flows);
+    mistakes::report(file, &clusters, &flows);
     loops::check(file, &flows);
     check_separate_state(file, &flows);
     let enabled = flows.iter().filter(|it| it.enabled).cloned().collect();
@@ -215,6 +214,13 @@ fn check_separate_state(file: &File, flows: &[Flow]) {
 
 fn read_clusters(file: &File) -> Option<Vec<&str>> {
     let Some(setting) = file.scope([""]).get("clusters") else {
+        if let Some(typed) = file
+            .all()
+            .find(|setting| near_miss(setting.key, ["clusters"]).is_some())
+        {
+            typed.refuse("is unknown. Did you mean clusters?");
+            return None;
+        }
         let is_connector = file
             .all()
             .any(|it| it.key == "source.cluster.bootstrap.servers");

@@ -20,13 +20,14 @@ REPLICATED = ("", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic
 
 
 def write_file(path: Path, sides: Sequence[Side], lines: Sequence[str], replicas: int = 1) -> Path:
-    """Writes a properties file with short intervals, in which MirrorMaker 2 too leaves out aborted records."""
+    """Writes a properties file with short intervals, in which MirrorMaker 2 too leaves out aborted records. `lines` replace its settings."""
     common = [f"clusters = {', '.join(side.alias for side in sides)}", "sync.group.offsets.enabled = true"]
     for side in sides:
         common += [f"{side.alias}.bootstrap.servers = {side.bootstrap}", f"{side.alias}.consumer.isolation.level = read_committed"]
     common += [f"{job}.interval.seconds = 2" for job in INTERVALS]
     common += [f"{prefix}replication.factor = {replicas}" for prefix in REPLICATED]
-    path.write_text("".join(f"{line}\n" for line in [*common, *lines]))
+    by_key = {line.partition("=")[0].strip(): line for line in [*common, *lines]}
+    path.write_text("".join(f"{line}\n" for line in by_key.values()))
     return path
 
 

@@ -34,8 +34,11 @@ fn failures_have_the_exit_codes_of_apaches_script() {
     let directory = TempDir::new().unwrap();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = taken.local_addr().unwrap();
-    let valid =
-        format!("{SAMPLE}A.bootstrap.servers={taken}\nB.bootstrap.servers={taken}\ntasks.max=2\n");
+    let valid = ["localhost:9092", "localhost:9192"]
+        .iter()
+        .fold(format!("{SAMPLE}tasks.max=2\n"), |text, address| {
+            text.replace(address, &taken.to_string())
+        });
     fs::write(
         directory.path().join("invalid"),
         format!("{valid}transforms=mask\ntopics=("),
@@ -62,7 +65,7 @@ fn failures_have_the_exit_codes_of_apaches_script() {
         (
             "valid --clusters C",
             2,
-            &["No source->target replication flows."],
+            &["the selected cluster C is not listed in clusters"],
         ),
         (
             &format!("valid --metrics-listener {taken}"),
@@ -113,7 +116,9 @@ fn the_old_script_prints_a_file_that_continues_its_work() {
     let write = |name, text: String| fs::write(directory.path().join(name), text).unwrap();
     write(
         "c",
-        format!("bootstrap.servers={from}\ngroup.id=mm1\nssl.key.password=hunter2"),
+        format!(
+            "bootstrap.servers={from}\ngroup.id=mm1\nsecurity.protocol=PLAINTEXT\nssl.key.password=hunter2"
+        ),
     );
     write("p", format!("bootstrap.servers={to}\nlinger.ms=1"));
 

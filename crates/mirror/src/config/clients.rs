@@ -191,6 +191,14 @@ impl<'a> Clients<'a> {
         let families = role.access.choice("security.protocol", &protocols)?;
         let mut properties =
             BTreeMap::from([("security.protocol", role.access.text("security.protocol")?)]);
+        for family in ["ssl.", "ottla.ssl.", "sasl."]
+            .iter()
+            .filter(|family| !families.contains(family))
+        {
+            for (_, setting) in role.access.starting_with(family) {
+                setting.excuse();
+            }
+        }
         // A token endpoint is reached over TLS, whatever the protocol is.
         let has_endpoint = families.contains(&"sasl.")
             && role

@@ -28,6 +28,8 @@ pub(super) struct File {
 #[derive(Default)]
 struct Findings {
     read: BTreeSet<String>,
+    /// Security settings that are known to be unused on purpose.
+    excused: BTreeSet<String>,
     names: BTreeSet<&'static str>,
     /// Messages with their lines, by which they are sorted. Flows that share a setting report it once.
     problems: BTreeSet<(usize, String)>,
@@ -69,6 +71,23 @@ impl File {
     /// The names, without prefixes, that have been looked up.
     pub(super) fn known_names(&self) -> BTreeSet<&'static str> {
         self.findings.borrow().names.clone()
+    }
+
+    /// Refuses the keys that the file has twice, with different values.
+    pub(super) fn refuse_contradictions(&self) {
+        for (key, value, earlier) in self.written.replaced() {
+            if self.written.get(key).map(str::trim) == Some(value.trim()) {
+                continue;
+            }
+            let setting = Setting {
+                file: self,
+                key,
+                value: "",
+            };
+            setting.refuse(format_args!(
+                "has another value on line {earlier}. Keep one line, and separate the items of a list with commas"
+            ));
+        }
     }
 
     /// Records a fault that belongs to no line.
@@ -161,6 +180,19 @@ impl Setting<'_> {
         if !read.contains(self.key) {
             read.insert(self.key.to_owned());
         }
+    }
+
+    /// Notes that the file itself explains why this security setting is unused, for example by choosing `PLAINTEXT`.
+    pub(super) fn excuse(&self) {
+        self.file
+            .findings
+            .borrow_mut()
+            .excused
+            .insert(self.key.to_owned());
+    }
+
+    pub(super) fn is_excused(&self) -> bool {
+        self.file.findings.borrow().excused.contains(self.key)
     }
 
     fn message(&self, predicate: impl Display) -> (usize, String) {

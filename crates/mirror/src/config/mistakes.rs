@@ -1,31 +1,30 @@
-//! Warnings for valid settings that probably do not do what their author expects.
-
-use ottla_config::Properties;
+//! Valid settings that probably do not do what their author expects.
 
 use super::{
     file::{COMMENT_RULE, File, has_comment},
     flow::Flow,
-    unread::strip_level,
+    spelling::strip_level,
 };
 
 /// The settings that are lists of regular expressions.
-const FILTERS: [&str; 6] = [
+pub(super) const FILTERS: [&str; 8] = [
     "topics",
     "topics.exclude",
     "topics.blacklist",
     "groups",
     "groups.exclude",
     "groups.blacklist",
+    "config.properties.exclude",
+    "config.properties.blacklist",
 ];
 
-pub(super) fn report(file: &File, content: &[u8], clusters: &[&str], flows: &[Flow]) {
+pub(super) fn report(file: &File, clusters: &[&str], flows: &[Flow]) {
     for setting in file.all() {
         let name = strip_level(setting.key, clusters).filter(|it| FILTERS.contains(it));
         if let Some(fault) = name.and_then(|name| filter_fault(name, setting.value)) {
-            setting.warn(fault);
+            setting.refuse(fault);
         }
     }
-    repeated_filters(file, content, clusters);
     let enabled: Vec<_> = flows.iter().filter(|it| it.enabled).collect();
     if !enabled.is_empty() {
         misplaced_client_settings(file, clusters, &enabled);
@@ -42,39 +41,14 @@ fn filter_fault(name: &str, list: &str) -> Option<String> {
     };
     let fault = if has_comment(list) {
         return Some(format!("includes the text after '#'. {COMMENT_RULE}"));
-    } else if name.starts_with("topics") && items.clone().any(is_unmatchable) {
-        "has quotes, spaces or semicolons, which no topic name has. Separate topics with commas"
+    } else if !name.starts_with("groups") && items.clone().any(is_unmatchable) {
+        "has quotes, spaces or semicolons, which no name has. Separate names with commas"
     } else if items.any(is_wildcard) {
         "takes regular expressions, in which * repeats the character before it. Write .* for any text"
     } else {
         return None;
     };
     Some(fault.to_owned())
-}
-
-/// Reports filters that are set on several lines. Only the last line counts.
-fn repeated_filters(file: &File, content: &[u8], clusters: &[&str]) {
-    let mut is_continued = false;
-    for (index, line) in String::from_utf8_lossy(content).lines().enumerate() {
-        if std::mem::replace(&mut is_continued, line.ends_with('\\')) {
-            continue;
-        }
-        // The whole file has been parsed, so a line that fails alone is only a part of a setting.
-        let Ok(alone) = Properties::decode(line.as_bytes()) else {
-            continue;
-        };
-        let is_filter = |key| strip_level(key, clusters).is_some_and(|it| FILTERS.contains(&it));
-        if let Some((key, _)) = alone.iter().next()
-            && is_filter(key)
-            && let Some(last) = file.all().find(|it| it.key == key)
-            && last.line().is_some_and(|last| last > index + 1)
-        {
-            last.warn(format_args!(
-                "replaces line {}. To use both, list them on one line, separated by commas",
-                index + 1
-            ));
-        }
-    }
 }
 
 /// Reports settings that reach only the clients of internal topics, although they are typically meant for the records.

@@ -7,11 +7,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_client::{Connector, Isolation};
 
-use ottla_config::patterns::Filter;
+use ottla_config::{Scope as ConfigScope, near_miss, patterns::Filter};
 
 use super::{
     clients::{Clients, Role},
-    file::{File, Scope, Setting},
+    file::{File, Scope, Setting, shown},
     flow::{
         Checkpoints, Flow, Guarantee, Heartbeats, InternalTopic, Location, OffsetSyncs,
         ProducerSettings, Side, Topics, Worker,
@@ -24,6 +24,15 @@ const EXCLUDED_GROUPS: &str = "console-consumer-.*, connect-.*, __.*";
 const EXCLUDED_CONFIGS: &str = "follower.replication.throttled.replicas, leader.replication.throttled.replicas, \
     message.timestamp.difference.max.ms, log.message.timestamp.before.max.ms, log.message.timestamp.after.max.ms, \
     message.timestamp.type, unclean.leader.election.enable, min.insync.replicas";
+
+/// The keys after `offset.storage.` that are not passed on as settings of the positions topic.
+const OWN_STORAGE_KEYS: [&str; 5] = [
+    "topic",
+    "partitions",
+    "replication.factor",
+    "cleanup.policy",
+    "file.filename",
+];
 
 /// The reader of the settings for one ordered pair of clusters.
 pub(super) struct Pair<'a> {
@@ -187,17 +196,21 @@ impl<'a> Pair<'a> {
         let mut settings = BTreeMap::new();
         for (name, setting) in scope.starting_with("offset.storage.") {
             let name = name.trim_start_matches("offset.storage.");
-            if ![
-                "topic",
-                "partitions",
-                "replication.factor",
-                "cleanup.policy",
-                "file.filename",
-            ]
-            .contains(&name)
+            if OWN_STORAGE_KEYS.contains(&name) {
+                continue;
+            }
+            setting.mark_read();
+            // The target may know topic settings that Ottla does not.
+            let topic_keys = ottla_config::keys(ConfigScope::Topic)
+                .iter()
+                .map(|key| key.name);
+            match near_miss(name, topic_keys.chain(OWN_STORAGE_KEYS)).filter(|meant| *meant != name)
             {
-                setting.mark_read();
-                settings.insert(name.to_owned(), setting.value.to_owned());
+                Some(meant) => {
+                    let prefix = shown(&setting.key[..setting.key.len() - name.len()]);
+                    setting.refuse(format_args!("is unknown. Did you mean {prefix}{meant}?"));
+                }
+                None => drop(settings.insert(name.to_owned(), setting.value.to_owned())),
             }
         }
         InternalTopic {

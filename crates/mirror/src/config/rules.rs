@@ -145,6 +145,36 @@ pub(super) const RULES: &[Rule] = &[
         ],
         "metrics are served in the Prometheus format",
     ),
+    unused(
+        &[
+            "confluent.*",
+            "reporter.*",
+            "schema.registry.*",
+            "basic.auth.*",
+            "bearer.auth.*",
+        ],
+        "it configures another vendor's software",
+    ),
+    unused(
+        &[
+            "bootstrap.controllers",
+            "bootstrap.resolve.timeout.ms",
+            "metadata.cluster.check.enable",
+            "share.*",
+        ],
+        "the mirror's clients do not have this feature",
+    ),
+    unused(
+        &[
+            "zookeeper.*",
+            "auto.commit.enable",
+            "fetch.message.max.bytes",
+            "fetch.wait.max.ms",
+            "offsets.storage",
+            "timeout.ms",
+        ],
+        "only the clients of old Kafka releases have it",
+    ),
     unused(&["use.incremental.alter.configs"], "Kafka 4.0 removed it"),
     unused(&["acks"], "records are always written with acks=all").except(&["all", "-1"]),
     unused(&["enable.idempotence"], "writes are always idempotent").except(&["true"]),

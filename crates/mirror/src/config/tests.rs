@@ -1,3 +1,5 @@
+mod mistakes;
+
 use std::time::Duration;
 
 use ottla_client::{AutoOffsetReset, Compression, Connector, Isolation};
@@ -11,8 +13,18 @@ const BASE: &str =
 const IDENTITY: &str =
     "replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 
+/// [`BASE`] and then `lines`. A line of `BASE` whose key `lines` also has is left empty.
+fn file(lines: &str) -> String {
+    let own = Properties::decode(lines.as_bytes()).unwrap();
+    let is_replaced = |line: &str| own.get(line.split(' ').next().unwrap()).is_some();
+    let base = BASE
+        .lines()
+        .map(|line| if is_replaced(line) { "" } else { line });
+    Vec::from_iter(base.chain([lines])).join("\n")
+}
+
 fn config(lines: &str) -> MirrorConfig {
-    MirrorConfig::parse(format!("{BASE}{lines}")).unwrap()
+    MirrorConfig::parse(file(lines)).unwrap()
 }
 
 /// The flow `A->B` of a file that has no warnings.
@@ -24,9 +36,7 @@ fn flow(lines: &str) -> Flow {
 }
 
 fn problems(lines: &str) -> String {
-    MirrorConfig::parse(format!("{BASE}{lines}"))
-        .unwrap_err()
-        .to_string()
+    MirrorConfig::parse(file(lines)).unwrap_err().to_string()
 }
 
 fn names(config: &MirrorConfig) -> Vec<(String, bool)> {
@@ -83,8 +93,8 @@ fn every_pair_is_a_flow_unless_its_heartbeats_are_off() {
 
 #[test]
 fn selected_clusters_need_only_their_own_key_stores() {
-    let file = format!(
-        "{BASE}A.security.protocol = SSL\nA.ssl.truststore.location = /missing\nA->B.enabled = false"
+    let file = file(
+        "A.security.protocol = SSL\nA.ssl.truststore.location = /missing\nA->B.enabled = false",
     );
     let only = |target: &str| {
         let options = ParseOptions {
@@ -100,7 +110,10 @@ fn selected_clusters_need_only_their_own_key_stores() {
             .to_string()
             .starts_with("the security settings of A cannot be used")
     );
-    assert_eq!(only("C").unwrap_err(), ConfigError::NoFlows);
+    assert_eq!(
+        only("C").unwrap_err().to_string(),
+        "the selected cluster C is not listed in clusters. Select among A, B"
+    );
 }
 
 #[test]
@@ -304,18 +317,6 @@ fn each_setting_without_effect_has_one_warning() {
             "has no effect: Kafka Connect's",
         ),
         (
-            "A->B.topic = orders",
-            "is unknown. Did you mean A->B.topics?",
-        ),
-        (
-            "A.ssl.trustore.location = x",
-            "is unknown. Did you mean A.ssl.truststore.location?",
-        ),
-        (
-            "A.ssl.truststore.location = x",
-            "has no effect: no client that reads it",
-        ),
-        (
             "producer.compression.type = zstd",
             "has no effect, as in MirrorMaker 2: compression.type is read with the prefix TARGET.producer.",
         ),
@@ -323,10 +324,9 @@ fn each_setting_without_effect_has_one_warning() {
             "B.replication.factor = 1",
             "has no effect, as in MirrorMaker 2: replication.factor is read with the prefix SOURCE->TARGET.",
         ),
-        ("A->C.enabled = true", "has no effect: it names no flow"),
         (
             "C.bootstrap.servers = c:3",
-            "is unknown, and C is not listed in clusters",
+            "has no effect: its cluster is not listed in clusters",
         ),
         (
             "B->A.topics = orders",
@@ -340,29 +340,6 @@ fn each_setting_without_effect_has_one_warning() {
         (
             "A.consumer.group.id = g",
             "has no effect: the source is read without",
-        ),
-        ("topics = \"orders\"", "has quotes, spaces or semicolons"),
-        ("topics = .* # all", "includes the text after '#'"),
-        ("A->B.groups = .* # all", "includes the text after '#'"),
-        ("topics = a, orders-*", "takes regular expressions"),
-        ("topics.include = a", "is unknown. Did you mean topics?"),
-        (
-            "A->B.groups.whitelist = a",
-            "is unknown. Did you mean A->B.groups?",
-        ),
-        (
-            "sync.group.offsets = true",
-            "is unknown. Did you mean sync.group.offsets.enabled?",
-        ),
-        (
-            "emit.checkpoints.interval = 5",
-            "is unknown. Did you mean emit.checkpoints.interval.seconds?",
-        ),
-        ("B -> A.enabled = true", "is followed by a space"),
-        ("B-> A.enabled = true", "is followed by a space"),
-        (
-            "password =\"secret\";",
-            "is unknown. If it continues sasl.jaas.config",
         ),
         (
             "A->B.producer.max.request.size = 9",
@@ -389,18 +366,6 @@ fn each_setting_without_effect_has_one_warning() {
             "{warnings:?}"
         );
     }
-}
-
-#[test]
-fn a_filter_on_two_lines_is_reported() {
-    let config = config("A->B.topics = a\n# A->B.topics = b\nA->B.topics = c");
-    assert!(
-        matches!(&config.warnings[..], [only] if only.starts_with("line 7: A->B.topics replaces line 5.")),
-        "{:?}",
-        config.warnings
-    );
-    let flow = flow("groups = a, \\\n topics\ntopics = x\\\\w*, [ab]*, c.*\nA->B.groups = b");
-    assert!(flow.copies("xy"));
 }
 
 #[test]

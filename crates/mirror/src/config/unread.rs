@@ -1,4 +1,4 @@
-//! The explanation for each setting that no flow has read.
+//! The verdict on each setting that no flow has read: a refusal if it is probably a mistake, or else a warning.
 
 use std::collections::BTreeSet;
 
@@ -6,28 +6,14 @@ use ottla_client::sasl;
 use ottla_config::references::security_keys;
 
 use super::{
-    file::{File, Setting, shown},
+    file::{File, Setting},
     flow::Flow,
+    mistakes::FILTERS,
     rules::{RULES, Rule},
+    spelling::{Vocabulary, strip_level},
 };
 
-/// The prefixes that select a client, longest first.
-const CLIENT_PREFIXES: [&str; 14] = [
-    "source.consumer.",
-    "source.producer.",
-    "source.admin.",
-    "source.cluster.",
-    "target.consumer.",
-    "target.producer.",
-    "target.admin.",
-    "target.cluster.",
-    "producer.override.",
-    "consumer.override.",
-    "admin.override.",
-    "consumer.",
-    "producer.",
-    "admin.",
-];
+const REVOCATIONS: &str = "ottla.ssl.crl.location";
 
 /// Settings with the places at which they are read. All others belong to a flow.
 const PLACES: [(&[&str], &str); 7] = [
@@ -100,27 +86,53 @@ fn is_security_key(name: &str) -> bool {
 pub(super) fn is_client_security_key(name: &str) -> bool {
     match name.starts_with("ssl.") {
         true => is_security_key(name) && name != "ssl.secure.random.implementation",
-        false => name == "ottla.ssl.crl.location" || sasl::Client::KEYS.contains(&name),
+        false => name == REVOCATIONS || sasl::Client::KEYS.contains(&name),
     }
 }
 
 /// Reports the settings that have no effect, and refuses those that must not be ignored.
 pub(super) fn report(file: &File, clusters: &[&str], flows: &[Flow]) {
-    let mut known = file.known_names();
-    known.extend(security_keys());
-    known.extend(
-        RULES
-            .iter()
-            .flat_map(|it| it.names)
-            .filter(|it| !it.ends_with('*')),
+    let mut applied = file.known_names();
+    applied.extend(
+        security_keys()
+            .chain([REVOCATIONS])
+            .chain(["config.providers"]),
     );
+    let others = RULES.iter().flat_map(|rule| rule.names.iter().copied());
+    let words = Vocabulary::new(
+        file,
+        clusters,
+        applied,
+        others.filter(|name| !name.ends_with('*')),
+    );
+    let unread = file.unread();
+    let unread_keys = BTreeSet::from_iter(unread.iter().map(|setting| setting.key));
+    let read = file
+        .all()
+        .filter(|setting| !unread_keys.contains(setting.key));
+    let read = read.filter_map(|setting| {
+        Some((
+            words.name(strip_level(setting.key, clusters)?),
+            setting.value,
+        ))
+    });
+    let read = BTreeSet::from_iter(read);
+    // Kafka Connect's REST server takes its key stores from the same keys as the clients.
+    if file.all().any(|setting| {
+        setting.key.ends_with("listeners") && setting.value.to_ascii_lowercase().contains("https:")
+    }) {
+        unread
+            .iter()
+            .filter(|setting| setting.key.contains("ssl."))
+            .for_each(Setting::excuse);
+    }
     let providers = file
         .scope([""])
         .text("config.providers")
         .unwrap_or_default();
-    for setting in file.unread() {
+    for setting in unread {
         if !is_provider_setting(providers, setting.key) {
-            explain(setting, clusters, &known);
+            explain(setting, &words, &read);
         }
     }
     // The most common mistake: a flow has its topics, but was never turned on.
@@ -148,18 +160,28 @@ fn is_provider_setting(providers: &str, key: &str) -> bool {
     key == "config.providers" || providers.split(',').any(is_of)
 }
 
-fn explain(setting: Setting<'_>, clusters: &[&str], known: &BTreeSet<&'static str>) {
+fn explain(setting: Setting<'_>, words: &Vocabulary<'_>, read: &BTreeSet<(&str, &str)>) {
     if setting.value.starts_with("->") || setting.key.ends_with("->") {
-        return setting.warn("is followed by a space, so the line has no effect. Write SOURCE->TARGET without spaces");
+        return setting.refuse("is followed by a space. Write SOURCE->TARGET without spaces");
     }
-    let Some(rest) = strip_level(setting.key, clusters) else {
-        let list = clusters.join(", ");
-        return setting.warn(format_args!(
-            "has no effect: it names no flow between two of the clusters {list}"
+    let enables_flow = setting.key.contains("->")
+        && setting
+            .key
+            .rsplit("->")
+            .next()
+            .and_then(|rest| rest.split_once('.'))
+            .is_some_and(|(_, name)| name == "enabled")
+        && !setting.value.eq_ignore_ascii_case("false");
+    if !enables_flow && words.is_of_retired_cluster(setting.key) {
+        return setting.warn("has no effect: its cluster is not listed in clusters");
+    }
+    let Some(rest) = strip_level(setting.key, words.clusters) else {
+        return setting.refuse(format_args!(
+            "names no flow. {}",
+            words.flow_advice(setting.key)
         ));
     };
-    let name = CLIENT_PREFIXES.iter().find_map(|it| rest.strip_prefix(it));
-    let name = name.filter(|_| !known.contains(rest)).unwrap_or(rest);
+    let name = words.name(rest);
     if let Some(rule) = Rule::find(name) {
         match rule.reason {
             _ if rule
@@ -169,76 +191,60 @@ fn explain(setting: Setting<'_>, clusters: &[&str], known: &BTreeSet<&'static st
             reason if rule.is_error => setting.refuse(format_args!("is not supported: {reason}")),
             reason => setting.warn(format_args!("has no effect: {reason}")),
         }
-    } else if is_client_security_key(name) {
-        setting.warn("has no effect: no client that reads it has a security.protocol that uses it");
+        return;
+    }
+    // A line is harmless if it asks for nothing, or if the same value is also set where it is read.
+    let is_harmless = read.contains(&(name, setting.value));
+    if is_client_security_key(name) {
+        if is_harmless || setting.value.is_empty() || setting.is_excused() {
+            setting.warn(
+                "has no effect: no client that reads it has a security.protocol that uses it",
+            );
+        } else {
+            setting.refuse(format_args!(
+                "is read by no client. Write it as CLUSTER.{name}, and set CLUSTER.security.protocol"
+            ));
+        }
     } else if is_security_key(name) {
         setting.warn("has no effect: the TLS and SASL clients do not use it");
     } else if rest.contains("consumer.")
         && ["group.id", "session.timeout.ms", "heartbeat.interval.ms"].contains(&name)
     {
         setting.warn("has no effect: the source is read without a consumer group");
-    } else if known.contains(name) {
+    } else if words.knows(name) {
         let place = PLACES.iter().find(|(names, _)| names.contains(&name));
         let place = place.map_or(
             "with the prefix SOURCE->TARGET. or without a prefix",
             |it| it.1,
         );
-        setting.warn(format_args!(
-            "has no effect, as in MirrorMaker 2: {name} is read {place}"
-        ));
+        if is_decisive(name) && !is_harmless {
+            setting.refuse(format_args!("is misplaced: {name} is read {place}"));
+        } else {
+            setting.warn(format_args!(
+                "has no effect, as in MirrorMaker 2: {name} is read {place}"
+            ));
+        }
     } else if ["username", "password"].contains(&setting.key) {
-        setting.warn(
+        setting.refuse(
             "is unknown. If it continues sasl.jaas.config, end the line before it with a backslash",
         );
-    } else if let Some(near) = synonym(name, known).or_else(|| nearest(name, known)) {
-        let prefix = shown(&setting.key[..setting.key.len() - name.len()]);
-        setting.warn(format_args!("is unknown. Did you mean {prefix}{near}?"));
-    } else if let Some((cluster, _)) = rest
-        .split_once('.')
-        .filter(|(_, name)| known.contains(name) && rest == setting.key)
-    {
-        setting.warn(format_args!(
-            "is unknown, and {} is not listed in clusters",
-            shown(cluster)
-        ));
+    } else if let Some(advice) = words.advice(setting.key, rest) {
+        setting.refuse(format_args!("is unknown. {advice}"));
     } else {
         setting.warn("is unknown, and has no effect");
     }
 }
 
-/// `key` without the prefix of a flow or a cluster. `None` if it names a flow that does not exist.
-pub(super) fn strip_level<'a>(key: &'a str, clusters: &[&str]) -> Option<&'a str> {
-    let after_cluster = |text: &'a str, except: &str| {
-        let others = clusters.iter().filter(|it| **it != except);
-        let rests = others.filter_map(|it| text.strip_prefix(*it)?.strip_prefix('.'));
-        rests.min_by_key(|rest| rest.len())
-    };
-    match key.split_once("->") {
-        Some((source, rest)) if clusters.contains(&source) => after_cluster(rest, source),
-        Some(_) => None,
-        None => Some(after_cluster(key, "").unwrap_or(key)),
-    }
-}
-
-/// The known name that differs from `name` by a missing or an invented last part.
-fn synonym(name: &str, known: &BTreeSet<&'static str>) -> Option<&'static str> {
-    let longer = [".enabled", ".seconds"].map(|end| format!("{name}{end}"));
-    let shorter =
-        [".include", ".whitelist", ".regex", ".pattern"].map(|end| name.strip_suffix(end));
-    let mut names = longer
-        .iter()
-        .map(String::as_str)
-        .chain(shorter.into_iter().flatten());
-    names.find_map(|it| known.get(it).copied())
-}
-
-/// The known name that differs from `name` by a typing error.
-fn nearest(name: &str, known: &BTreeSet<&'static str>) -> Option<&'static str> {
-    let limit = (name.len() / 5).clamp(1, 3);
-    let name = name.to_ascii_lowercase().replace('_', ".");
-    let similar = known
-        .iter()
-        .filter(|it| it.len().abs_diff(name.len()) <= limit && !name.ends_with(&format!(".{it}")));
-    let distances = similar.map(|it| (strsim::osa_distance(&name, it), *it));
-    distances.filter(|it| it.0 <= limit).min().map(|it| it.1)
+/// Whether the setting `name` decides what is copied, where to, or how securely. Most other settings only tune a client.
+fn is_decisive(name: &str) -> bool {
+    FILTERS.contains(&name)
+        || name.ends_with("enabled")
+        || name.starts_with("replication.policy.")
+        || [
+            "bootstrap.servers",
+            "security.protocol",
+            "ottla.start.group",
+            "use.defaults.from",
+        ]
+        .contains(&name)
 }
