@@ -85,6 +85,12 @@ impl Lessons {
     ) -> bool {
         let count = batch.records_count();
         match error.code() {
+            // The target may refuse only the compressed form, such as LZ4 in two frames. Larger batches are encoded
+            // again by the search below.
+            Some(ErrorCode::INVALID_RECORD) if count == 1 && origin.is_passed_through => {
+                self.doubted_at = Some(Instant::now());
+                true
+            }
             Some(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE) => {
                 !flow.writer.has_compression && !std::mem::replace(&mut self.refuses_codec, true)
             }

@@ -1,12 +1,16 @@
 //! Records that the target refuses.
 
+use std::time::Duration;
+
 use ottla_broker::{Broker, SecurityProtocol, Topic};
 use ottla_client::{
-    Admin, Compression, ConfigResource, Connector, ProduceRecord,
+    Admin, Compression, ConfigResource, Connector, ProduceRecord, Uuid,
     admin::acls::{Acl, AclOperation, PatternType, Permission, ResourceType},
+    relay::produce_once,
     sasl::Mechanism,
 };
 use ottla_mirror::{FlowSnapshot, Mirror};
+use ottla_records::{BatchBuilder, HEADER_LEN, RecordDraft, SIZE_FIELD_END, WallMs, recompute_crc};
 
 use super::{
     expect, failures::use_transaction_version_1, mirror, numbers, record, set, until_position,
@@ -103,6 +107,55 @@ async fn a_refused_record_stops_its_partition_until_the_setting_is_fixed() {
             reason(&until_position(&running, topic, 200).await, topic),
             None
         );
+    }
+    stop(running).await;
+}
+
+/// A batch of one record, in gzip data that Java cannot read. A leader refuses it with `INVALID_RECORD` if
+/// `has_wrong_checksum`, and otherwise with `UNKNOWN_SERVER_ERROR`.
+fn unreadable_in_java(value: &str, has_wrong_checksum: bool) -> Vec<u8> {
+    let mut builder = BatchBuilder::new().compression(Compression::Gzip);
+    builder.append(&RecordDraft::new(WallMs(5), None, Some(value.as_bytes())));
+    let mut bytes = builder.build().unwrap();
+    let mut member = bytes.split_off(HEADER_LEN);
+    if has_wrong_checksum {
+        let (flags, header_end) = (3, 10);
+        member[flags] |= 0x02;
+        member.splice(header_end..header_end, [0, 0]);
+    }
+    let empty = Compression::Gzip.compress(None, &[]).unwrap();
+    bytes.extend(empty.repeat(if has_wrong_checksum { 1 } else { 200 }));
+    bytes.extend(member);
+    let size = i32::try_from(bytes.len() - SIZE_FIELD_END).unwrap();
+    bytes[SIZE_FIELD_END - 4..SIZE_FIELD_END].copy_from_slice(&size.to_be_bytes());
+    let (header, payload) = bytes.split_first_chunk_mut().unwrap();
+    recompute_crc(header, payload);
+    bytes
+}
+
+#[tokio::test]
+async fn a_batch_whose_compression_the_target_refuses_is_encoded_again() {
+    let cases = [("checksum", true), ("members", false)];
+    let (mut a, mut b) = (Broker::builder(), Broker::builder());
+    let lasting = |name: &str| Topic::new(name, 1).set("retention.ms", "-1");
+    for (topic, _) in cases {
+        a = a.topic_with(lasting(topic).set("ottla.produce.validation", "relaxed"));
+        b = b.topic_with(lasting(&format!("A.{topic}")));
+    }
+    let clusters = Clusters::of(a, b);
+    let source = admin(&clusters.a);
+    let leader = source.brokers().await.unwrap()[0].id;
+    let connection = source.cluster().node(leader).await.unwrap();
+    for (topic, has_wrong_checksum) in cases {
+        let batch = unreadable_in_java("0", has_wrong_checksum);
+        let timeout = Duration::from_secs(60);
+        produce_once(&connection, topic, Uuid::ZERO, 0, &batch, timeout)
+            .await
+            .unwrap();
+    }
+    let running = mirror(&clusters, "");
+    for (topic, _) in cases {
+        expect(&clusters, &format!("A.{topic}"), 0, &numbers(0..1)).await;
     }
     stop(running).await;
 }
