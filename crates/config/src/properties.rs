@@ -23,8 +23,6 @@ pub struct Properties {
     pub(crate) references: ConfigMap,
     /// Whether the file is neither UTF-8 nor UTF-16.
     pub(crate) is_latin_1: bool,
-    /// The keys that the file has more than once.
-    repeated: Vec<String>,
     /// The entries of the file that a later line has replaced.
     replaced: Vec<Entry>,
 }
@@ -128,7 +126,6 @@ impl Properties {
         let mut properties = Self::default();
         properties::parse(text, syntax, |key, value, line| {
             if let Some(earlier) = properties.entry(&key).cloned() {
-                properties.repeated.push(key.clone());
                 properties.replaced.push(earlier);
             }
             properties.put(key, value, line);
@@ -175,16 +172,11 @@ impl Properties {
             .filter(|line| *line > 0)
     }
 
-    /// The keys that the file has more than once. Only their last values count.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn repeated_keys(&self) -> &[String] {
-        &self.repeated
-    }
-
-    /// The key, the value and the line of each entry that a later line of the file has replaced.
-    pub fn replaced(&self) -> impl Iterator<Item = (&str, &str, usize)> {
-        let entries = self.replaced.iter();
+    /// The key, the value and the line of each entry to which a later line of the file gives another value.
+    pub fn contradicted(&self) -> impl Iterator<Item = (&str, &str, usize)> {
+        let differs =
+            |entry: &&Entry| self.get(&entry.key).map(str::trim) != Some(entry.value.trim());
+        let entries = self.replaced.iter().filter(differs);
         entries.map(|entry| (entry.key.as_str(), entry.value.as_str(), entry.line))
     }
 

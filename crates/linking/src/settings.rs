@@ -121,10 +121,10 @@ impl Settings {
     /// Checks the contents of a file.
     ///
     /// # Errors
-    /// When a key is unknown, a key is given twice, a value is invalid, or a secret is given instead of a reference to it.
+    /// When a key is unknown, a key has two values, a value is invalid, or a secret is given instead of a reference to it.
     pub fn of(properties: &Properties) -> Result<Self, Failure> {
         // A second line replaces the first, although it may look as if it added to a list.
-        if let Some(key) = properties.repeated_keys().first() {
+        if let Some((key, ..)) = properties.contradicted().next() {
             let reason = "the file has it more than once. Give it once, and separate the items of a list by commas";
             return Err(invalid(key, reason));
         }

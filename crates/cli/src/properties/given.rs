@@ -94,9 +94,9 @@ impl Check {
             let text = format!("{path}, line {line}: {}", text.text());
             Err(Exception::config(text))
         };
-        let contradiction = properties.replaced().find(|(key, value, _)| {
-            properties.get(key) != Some(*value) && self.refuses_second_value(key)
-        });
+        let contradiction = properties
+            .contradicted()
+            .find(|(key, ..)| self.refuses_second_value(key));
         if let Some((key, _, line)) = contradiction {
             let reason = format!("has another value on line {line}. Remove one of the lines.");
             return refuse(key, reason);

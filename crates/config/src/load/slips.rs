@@ -90,7 +90,7 @@ fn stray_lines(
 
 /// Lines that contradict an earlier line.
 fn repeated_lines(file: &Properties) -> Vec<Mistake> {
-    let replaced = file.replaced().filter(|(name, earlier, _)| {
+    let replaced = file.contradicted().filter(|(name, earlier, _)| {
         file.get(name)
             .is_some_and(|last| contradicts(name, earlier, last))
     });

@@ -75,10 +75,7 @@ impl File {
 
     /// Refuses the keys that the file has twice, with different values.
     pub(super) fn refuse_contradictions(&self) {
-        for (key, value, earlier) in self.written.replaced() {
-            if self.written.get(key).map(str::trim) == Some(value.trim()) {
-                continue;
-            }
+        for (key, _, earlier) in self.written.contradicted() {
             let setting = Setting {
                 file: self,
                 key,

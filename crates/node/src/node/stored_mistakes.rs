@@ -7,8 +7,12 @@ use ottla_types::text::Quoted;
 use super::Node;
 use crate::health::{Problem, Severity};
 
+/// The most settings that one notice names. The others appear as these are corrected.
+const MAX_FINDINGS: usize = 20;
+
 impl Node {
-    /// Adds a notice for each such setting of a topic, a group, a client metrics subscription, this broker or all brokers.
+    /// Adds a notice for each topic, group and client metrics subscription with such settings, and for this broker and the
+    /// default of all brokers.
     pub(super) fn report_stored_mistakes(&self, problems: &mut Vec<Problem>) {
         let (image, own_id) = (self.image(), self.node_id().to_string());
         for (kind, name, stored) in image.configs().iter() {
@@ -35,24 +39,33 @@ impl Node {
                         Quoted(skipped.key)
                     )
                 });
-            for finding in mistakes.iter().map(ToString::to_string).chain(invalid) {
-                let owner = match name.is_empty() {
-                    true => "all brokers".to_owned(),
-                    false => format!("the {noun} {}", Quoted(name)),
-                };
-                let problem = Problem::new(
-                    Severity::Notice,
-                    format!("a stored {noun} setting needs a correction"),
-                    format!(
-                        "A setting of {owner} needs a correction with `ottla configs`: {finding}"
-                    ),
-                );
-                problems.push(match scope {
-                    Scope::Topic => problem.of_topic(name),
-                    Scope::Group => problem.of_group(name),
-                    Scope::Broker | Scope::ClientMetrics => problem,
-                });
+            let findings = Vec::from_iter(
+                mistakes
+                    .iter()
+                    .map(ToString::to_string)
+                    .chain(invalid)
+                    .take(MAX_FINDINGS),
+            );
+            if findings.is_empty() {
+                continue;
             }
+            let owner = match name.is_empty() {
+                true => "all brokers".to_owned(),
+                false => format!("the {noun} {}", Quoted(name)),
+            };
+            let problem = Problem::new(
+                Severity::Notice,
+                format!("a stored {noun} setting needs a correction"),
+                format!(
+                    "Correct the settings of {owner} with `ottla configs`: {}",
+                    findings.join(" ")
+                ),
+            );
+            problems.push(match scope {
+                Scope::Topic => problem.of_topic(name),
+                Scope::Group => problem.of_group(name),
+                Scope::Broker | Scope::ClientMetrics => problem,
+            });
         }
     }
 }

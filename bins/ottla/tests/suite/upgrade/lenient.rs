@@ -60,3 +60,32 @@ fn refused_values_that_5fcdac0f_has_stored_keep_their_effect() {
     check_prints(&server, subscription, &["match=client_id=(?P<n>a)"]);
     server.stop();
 }
+
+#[test]
+fn health_and_check_name_the_refused_values_that_5fcdac0f_has_stored() {
+    let server = start();
+    let findings = [
+        "retention.ms is a setting of a topic",
+        "Did you mean min.insync.replicas?",
+        "log.retention.ms has the invisible character U+00A0",
+        "consumer.heartbeat.interval.ms has the invisible character U+00A0",
+        "com.example.Missing",
+        "client_id=(?P<n>a)",
+    ];
+    let health = finish(
+        &mut command(server.address(), "health --bootstrap-server {B}"),
+        "",
+    );
+    let start = crate::server::command(server.directory(), server.address());
+    let check = format!("{:?}", crate::server::check(&start, &[]).1);
+    for finding in findings {
+        assert!(health.out.contains(finding), "{finding}\n{}", health.out);
+        assert!(check.contains(finding), "{finding}\n{check}");
+    }
+    // The other stored mistakes do not block the correction of one.
+    tool(
+        &server,
+        "configs --alter --broker-defaults --delete-config retention.ms",
+    );
+    server.stop();
+}

@@ -30,9 +30,9 @@ impl Changes {
             Some(path) => properties::load_verbatim(path)?,
             None => ottla_config::Properties::default(),
         };
-        if let Some(key) = all.repeated_keys().first() {
+        if let Some((key, _, line)) = all.contradicted().next() {
             return Err(Exception::illegal_argument(format!(
-                "The file of --add-config-file has {} more than once. Give it once.",
+                "The file of --add-config-file has {} on line {line}, and again with another value. Give it once.",
                 Quoted(key)
             )));
         }
