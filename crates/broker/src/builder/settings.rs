@@ -6,7 +6,7 @@ use std::{
     fmt,
 };
 
-use ottla_config::{BrokerConfig, SecurityProtocol, Sources, Warning};
+use ottla_config::{BrokerConfig, Scope, SecurityProtocol, Sources, Warning, find};
 use ottla_types::text::{Quoted, counted};
 use tracing::warn;
 
@@ -188,8 +188,9 @@ impl Settings {
         let loaded = sources.load()?;
         for warning in &loaded.warnings {
             if let Warning::UnknownKey { key } | Warning::RemovedKey { key } = warning {
+                let kind = find(Scope::Topic, key).map_or("", |_| ", but a setting of a topic");
                 return Err(StartError::InvalidArgument(format!(
-                    "{} is not a broker setting",
+                    "{} is not a broker setting{kind}",
                     Quoted(&key)
                 )));
             }

@@ -24,7 +24,7 @@ fn a_start_with_an_invalid_argument_names_it() {
             builder().set_on(2, "broker.rack", "b"),
             "the ids are 1 to 1",
         ),
-        (builder().set("retention.ms", 1), "is a setting of a topic"),
+        (builder().set("retention.ms", 1), "but a setting of a topic"),
         (
             builder().directory("Cargo.toml"),
             "Cargo.toml\" is not a directory",
