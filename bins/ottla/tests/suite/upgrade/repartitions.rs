@@ -1,8 +1,7 @@
 //! The `repartitions` archives: a finished repartition, one in progress, and the use of topics.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fs, path::Path};
 
-use ottla_test_wait as wait;
 use serde_json::Value;
 
 use super::{
@@ -44,18 +43,23 @@ fn check_repartitioned(server: &Server, topic: &str) {
     assert_eq!(committed(server, "readers", topic), offsets.into());
 }
 
-/// Checks the stored times. Whether the broker knows that `idle` was never used depends on the age of the archive.
-fn check_use(server: &Server) {
-    let is_known = |topic| {
-        let described = tool(server, &format!("topics describe {topic} --output json"));
-        let described: Value = serde_json::from_str(&described).unwrap();
-        ["lastWritten", "lastRead"].map(|field| described[0][field]["state"] == "known")
-    };
-    // The tool leaves the use out if a busy broker is slow to answer.
-    wait::until("the stored use is reported", || {
-        is_known("used") == [true; 2]
-    });
-    assert_eq!(is_known("idle"), [false; 2]);
+/// The stored times of the last write and the last read of the topic with this id.
+fn stored_use(directory: &Path, id: &str) -> [i64; 2] {
+    let file = fs::read_to_string(directory.join("ottla.topic-use")).unwrap();
+    let mut fields = file
+        .lines()
+        .find(|line| line.contains(id))
+        .unwrap()
+        .rsplit(' ');
+    let mut next = || fields.next().unwrap().parse().unwrap();
+    let read = next();
+    [next(), read]
+}
+
+fn topic_id(server: &Server, topic: &str) -> String {
+    let described = tool(server, &format!("topics describe {topic} --output json"));
+    let described: Value = serde_json::from_str(&described).unwrap();
+    described[0]["topicId"].as_str().unwrap().to_owned()
 }
 
 fn check_archive(name: &str) {
@@ -63,7 +67,7 @@ fn check_archive(name: &str) {
         unpack(name),
         &["ottla.deleted.topic.retention.ms=3153600000000"],
     );
-    check_use(&server);
+    let ids = ["used", "idle"].map(|topic| topic_id(&server, topic));
     check_repartitioned(&server, "finished");
 
     let finish = "topics repartition copying --finish --execute";
@@ -82,7 +86,14 @@ fn check_archive(name: &str) {
         &format!("topics --undelete --topic finished:{id} --execute"),
     );
     check_keys(&server, "finished", 20);
-    server.stop();
+
+    // Whether a tool shows the stored times depends on the archive's age, but the node keeps them in any case.
+    let directories = [unpack(name), server.stop()];
+    let [archived, kept] = directories
+        .each_ref()
+        .map(|directory| ids.each_ref().map(|id| stored_use(directory.path(), id)));
+    assert!(archived[0].iter().all(|time| *time > 0), "{archived:?}");
+    assert_eq!(kept, archived);
 }
 
 #[test]
