@@ -68,7 +68,7 @@ pub use load::{
     parse_override,
 };
 pub use mistakes::dynamic_mistakes;
-pub use near_miss::near_miss;
+pub use near_miss::{key_before_blank, near_miss};
 pub use node::{
     broker::BrokerConfig,
     directories::{absolute_dir, is_same_dir},

@@ -6,7 +6,6 @@ use ottla_security::sasl::Host;
 
 use crate::{
     error::{ConfigError, Origin},
-    mistakes::AUTHORIZER_KEYS,
     node::broker::{BrokerConfig, Written},
     properties::{
         Properties,
@@ -196,8 +195,7 @@ impl Sources {
             warnings.push(Warning::BeforeKRaft { node_id });
         }
         warnings.extend(Warning::of(&config, &variables));
-        let is_known =
-            |key: &String| !config.is_unknown_key(key) || AUTHORIZER_KEYS.contains(&key.as_str());
+        let is_known = |key: &String| !config.is_unknown_key(key);
         warnings.extend(
             unlike_java
                 .into_iter()

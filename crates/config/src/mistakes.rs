@@ -19,13 +19,10 @@ pub(crate) use self::{
 };
 use crate::{
     error::Mistake,
-    node::broker::BrokerConfig,
+    node::{authorization::AUTHORIZER_KEYS, broker::BrokerConfig},
     schema::table::{base_name, is_dynamic_only},
     terms::{ConfigMap, Scope},
 };
-
-/// The keys that Apache Kafka's authorizer reads. They are not among the keys of its broker.
-pub(crate) const AUTHORIZER_KEYS: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
 
 impl BrokerConfig {
     /// The mistakes in the file, the variables and the overrides, in the order of the file. A node does not start with one.
@@ -41,6 +38,7 @@ impl BrokerConfig {
             }
             let found = self
                 .static_name_mistake(name, text)
+                .or_else(|| names::default_on_listener(name))
                 .or_else(|| values::static_mistake(name, text))
                 .or_else(|| self.unmet_protection(name, text, protections::Source::Static));
             mistakes.extend(found);
@@ -57,7 +55,8 @@ impl BrokerConfig {
             return None;
         }
         if !is_dynamic_only(name) {
-            return names::mistake(name, text);
+            return names::mistake_by_value(name, text, self.has_authorizer())
+                .or_else(|| names::mistake(name, text));
         }
         // Apache Kafka's files often have its dynamic throttles, which are harmless there.
         name.starts_with("ottla.").then(|| {

@@ -42,6 +42,21 @@ pub fn near_miss<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> O
     Dictionary::of(known).near_miss(typed)
 }
 
+/// Returns the key among `known` that a line of a properties file was probably meant to set, if a blank has cut that key in two
+/// or a word precedes it. `key` and `value` are those that the line then has, as `export` and `log.dirs=/data`.
+#[must_use]
+pub fn key_before_blank<'a>(
+    key: &str,
+    value: &str,
+    known: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
+    let (rest, _) = value.split_once(['=', ':'])?;
+    let meant = [rest, &format!("{key} {rest}")].map(|typed| Spelling::of(typed).letters);
+    known
+        .into_iter()
+        .find(|name| name.contains('.') && meant.contains(&Spelling::of(name).letters))
+}
+
 /// Known keys, prepared for many calls of [`near_miss`].
 pub(crate) struct Dictionary<'a>(Vec<(&'a str, Spelling)>);
 

@@ -236,7 +236,11 @@ fn a_connection_counts_as_one_authentication_or_one_failure() {
     ];
     // The mapping rules do not apply on a SASL listener.
     for (protocol, counts) in [("SSL", [1, 1, 0, 0, 0]), ("SASL_SSL", [2, 0, 0, 0, 0])] {
-        let server = pki.start(protocol, &settings);
+        let for_logins = |setting: &&str| protocol == "SASL_SSL" || !setting.contains("sasl.");
+        let server = pki.start(
+            protocol,
+            &Vec::from_iter(settings.into_iter().filter(for_logins)),
+        );
         let (logins, address) = (Logins::of(&server), tls_address(&server));
         let (host, port) = address.split_once(':').unwrap();
         let connects = |key_store| {

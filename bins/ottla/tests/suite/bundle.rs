@@ -67,6 +67,24 @@ fn leaks() -> String {
     leaks + &others
 }
 
+/// The settings of a node with all [`secrets`], and with its admin listener at `admin`.
+fn settings_with_secrets(admin: std::net::SocketAddr) -> Vec<String> {
+    let mut settings = Vec::from_iter(
+        secrets()
+            .into_iter()
+            .map(|(key, value)| format!("{key}={value}")),
+    );
+    settings.push(format!("ottla.admin.listener={admin}"));
+    // With a declared listener, the node starts although it uses none of the keys and logins.
+    settings.push(
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OTHER:SASL_SSL"
+            .to_owned(),
+    );
+    // The console would need a registry for its secrets.
+    settings.push("ottla.console.mode=off".to_owned());
+    settings
+}
+
 #[test]
 fn a_bundle_has_all_parts_and_no_secret_or_record() {
     let (work, data, admin) = (
@@ -74,14 +92,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
         TempDir::new().unwrap(),
         free_address(),
     );
-    let mut settings = Vec::from_iter(
-        secrets()
-            .into_iter()
-            .map(|(key, value)| format!("{key}={value}")),
-    );
-    settings.push(format!("ottla.admin.listener={admin}"));
-    // The console would need a registry for its secrets.
-    settings.push("ottla.console.mode=off".to_owned());
+    let settings = settings_with_secrets(admin);
     let server = Server::spawn(
         {
             let mut command = server::command(data.path(), "127.0.0.1:0");

@@ -6,7 +6,7 @@ use std::{
     fmt,
 };
 
-use ottla_config::{BrokerConfig, Scope, SecurityProtocol, Sources, Warning, find};
+use ottla_config::{BrokerConfig, Scope, SecurityProtocol, Sources, find};
 use ottla_types::text::{Quoted, counted};
 use tracing::warn;
 
@@ -186,14 +186,12 @@ impl Settings {
             ..Sources::default()
         };
         let loaded = sources.load()?;
+        if let Some(key) = loaded.config.unknown_keys().next() {
+            let kind = find(Scope::Topic, key).map_or("", |_| ", but a setting of a topic");
+            let message = format!("{} is not a broker setting{kind}", Quoted(key));
+            return Err(StartError::InvalidArgument(message));
+        }
         for warning in &loaded.warnings {
-            if let Warning::UnknownKey { key } | Warning::RemovedKey { key } = warning {
-                let kind = find(Scope::Topic, key).map_or("", |_| ", but a setting of a topic");
-                return Err(StartError::InvalidArgument(format!(
-                    "{} is not a broker setting{kind}",
-                    Quoted(&key)
-                )));
-            }
             warn!("{warning}");
         }
         Ok(loaded.config)

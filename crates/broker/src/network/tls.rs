@@ -187,6 +187,9 @@ impl Tls {
                     if !context.has_same_certificates(&listener.context.current()) {
                         describe(name, &context, self.clock);
                     }
+                    if context.admits_public_certificates() {
+                        warn!("{}", lack_of_trust_store(name));
+                    }
                     listener.context.replace(context);
                 }
                 Err(reason) => {
@@ -313,15 +316,20 @@ impl ListenerTls {
     }
 }
 
+/// The report about a listener whose stored `ssl.client.auth` has no trust store.
+fn lack_of_trust_store(listener: &str) -> String {
+    format!(
+        "Listener {listener} has a dynamic ssl.client.auth but no trust store, so a client can log in with a certificate of any \
+         public authority. Set listener.name.{}.ssl.truststore.location in the node's file, and restart the node.",
+        listener.to_lowercase()
+    )
+}
+
 impl HealthSource for Tls {
     fn report(&self, _: Mono, problems: &mut Vec<Problem>) {
         for (name, listener) in self.all() {
-            if listener.is_served && listener.context.current().admits_public_certificates() {
-                let text = format!(
-                    "Listener {name} has a dynamic ssl.client.auth but no trust store, so a client can log in with a certificate \
-                     of any public authority. Set listener.name.{}.ssl.truststore.location with `ottla configs`.",
-                    name.to_lowercase()
-                );
+            if listener.context.current().admits_public_certificates() {
+                let text = lack_of_trust_store(&name);
                 problems.push(Problem::new(
                     Severity::Degraded,
                     "a listener lacks a trust store",

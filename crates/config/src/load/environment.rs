@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Warning, bitnami, variable};
 use crate::{
     error::ConfigError,
-    mistakes::AUTHORIZER_KEYS,
+    node::authorization::AUTHORIZER_KEYS,
     schema::table::{base_name, find},
     terms::{ConfigMap, Scope},
 };

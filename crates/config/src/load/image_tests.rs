@@ -153,7 +153,7 @@ fn variables_that_protect_no_listener_do_not_stop_the_start() {
         "KAFKA_CONFLUENT_SECURITY_EVENT_LOGGER_EXPORTER_KAFKA_TOPIC_REPLICAS=1",
         "KAFKA_ENABLE_FIPS=false",
         "KAFKA_SASL_USERNAME=a",
-        "KAFKA_SECURITY_PROTOCOL=SSL",
+        "KAFKA_SECURITY_PROTOCOL=PLAINTEXT",
         "KAFKA_ZOOKEEPER_SET_ACL=true",
         "KAFKA_BROKER_RACKS=a ~BROKER_RACK=${e:KAFKA_BROKER_RACKS} ~CONFIG_PROVIDERS=e \
          ~CONFIG_PROVIDERS_E_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider",

@@ -8,7 +8,7 @@ use super::environment::FURTHER_LINE;
 use crate::{
     error::{Mistake, Origin},
     mistakes::{Protection, is_foreign},
-    node::broker::BrokerConfig,
+    node::{broker::BrokerConfig, listeners::PROTOCOL_MAP},
     properties::{
         Properties,
         providers::{is_store_secret, next_reference},
@@ -16,7 +16,7 @@ use crate::{
     schema::{
         key::Key,
         table::{base_name, find},
-        value::Value,
+        value::{Value, split_list},
     },
     terms::{ConfigMap, Scope},
     topic::deletion_key,
@@ -31,6 +31,7 @@ pub(super) fn find_all(
     resolved: &ConfigMap,
 ) -> Vec<Mistake> {
     let mut repeated = repeated_lines(file);
+    repeated.extend(overruled_retention(config, origins));
     // No line counts for a key that a variable or an override sets.
     repeated.retain(|mistake| matches!(origins.get(&mistake.key), Some(Origin::Line(_))));
     [
@@ -101,6 +102,29 @@ fn repeated_lines(file: &Properties) -> Vec<Mistake> {
     replaced.map(mistake).collect()
 }
 
+/// A line of the file with a longer retention than another line that takes precedence, since it has a smaller unit.
+fn overruled_retention(
+    config: &BrokerConfig,
+    origins: &BTreeMap<String, Origin>,
+) -> Option<Mistake> {
+    let units = find(Scope::Topic, "retention.ms")?.synonyms.iter().copied();
+    let mut written = units.filter_map(|name| {
+        let Origin::Line(line) = origins.get(name)? else {
+            return None;
+        };
+        let millis = config.values().millis(&[name])?;
+        Some((name, line, if millis < 0 { i64::MAX } else { millis }))
+    });
+    let (ruling, line, kept) = written.next()?;
+    let is_default =
+        |name| config.value(name) == find(Scope::Broker, name).map(Key::default_value).as_ref();
+    let (name, ..) = written.find(|(name, _, millis)| *millis > kept && !is_default(name))?;
+    let problem = format!(
+        "{name} has no effect, since {ruling} on line {line} keeps records for a shorter time"
+    );
+    Some(Mistake::new(name, problem, "Remove one of the two lines."))
+}
+
 /// Overrides that contradict an earlier override.
 pub(super) fn repeated_overrides(overrides: &[(String, String)]) -> Vec<Mistake> {
     let last = ConfigMap::from_iter(overrides.iter().cloned());
@@ -128,7 +152,18 @@ fn contradicts(name: &str, earlier: &str, last: &str) -> bool {
     let asks = |text| Protection::asked_by(name, text).is_some();
     let matters =
         deletion_key(name).is_some() || asks(earlier) && (!asks(last) || name == "super.users");
-    matters && !is_default && earlier.trim() != last.trim()
+    (matters || name == PROTOCOL_MAP && opens_listener(earlier, last))
+        && !is_default
+        && earlier.trim() != last.trim()
+}
+
+/// Whether the `last` protocol map gives PLAINTEXT to a listener that had another protocol in the `earlier` one.
+fn opens_listener(earlier: &str, last: &str) -> bool {
+    let [earlier, last] = [earlier, last].map(|map| split_list(&map.to_uppercase()));
+    let mut pairs = earlier.iter().filter_map(|entry| entry.rsplit_once(':'));
+    pairs.any(|(listener, protocol)| {
+        protocol != "PLAINTEXT" && last.contains(&format!("{listener}:PLAINTEXT"))
+    })
 }
 
 /// Values that would be used as written, although they refer to a provider or a variable.
@@ -142,7 +177,7 @@ fn unresolved_references(config: &BrokerConfig, resolved: &ConfigMap) -> Vec<Mis
         .unwrap_or_default();
     let is_provider = |name: &str| providers.iter().any(|provider| provider == name);
     let given = config.layers().fixed.iter();
-    let read = given.filter(|(name, _)| !config.is_unknown_key(name) || *name == "super.users");
+    let read = given.filter(|(name, _)| !config.is_unknown_key(name));
     read.filter_map(|(name, text)| {
         let written = resolved.get(name).unwrap_or(text);
         let mut references = std::iter::successors(next_reference(written), |(.., after)| next_reference(after));

@@ -6,8 +6,8 @@ use ottla_types::{BrokerId, text::Quoted};
 
 use crate::{
     error::MULTI_NODE_ADVICE,
-    mistakes::{AUTHORIZER_KEYS, is_removed},
-    node::broker::BrokerConfig,
+    mistakes::is_removed,
+    node::{authorization::AUTHORIZER_KEYS, broker::BrokerConfig},
     terms::ConfigMap,
 };
 
@@ -145,7 +145,7 @@ impl Warning {
         for name in config.layers().fixed.keys().filter(is_harmless) {
             let key = given_as(name);
             let is_of_authorizer = AUTHORIZER_KEYS.contains(&name.as_str());
-            if config.is_unknown_key(name) && !is_of_authorizer {
+            if config.is_unknown_key(name) {
                 warnings.push(match is_removed(name) {
                     true => Self::RemovedKey { key },
                     false => Self::UnknownKey { key },

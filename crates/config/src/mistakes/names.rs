@@ -7,8 +7,8 @@ use ottla_types::{extensions::cluster_settings, system_topics, text::Quoted};
 use super::{AUTHORIZER_KEYS, foreign::is_foreign};
 use crate::{
     error::Mistake,
-    near_miss::{Dictionary, near_miss},
-    schema::table::{base_name, find, sorted_keys},
+    near_miss::{Dictionary, key_before_blank, near_miss},
+    schema::table::{base_name, find, keys, sorted_keys},
     terms::Scope,
 };
 
@@ -41,7 +41,10 @@ pub(super) fn dynamic_mistake(name: &str, text: &str) -> Option<Mistake> {
     let is_known = find(Scope::Broker, base_name(name)).is_some()
         || name.starts_with("config.providers.")
         || is_cluster_note(name);
-    (!is_known).then(|| mistake(name, text))?
+    match is_known {
+        true => default_on_listener(name),
+        false => mistake(name, text),
+    }
 }
 
 /// The mistake in a key that brokers do not have. `None` if the key probably belongs to another program.
@@ -72,6 +75,41 @@ pub(super) fn mistake(name: &str, text: &str) -> Option<Mistake> {
         .or_else(|| is_guarded.then(|| unknown(correction.to_owned())))
 }
 
+/// The mistake in a line of a file whose unknown key is only a part of the intended one, or whose value shows what was meant.
+pub(super) fn mistake_by_value(name: &str, text: &str, has_authorizer: bool) -> Option<Mistake> {
+    let known = sorted_keys(Scope::Broker)
+        .iter()
+        .map(|key| key.name)
+        .chain(AUTHORIZER_KEYS);
+    if let Some(meant) = key_before_blank(name, text, known) {
+        let problem = format!("the key is only {}, since a blank ends it", Quoted(name));
+        return Some(Mistake::meaning(name, problem, meant));
+    }
+    (!has_authorizer && text.trim().ends_with("Authorizer") && !is_foreign(name)).then(|| {
+        Mistake::meaning(
+            name,
+            format!("{} is not a setting", Quoted(name)),
+            "authorizer.class.name",
+        )
+    })
+}
+
+/// The mistake of giving a listener's prefix to a default of topics, such as a retention.
+pub(super) fn default_on_listener(name: &str) -> Option<Mistake> {
+    let key = base_name(name);
+    let is_default = key != name
+        && keys(Scope::Topic)
+            .iter()
+            .any(|of_topic| of_topic.synonyms.contains(&key));
+    is_default.then(|| {
+        Mistake::meaning(
+            name,
+            format!("{name} cannot be set for a single listener"),
+            key,
+        )
+    })
+}
+
 /// The mistake of giving a broker the key of a topic or a group.
 fn of_other_scope(name: &str) -> Option<Mistake> {
     let scopes = [(Scope::Topic, "topic"), (Scope::Group, "group")];
@@ -89,8 +127,30 @@ fn of_other_scope(name: &str) -> Option<Mistake> {
     })
 }
 
-/// The key that `typed` stands for. For a misspelt key of a topic, that is the broker's default, if there is one.
+/// The key that `typed` stands for.
 fn meant(typed: &str) -> Option<&'static str> {
+    let dotted = typed.to_lowercase().replace('_', ".");
+    let shortened = || {
+        let names = std::iter::successors(Some(dotted.as_str()), |name| {
+            let (first, rest) = name.split_once('.')?;
+            STRAY_PREFIXES.contains(&first).then_some(rest)
+        });
+        names.skip(1).take(STRAY_PREFIXES.len())
+    };
+    let exactly =
+        |name| known_key(name).or_else(|| find(Scope::Topic, name)?.synonyms.first().copied());
+    shortened()
+        .find_map(exactly)
+        .or_else(|| nearest(typed))
+        .or_else(|| {
+            shortened()
+                .filter(|name| !is_foreign(name))
+                .find_map(nearest)
+        })
+}
+
+/// The key that `typed` is a near miss of. For a misspelt key of a topic, that is the broker's default, if there is one.
+fn nearest(typed: &str) -> Option<&'static str> {
     fn names(scope: Scope) -> impl Iterator<Item = &'static str> {
         sorted_keys(scope).iter().map(|key| key.name)
     }
@@ -102,22 +162,7 @@ fn meant(typed: &str) -> Option<&'static str> {
         let key = find(Scope::Topic, OF_TOPICS.near_miss(typed)?)?;
         Some(*key.synonyms.first().unwrap_or(&key.name))
     };
-    behind_stray_prefixes(&typed.to_lowercase().replace('_', "."))
-        .or_else(|| OF_BROKERS.near_miss(typed))
-        .or_else(of_topic)
-}
-
-/// The broker's key that `name` is without its [`STRAY_PREFIXES`], or that is the default of such a topic's key.
-fn behind_stray_prefixes(mut name: &str) -> Option<&'static str> {
-    loop {
-        (_, name) = name
-            .split_once('.')
-            .filter(|(first, _)| STRAY_PREFIXES.contains(first))?;
-        let of_topic = || find(Scope::Topic, name)?.synonyms.first().copied();
-        if let Some(key) = known_key(name).or_else(of_topic) {
-            return Some(key);
-        }
-    }
+    OF_BROKERS.near_miss(typed).or_else(of_topic)
 }
 
 /// The key of a broker or its authorizer that has this name.

@@ -55,6 +55,9 @@ impl Protection {
             | "opa.authorizer.url"
             | "super.users" => Self::Authorization,
             "ssl.client.auth" if text.eq_ignore_ascii_case("required") => Self::ClientCertificates,
+            // A client's key, which is often taken for a broker's.
+            "security.protocol" if text.eq_ignore_ascii_case("SSL") => Self::Tls,
+            "security.protocol" if text.to_uppercase().starts_with("SASL_") => Self::Login,
             "ottla.ssl.crl.location" | "ssl.keystore.key" | "ssl.keystore.location" => Self::Tls,
             "sasl.enabled.mechanisms"
                 if name == base_name(name) && DEFAULT_MECHANISMS.contains(&text) =>
@@ -201,6 +204,7 @@ impl BrokerConfig {
                     "Set ottla.admin.tls=true".to_owned(),
                 )
             }
+            _ if let Some(mistake) = self.protocol_as_name(name, listener) => return Some(mistake),
             _ if source == Source::Dynamic => return None,
             // Nodes with other roles share the file, or the listener was closed.
             Some(_) => return self.unmet_on_node(name, protection),
@@ -221,11 +225,39 @@ impl BrokerConfig {
         Some(without_effect(name, &cause, &remedy))
     }
 
+    /// The mistake of a prefix that has a listener's protocol in place of its name.
+    fn protocol_as_name(&self, name: &str, prefix: &str) -> Option<Mistake> {
+        let protocol = SecurityProtocol::from_name(&prefix.to_uppercase())?;
+        let rest = name.strip_prefix(&format!("listener.name.{prefix}."))?;
+        let with_protocol = self
+            .listeners
+            .broker_listeners()
+            .filter(|endpoint| endpoint.protocol == protocol);
+        let mut meant = with_protocol
+            .map(|endpoint| format!("listener.name.{}.{rest}", endpoint.listener.to_lowercase()));
+        let layers = self.layers();
+        let meant =
+            meant.find(|key| !layers.fixed.contains_key(key) && !layers.own.contains_key(key))?;
+        Some(Mistake::meaning(
+            name,
+            format!("{name} has no effect, since {protocol} is a protocol, and no listener's name"),
+            &meant,
+        ))
+    }
+
     fn unmet_on_node(&self, name: &str, protection: Protection) -> Option<Mistake> {
         let protocols = self.protocols_in_use();
         let is_offered = protocols
             .iter()
             .any(|protocol| protection.is_part_of(*protocol));
+        if !is_offered && name == "ssl.client.auth" && self.admin.tls {
+            let remedy = format!("Set listener.name.{ADMIN_LISTENER}.{name}");
+            return Some(without_effect(
+                name,
+                "the admin listener reads it only with a prefix",
+                &remedy,
+            ));
+        }
         if !is_offered {
             let (feature, protocols) = protection.name_and_protocols();
             let remedy =

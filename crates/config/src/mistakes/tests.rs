@@ -64,6 +64,11 @@ fn a_misnamed_key_gets_its_line_and_its_correction() {
         ("KAFKA_CFG_LOG_RETENTION_MS", "mean log.retention.ms?"),
         ("default.min.insync.replicas", "mean min.insync.replicas?"),
         ("ottla.backup.enabled", "mean ottla.backup.enable?"),
+        ("kafka.log.retention.hour", "mean log.retention.hours?"),
+        (
+            "listener.name.plaintext.log.retention.ms",
+            "mean log.retention.ms?",
+        ),
         ("ottla.unheard.of", "Correct or remove it"),
         ("ottla.backup.brokers", "Remove it"),
         (
@@ -89,6 +94,25 @@ fn a_misnamed_key_gets_its_line_and_its_correction() {
         assert!(
             text.starts_with("On line 6 ") && is_corrected,
             "{key}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_line_is_refused_if_its_value_shows_the_intended_key() {
+    for (line, meant) in [
+        ("log. retention.hours=-1", "log.retention.hours"),
+        ("log retention.hours=-1", "log.retention.hours"),
+        ("export log.retention.hours=-1", "log.retention.hours"),
+        ("- super.users: User:a", "super.users"),
+        (
+            &format!("authorizer={STANDARD_AUTHORIZER}"),
+            "authorizer.class.name",
+        ),
+    ] {
+        assert!(
+            refusal(line).ends_with(&format!("Did you mean {meant}?")),
+            "{line}"
         );
     }
 }
@@ -190,6 +214,12 @@ fn a_line_may_replace_a_default_but_no_retention_or_protection() {
         refusal("log.retention.hours=-1\nlog.retention.hours=168"),
         "On line 7 of the file, log.retention.hours has another value than on line 6. Remove one of the two lines."
     );
+    assert!(
+        refusal("log.retention.ms=3600000\nlog.retention.hours=-1")
+            .contains("log.retention.ms on line 6 keeps")
+    );
+    let opened = with_listener("SASL_SSL", &with_listener("PLAINTEXT", ""));
+    assert!(refusal(&opened).contains("another value than on line 7"));
     let switched_off =
         format!("authorizer.class.name={STANDARD_AUTHORIZER}\nauthorizer.class.name=");
     assert!(refusal(&switched_off).contains("than on line 6"));
@@ -197,6 +227,7 @@ fn a_line_may_replace_a_default_but_no_retention_or_protection() {
         "log.retention.hours=168\nlog.retention.hours=-1",
         "log.retention.ms=-1\nlog.retention.ms=-1",
         "num.partitions=2\nnum.partitions=3",
+        "log.retention.hours=168\nlog.retention.ms=1000",
     ] {
         assert_eq!(refusal(lines), "");
     }
@@ -213,6 +244,18 @@ fn a_protection_without_effect_is_refused() {
         (
             "allow.everyone.if.no.acl.found=false".to_owned(),
             "without an authorizer",
+        ),
+        (
+            "security.protocol=SASL_SSL".to_owned(),
+            "no listener uses SASL",
+        ),
+        (
+            "ottla.admin.tls=true\nssl.client.auth=required".to_owned(),
+            "Set listener.name.admin.ssl.client.auth",
+        ),
+        (
+            with_listener("SSL,SSL:SSL", "listener.name.ssl.ssl.client.auth=required"),
+            "mean listener.name.outside.ssl.client.auth?",
         ),
         ("opa.authorizer.url=http://opa".to_owned(), "OpaAuthorizer"),
         (

@@ -20,6 +20,9 @@ pub(crate) const OPA_AUTHORIZER: &str = "org.openpolicyagent.kafka.OpaAuthorizer
 /// The `authorizer.class.name` that enforced the ACLs in ZooKeeper, by the same rules as the standard one.
 pub(crate) const ZOOKEEPER_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 
+/// The keys that Apache Kafka's authorizer reads. They are not among the keys of its broker.
+pub(crate) const AUTHORIZER_KEYS: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
+
 /// The prefix of the keys of the OPA authorizer.
 const OPA_PREFIX: &str = "opa.authorizer.";
 

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use super::{
+    authorization::AUTHORIZER_KEYS,
     listeners::Listeners,
     rules,
     sections::{
@@ -240,9 +241,10 @@ impl BrokerConfig {
         names.filter(|name| self.is_unknown_key(name))
     }
 
-    /// Whether the static configuration cannot set a key.
+    /// Whether neither the node nor its authorizer reads a key from the static configuration.
     pub(crate) fn is_unknown_key(&self, name: &str) -> bool {
         (find(Scope::Broker, base_name(name)).is_none() || is_dynamic_only(name))
+            && !AUTHORIZER_KEYS.contains(&name)
             && !is_provider_key(&self.layers.fixed, name)
             && !self.is_tiering_plugin_key(name)
     }

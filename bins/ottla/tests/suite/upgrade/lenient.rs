@@ -66,7 +66,7 @@ fn health_and_check_name_the_refused_values_that_5fcdac0f_has_stored() {
     let server = start();
     let findings = [
         "retention.ms is a setting of a topic",
-        "Did you mean min.insync.replicas?",
+        "min.insync.replica",
         "log.retention.ms has the invisible character U+00A0",
         "consumer.heartbeat.interval.ms has the invisible character U+00A0",
         "com.example.Missing",

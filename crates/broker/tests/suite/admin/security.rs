@@ -128,9 +128,13 @@ fn a_visitor_logs_in_and_sees_only_what_the_acls_allow() {
 #[test]
 fn the_console_is_off_where_clients_need_certificates() {
     let directory = TempDir::new().unwrap();
-    write_key_store(directory.path());
+    let Some(TrustStore::Pem(authority)) = write_key_store(directory.path()).trust_store else {
+        panic!("the authority is PEM text");
+    };
     let builder = with_key_store(directory.path()).security_protocol(SecurityProtocol::Ssl);
     let builder = builder
+        .set("ssl.truststore.type", "PEM")
+        .set("ssl.truststore.certificates", authority)
         .set("ssl.client.auth", "required")
         .set("ottla.metrics.access", "any");
     let cluster = builder.start().unwrap();
@@ -187,8 +191,8 @@ fn settings_close_the_console_and_the_metrics() {
 fn https_uses_a_new_certificate_after_a_change_of_the_configuration() {
     let directory = TempDir::new().unwrap();
     let old = write_key_store(directory.path());
-    // Without the prefix, it applies only to Kafka's listeners.
-    let builder = with_key_store(directory.path()).set("ssl.client.auth", "required");
+    // Without the prefix, it applies only to Kafka's listeners. The admin listener would need a trust store for it.
+    let builder = with_key_store(directory.path()).set("ssl.client.auth", "requested");
     let cluster = builder.set("ottla.admin.tls", true).start().unwrap();
     let live = url(&cluster, "/livez");
     assert!(live.starts_with("https://"));
