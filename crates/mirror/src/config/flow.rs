@@ -218,6 +218,15 @@ impl Flow {
         self.topics.sync_configs.is_some() && !self.topics.excluded_configs.matches(key)
     }
 
+    /// The line of the file that also excludes `keys`. A value in the file replaces the default list, so the line has the whole
+    /// list.
+    pub(crate) fn line_that_excludes(&self, keys: impl IntoIterator<Item: fmt::Display>) -> String {
+        let excluded = self.topics.excluded_configs.items.iter();
+        let excluded = excluded.map(|pattern| pattern.replace('\\', r"\\"));
+        let all = Vec::from_iter(excluded.chain(keys.into_iter().map(|key| key.to_string())));
+        format!("{self}.config.properties.exclude={}", all.join(","))
+    }
+
     pub(crate) const fn side(&self, location: Location) -> &Side {
         match location {
             Location::Source => &self.source,

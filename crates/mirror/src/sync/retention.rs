@@ -24,6 +24,7 @@ pub(super) use self::{
 use super::{
     Hazard, MirroredTopic, MirroredTopics, Shared, schedule::Schedule, settings::TOPICS_PER_REQUEST,
 };
+use crate::config::Flow;
 
 /// The longest time between two checks of all topics.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -187,7 +188,7 @@ async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, boo
     let outcomes = topics.iter().zip(&compared.topics).map(|(&(name, remote), comparison)| {
         let comparison = match comparison {
             Ok(comparison) => comparison,
-            Err(unreadable) => return unchecked(name, unreadable),
+            Err(unreadable) => return unchecked(flow, name, unreadable),
         };
         let needed = comparison.shortfalls(excluded);
         if needed.is_empty() {
@@ -207,10 +208,10 @@ async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, boo
         };
         let explanation = format!(
             "{remote} on {} would lose records that {name} keeps, and its settings cannot be changed: {}. Set {values} for \
-             that topic. To accept the loss, add {} to config.properties.exclude.",
+             that topic. To accept the loss, restart the mirror with this line: {}",
             flow.target.name,
             cause.trim_end_matches('.'),
-            joined(needed.keys()),
+            flow.line_that_excludes(needed.keys()),
         );
         Outcome::Unsafe(Hazard {
             age_limit_ms: comparison.only_age_limit(excluded),
@@ -220,15 +221,15 @@ async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, boo
     (outcomes.collect(), compared.is_complete)
 }
 
-fn unchecked(name: &str, Unreadable { is_denied, text }: &Unreadable) -> Outcome {
+fn unchecked(flow: &Flow, name: &str, Unreadable { is_denied, text }: &Unreadable) -> Outcome {
     if !is_denied {
         return Outcome::Failed(text.clone());
     }
     let explanation = format!(
         "The copy of {name} may lose records that its source keeps. {}. The mirror's user needs DescribeConfigs on that \
-         topic. To copy without this check, add {} to config.properties.exclude.",
+         topic. To copy without this check, restart the mirror with this line: {}",
         text.trim_end_matches('.'),
-        joined(keys()),
+        flow.line_that_excludes(keys()),
     );
     Outcome::Unsafe(Hazard {
         age_limit_ms: None,

@@ -215,15 +215,8 @@ pub(super) fn remedy(flow: &Flow, error: &ClientError, topic: &str, size: usize)
     if synced.is_empty() {
         return Some(advice);
     }
-    // A value in the file replaces the default list, so the advice has the whole list.
-    let excluded = flow.topics.excluded_configs.items.iter();
-    let excluded: Vec<_> = excluded
-        .map(|it| it.replace('\\', r"\\"))
-        .chain(synced.into_iter().map(str::to_owned))
-        .collect();
     Some(format!(
-        "{advice} The settings sync would undo that change, so first restart all mirror processes with this line: \
-         {flow}.config.properties.exclude={}",
-        excluded.join(",")
+        "{advice} The settings sync would undo that change, so first restart all mirror processes with this line: {}",
+        flow.line_that_excludes(synced)
     ))
 }
