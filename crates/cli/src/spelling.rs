@@ -114,6 +114,8 @@ struct Line<'a> {
     /// The options and their values among `words`.
     options: Vec<String>,
     operands: Vec<String>,
+    /// The operands that directly follow the value of an option, each with the name of that option.
+    after_values: Vec<(String, &'static str)>,
     /// The number of operands after `--`, which are names in any form.
     verbatim: usize,
     /// The names of the known options.
@@ -130,6 +132,7 @@ impl<'a> Line<'a> {
             ..Self::default()
         };
         let mut rest = words.iter().cloned().peekable();
+        let mut last_option = None;
         while let Some(word) = rest.next() {
             if word == "--" {
                 line.words.push(word);
@@ -139,6 +142,8 @@ impl<'a> Line<'a> {
                 break;
             }
             if !word.starts_with('-') || word == "-" {
+                line.after_values
+                    .extend(last_option.take().map(|option| (word.clone(), option)));
                 line.words.push(word.clone());
                 line.operands.push(word);
                 continue;
@@ -161,6 +166,9 @@ impl<'a> Line<'a> {
                         None => name == PROFILE,
                     }
             });
+            last_option = option
+                .filter(|it| it.takes != Takes::Nothing)
+                .map(|it| it.name);
             for word in std::iter::once(word).chain(value) {
                 line.words.push(word.clone());
                 line.options.push(word);
@@ -224,6 +232,21 @@ impl<'a> Line<'a> {
         })
     }
 
+    /// The correction for an operand that is probably no name: an option without its dashes, or the rest of a value.
+    fn other_meaning(&self, word: &str) -> Option<String> {
+        if accepted_options(self.tool).any(|option| option.name == word) {
+            return Some(format!("Did you mean --{word}?"));
+        }
+        // The first name may follow any value but a setting, which often lacks its quotes.
+        let is_first = self.names().first().is_some_and(|first| first == word);
+        let mut after_values = self.after_values.iter();
+        let (_, option) = after_values
+            .find(|(operand, option)| operand == word && (!is_first || *option == "config"))?;
+        Some(format!(
+            "If it is a part of the value of --{option}, put the whole value in quotes. Otherwise write it before the options."
+        ))
+    }
+
     /// The words with options in place of the verb and the name.
     fn in_options(&self) -> Result<Vec<String>, Slip> {
         self.check_operands()?;
@@ -249,6 +272,20 @@ impl<'a> Line<'a> {
         };
         let mut names = self.names();
         let mut more = Vec::new();
+        let is_set = self.verb.is_some_and(|verb| verb.flag == "set");
+        if names.len() > 1
+            && !is_set
+            && !self.has_unknown
+            && !self.has("help")
+            && self.verbatim == 0
+            && let Some((word, remedy)) = names
+                .iter()
+                .rev()
+                .find_map(|word| Some((word, self.other_meaning(word)?)))
+        {
+            let message = format!("{} is unexpected", Quoted(word));
+            return Err(Slip { message, remedy });
+        }
         match (self.tool, self.verb.map(|it| it.flag), names) {
             ("topics", Some("set"), _) => {
                 let count = names

@@ -102,7 +102,12 @@ impl Side {
     pub(crate) fn link_file(&self, settings: &str) -> String {
         let (mut file, path) = NamedTempFile::new_in(&self.files).unwrap().keep().unwrap();
         let servers = self.kafka.bootstrap_servers();
-        let text = format!("bootstrap.servers={servers}\nsync.interval.ms=100\n{settings}");
+        let interval = if settings.contains("sync.interval.ms") {
+            ""
+        } else {
+            "sync.interval.ms=100\n"
+        };
+        let text = format!("bootstrap.servers={servers}\n{interval}{settings}");
         file.write_all(text.as_bytes()).unwrap();
         path.display().to_string()
     }

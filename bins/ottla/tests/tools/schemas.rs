@@ -188,6 +188,10 @@ fn a_mistyped_subject_setting_or_member_is_refused() {
     let before = registry.shell("ottla schemas export").json();
     for (line, text) in [
         ("schemas check t-valeu int", "Did you mean t-value?"),
+        (
+            "schemas config t-valeu --compatibility full",
+            "Did you mean t-value?",
+        ),
         ("schemas register 't-value ' int", "invisible character"),
         (
             "schemas config t-value --compatibility none --set normalise=true",

@@ -34,6 +34,69 @@ fn assert_refused(cluster: &Cluster, line: &str, cause: &str) {
 }
 
 #[test]
+fn words_and_names_that_mean_something_else_change_nothing() {
+    let cluster = Cluster::start(1);
+    let ok = |line: &str| run(&cluster, line).ok();
+    ok("topics create a");
+    let plan =
+        r#"{"version":1,"partitions":[{"topic":"a","partition":0,"offset":0}],"dry_run":true}"#;
+    fs::write(cluster.directory().join("plan"), plan).unwrap();
+    for (line, cause) in [
+        (
+            "topics create b --config retention.ms=7 days",
+            "whole value in quotes",
+        ),
+        (
+            "topics set a --delete-config log.retention.ms",
+            "Did you mean retention.ms?",
+        ),
+        (
+            "topics set a --delete-config retention.hours",
+            "cannot be deleted",
+        ),
+        ("consume a --until-end --format json", "--output json"),
+        (
+            "acls --add --deny-principal User:bob --deny-host ::1 --topic a",
+            "0:0:0:0:0:0:0:1",
+        ),
+        ("kafka-delete-records.sh --offset-json-file plan", "dry_run"),
+        (
+            "topics create b if-not-exists",
+            "Did you mean --if-not-exists?",
+        ),
+        (
+            "topics --create --topic b --config retention.ms=7 days",
+            "whole value in quotes",
+        ),
+        (
+            "acls --add --allow-principal User:bob --topic a operation Read",
+            "--topic a --operation Read ",
+        ),
+        (
+            "acls --add --deny-principal User:bob --group app-*",
+            "prefixed",
+        ),
+        (
+            "configs --alter --user u --add-config SCRAM-SHA-256=[password=hunter2,iteration=8192]",
+            "become the password",
+        ),
+    ] {
+        assert_refused(&cluster, line, cause);
+    }
+    assert_eq!(ok("topics list"), "a\n");
+    for (text, cause) in [
+        ("producer.security.protocol=SSL", "clear text"),
+        (
+            "export security.protocol=SSL",
+            "Did you mean security.protocol?",
+        ),
+    ] {
+        fs::write(cluster.directory().join("client"), text).unwrap();
+        assert_refused(&cluster, "topics list --command-config client", cause);
+    }
+}
+
+#[test]
 fn contradictory_settings_and_mistyped_users_change_nothing() {
     let cluster = Cluster::start(1);
     let ok = |line: &str| run(&cluster, line).ok();

@@ -70,15 +70,29 @@ fn correction(tool: &str, usage: &Usage, parsed: &Parsed, words: &[String]) -> O
     let mut subject = Some(subject)
         .filter(|name| !parsed.has(name) && usage.options.iter().any(|it| it.name == *name));
     let mut corrected = Vec::new();
+    let mut awaits_value = false;
     for (index, word) in words.iter().enumerate().filter(|(_, word)| *word != "--") {
-        if parsed.operands().contains(&index) {
+        if !std::mem::take(&mut awaits_value) && parsed.operands().contains(&index) {
+            if let Some(option) = usage
+                .options
+                .iter()
+                .find(|option| option.name == word.as_str())
+            {
+                awaits_value = option.takes != Takes::Nothing;
+                corrected.push(format!("--{word}"));
+                continue;
+            }
             let unused = actions.clone().filter(|it| !parsed.has(it));
             if let Some(action) = closest(word, unused) {
                 corrected.push(format!("--{action}"));
                 continue;
             }
-            let repeated = option_before(parsed, index)
-                .filter(|option| repeat_of(tool, parsed, option) != Repeat::Single);
+            let previous = option_before(parsed, index);
+            let repeated = match previous.map(|option| repeat_of(tool, parsed, option)) {
+                Some(Repeat::Entries(separator)) if !word.contains(separator) => return None,
+                Some(Repeat::Single) | None => None,
+                Some(_) => previous,
+            };
             let option = match is_address(word) && !parsed.has("bootstrap-server") {
                 true => "bootstrap-server",
                 false => repeated.or_else(|| subject.take())?,

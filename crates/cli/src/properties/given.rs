@@ -9,7 +9,7 @@ mod tests;
 
 use std::{collections::BTreeMap, fmt::Display, path::Path};
 
-use ottla_config::{Properties, near_miss};
+use ottla_config::{Properties, key_before_blank, near_miss};
 use ottla_types::text::{Escaped, Quoted};
 
 use super::{
@@ -134,8 +134,9 @@ impl Check {
         if let Some(other) = owner_of(key, owner) {
             return self.is_strict.then(|| misplaced(other, key));
         }
-        let known = owner.keys().iter().map(String::as_str);
-        match near_miss(key, known).filter(|_| !is_foreign(key)) {
+        let known = || owner.keys().iter().map(String::as_str);
+        let meant = key_before_blank(key, value, known()).or_else(|| near_miss(key, known()));
+        match meant.filter(|_| !is_foreign(key)) {
             Some(meant) => self
                 .refuses(meant)
                 .then(|| format!("is unknown. Did you mean {meant}?")),

@@ -376,7 +376,12 @@ pub(crate) fn require_protocol(
         return Ok(());
     }
     let trust = TRUST.into_iter().filter(|_| !has_registry);
-    match CREDENTIALS.into_iter().chain(trust).find(|key| has(key)) {
+    // Kafka Connect and Spring put a prefix before the client's keys.
+    let prefixed = properties.iter().filter(|(key, protocol)| {
+        key.ends_with(".security.protocol") && !protocol.trim().eq_ignore_ascii_case("PLAINTEXT")
+    });
+    let mut given = CREDENTIALS.into_iter().chain(trust).filter(|key| has(key));
+    match given.next().or_else(|| prefixed.map(|(key, _)| key).next()) {
         Some(key) => Err(given::refusal(
             Owner::Client,
             key,

@@ -61,6 +61,12 @@ impl Template {
                 }
             });
         }
+        if !text.is_empty() && text.chars().all(char::is_alphanumeric) {
+            return Err(Exception::illegal_argument(format!(
+                "--format has no field, so each record would print as {}. Write fields such as %v, or use --output json.",
+                Quoted(text)
+            )));
+        }
         if !pieces
             .iter()
             .any(|it| matches!(it, Piece::Text('\n' | '\0')))

@@ -31,15 +31,15 @@ impl Members {
         }
     }
 
-    /// The checks for the plan of one of Apache Kafka's tools. Under its script's name, only contradictions in a plan that
-    /// `can_lose_data` are refused.
+    /// The checks for the plan of one of Apache Kafka's tools. Under its script's name, only a plan that
+    /// `can_lose_data` is checked.
     pub(crate) const fn of_plan(known: Known, can_lose_data: bool, err: &Sink) -> Self {
-        if err.is_ottla() {
+        if err.is_ottla() || can_lose_data {
             return Self::only(known);
         }
         Self {
             known: &[],
-            refuses_contradictions: can_lose_data,
+            refuses_contradictions: false,
         }
     }
 

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use ottla_client::admin::acls::{Acl, PatternType, Permission, ResourceType};
-use ottla_types::text::Quoted;
+use ottla_types::{properties::is_invisible, text::Quoted};
 
 use crate::{
     args::{options::Parsed, principal},
@@ -48,16 +48,41 @@ pub(super) fn check_new(acl: &Acl, is_ottla: bool) -> Result<(), Exception> {
             "The host {} matches no client. Give one IP address with each option, or * for all.",
             Quoted(&acl.host)
         ),
+        _ if let Some(meant) = java_spelling(&acl.host) => format!(
+            "The host {} matches no client, since brokers compare addresses as text. Write {meant} instead.",
+            Quoted(&acl.host)
+        ),
         _ if is_wildcard => return Ok(()),
         ResourceType::TOPIC if !is_topic_name => format!(
             "The name {} matches no topic. Give one name with each --topic, a prefix with --resource-pattern-type \
              prefixed, or the literal name * for all topics.",
             Quoted(name)
         ),
+        ResourceType::GROUP | ResourceType::TRANSACTIONAL_ID
+            if name.contains(['*', ',']) || name.trim_matches(is_invisible) != name =>
+        {
+            format!(
+                "The name {} would match only an id with exactly these characters. Give one id with each option, without blanks \
+             around it, or a prefix with --resource-pattern-type prefixed.",
+                Quoted(name)
+            )
+        }
         ResourceType::USER if acl.pattern_type == PatternType::LITERAL => {
             return principal::check(name);
         }
         _ => return Ok(()),
     };
     Err(Exception::illegal_argument(message))
+}
+
+/// The text that Java prints for the address `host`, if that differs from `host`.
+fn java_spelling(host: &str) -> Option<String> {
+    let meant = match host.parse::<IpAddr>().ok()?.to_canonical() {
+        IpAddr::V4(address) => address.to_string(),
+        IpAddr::V6(address) => address
+            .segments()
+            .map(|group| format!("{group:x}"))
+            .join(":"),
+    };
+    (meant != host).then_some(meant)
 }

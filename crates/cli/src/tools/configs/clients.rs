@@ -59,10 +59,10 @@ pub(super) async fn check_user(
     for (_, value) in changes.added.iter().filter(|(key, _)| is_scram(key)) {
         user_names::check_for_scram(user).or_else(refuse)?;
         let password = value.split_once("password=").map_or("", |(_, it)| it);
-        let is_setting = |it: &str| {
-            ["iterations=", "password="]
-                .iter()
-                .any(|key| it.trim_start().starts_with(key))
+        let is_setting = |part: &str| {
+            let key = part.split_once('=').map(|(key, _)| key);
+            key.and_then(|key| ottla_config::near_miss(key, ["iterations", "password"]))
+                .is_some()
         };
         if password.split(',').skip(1).any(is_setting) {
             return refuse(

@@ -4,7 +4,7 @@ use ottla_client::{
     Admin, AlterConfig, ClientError, ConfigEntry, ConfigResource, ErrorCode,
     admin::groups::GroupFilter,
 };
-use ottla_config::{Scope, find, keys};
+use ottla_config::{Scope, find, keys, near_miss};
 use ottla_types::{
     java::{sort_like_hash_map, string_hash},
     text::Quoted,
@@ -51,9 +51,18 @@ pub(super) async fn check_deleted(
         .deleted_keys()
         .filter(|key| find(scope, key).is_none())
     {
-        let Some(meant) = closest(key, keys(scope).iter().map(|it| it.name)) else {
+        let of_synonym = keys(scope)
+            .iter()
+            .find(|known| known.synonyms.contains(&key));
+        let names = || keys(scope).iter().map(|known| known.name);
+        let meant = of_synonym
+            .map(|known| known.name)
+            .or_else(|| near_miss(key, names()))
+            .or_else(|| closest(key, names()));
+        // Brokers can have the keys of plugins.
+        if meant.is_none() && scope == Scope::Broker {
             continue;
-        };
+        }
         let described = admin
             .describe_configs(&[ConfigResource::new(kind, name)])
             .await;
@@ -63,8 +72,11 @@ pub(super) async fn check_deleted(
             .flat_map(|(_, entries)| entries);
         if !stored.any(|it| it.name == key) {
             return Err(Exception::illegal_argument(format!(
-                "{} is not a setting, so it cannot be deleted. Did you mean {meant}?",
-                Quoted(key)
+                "{} is not a setting, so it cannot be deleted.{}",
+                Quoted(key),
+                meant
+                    .map(|meant| format!(" Did you mean {meant}?"))
+                    .unwrap_or_default()
             )));
         }
     }

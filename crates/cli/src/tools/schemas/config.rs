@@ -5,7 +5,7 @@ use ottla_operations::schemas::{self, RegistryClient, RegistryError, optional};
 use ottla_types::text::{Escaped, Quoted};
 use serde_json::{Map, Value, json};
 
-use super::{Session, options::Config};
+use super::{Session, draft, options::Config};
 use crate::java::exception::Exception;
 
 /// The settings of Confluent's registry, apart from the compatibility level.
@@ -27,6 +27,18 @@ const SETTINGS: [&str; 12] = [
 pub(super) async fn run(config: &Config, session: &Session<'_>) -> Result<(), Exception> {
     let (client, scope) = (&session.client, config.subject.as_deref());
     check_settings(&config.settings)?;
+    // A context and an alias have no schemas of their own.
+    let needs_schemas = |subject: &&str| {
+        let sets =
+            config.compatibility.is_some() || config.mode.is_some() || !config.settings.is_empty();
+        let is_alias = config.settings.iter().any(|(key, _)| key == "alias");
+        sets && !config.new_subject && !is_alias && !subject.ends_with(':')
+    };
+    if let Some(subject) = scope.filter(needs_schemas)
+        && optional(client.versions(subject, true).await)?.is_none()
+    {
+        return Err(draft::unknown(client, subject).await);
+    }
     match scope.filter(|_| config.reset) {
         Some(subject) => reset(client, subject).await?,
         None => change(client, config).await?,

@@ -103,13 +103,13 @@ fn check_new_name(subject: &str) -> Result<(), Exception> {
 }
 
 /// The error for a check against a subject that does not exist.
-async fn unknown(client: &RegistryClient, subject: &str) -> Exception {
+pub(super) async fn unknown(client: &RegistryClient, subject: &str) -> Exception {
     // The suggestion is only a help, so a failure to list the subjects is not reported.
     let subjects = client.subjects(false).await.unwrap_or_default();
     let meant = closest(subject, subjects.iter().map(String::as_str));
     let suggestion = meant.map(|it| format!(" Did you mean {}?", Escaped(it)));
     Exception::kafka(format!(
-        "The subject {} does not exist, so there is nothing to compare with.{} If the subject is new, add --new-subject.",
+        "The subject {} does not exist.{} If the subject is new, add --new-subject.",
         Quoted(subject),
         suggestion.unwrap_or_default()
     ))

@@ -167,6 +167,9 @@ pub(super) struct Config {
     /// Remove the subject's own settings and mode
     #[arg(long, requires = "subject", conflicts_with_all = ["compatibility", "mode", "settings"])]
     pub(super) reset: bool,
+    /// Change the settings of a subject that has no schema yet
+    #[arg(long, requires = "subject")]
+    pub(super) new_subject: bool,
 }
 
 #[derive(Debug, Args)]
