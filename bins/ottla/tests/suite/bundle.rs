@@ -92,7 +92,7 @@ fn a_bundle_has_all_parts_and_no_secret_or_record() {
         TempDir::new().unwrap(),
         free_address(),
     );
-    let settings = settings_with_secrets(admin);
+    let mut settings = settings_with_secrets(admin);
     let server = Server::spawn(
         {
             let mut command = server::command(data.path(), "127.0.0.1:0");
