@@ -1,36 +1,29 @@
 //! Starting and stopping a node.
 
 mod guest;
-mod registration;
 #[cfg(all(test, feature = "console"))]
 mod tests;
 
-use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, unbounded};
 use ottla_config::{BrokerConfig, Value};
-use ottla_metadata::{Bootstrap, MetadataVersion};
 use ottla_net::{ConnectionQuota, Listener, Wakers};
-use ottla_node::{Directories, Loggers, Message, Messenger, Node, OpenedStorage, open_storage};
-use ottla_protocol::metadata::MetadataRecord;
-use ottla_quorum::{Quorum, QuorumStart};
-use ottla_storage::{
-    fs::{FileSystem, OsFileSystem},
-    journal::{Recovered, WrittenBack},
-};
-use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Saturate};
+use ottla_node::{Message, Messenger, Node, open_storage};
+use ottla_quorum::Quorum;
+use ottla_storage::fs::{FileSystem, OsFileSystem};
+use ottla_types::{BrokerId, Mono, Now, Saturate};
 use tokio::runtime::Runtime;
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 pub(crate) use self::guest::Guest;
-use self::registration::{controller_registration, registration};
 use crate::{
     admin::{self, AdminListener},
     admin_defaults::AdminDefaults,
     clock::Clock,
     descriptors::{self, Descriptors},
-    entropy,
-    error::{StartError, with_causes},
+    dry_run, entropy,
+    error::StartError,
     failure::Failure,
     listeners::Servers,
     metrics::{NodeMetrics, TimedFileSystem},
@@ -41,6 +34,7 @@ use crate::{
         sockets::{bind, quota_limits},
         tls::Tls,
     },
+    opening::{Options, abandon_start, open_node},
     running::{Ending, Running},
     runtime::NodeRuntime,
     thread_limit,
@@ -55,18 +49,6 @@ use crate::{
     },
     tiering::StoreRuntime,
 };
-
-/// The options for starting a node.
-#[derive(Debug)]
-pub struct Options {
-    /// The configuration of the node.
-    pub config: BrokerConfig,
-    /// Id of the cluster (`CLUSTER_ID`): empty log directories are formatted with it, others must have it.
-    pub cluster_id: Option<String>,
-    /// Levels of the loggers, which clients can read and change. The logging backend of the process
-    /// must share this `Loggers` instance.
-    pub loggers: Arc<Loggers>,
-}
 
 /// While a start waits for an active controller, it checks this often whether it was cancelled.
 const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -456,15 +438,6 @@ impl Drop for StartGuard {
     }
 }
 
-fn abandon_start(directories: &Directories, registered: BrokerEpoch) {
-    if let Err(error) = directories.abandon_start(registered) {
-        warn!(
-            "The last shutdown no longer counts as clean: {}",
-            with_causes(&error)
-        );
-    }
-}
-
 /// Waits until the broker is unfenced. Returns false if the metadata thread has ended before.
 fn wait_for_start(
     has_started: &Receiver<()>,
@@ -508,16 +481,6 @@ pub struct Stopped {
     _running: Running,
 }
 
-/// The absolute paths of a node's log directories, for a message. They reveal a wrong working directory.
-#[doc(hidden)]
-#[must_use]
-pub fn absolute_directories(config: &BrokerConfig) -> String {
-    let layout = ottla_storage::directory::Layout::of(config);
-    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let paths = layout.all().map(|it| absolute(it).display().to_string());
-    Vec::from_iter(paths).join(", ")
-}
-
 /// Renames partition directories that belong to no partition of this node.
 fn rename_strays(node: &Node) -> Result<(), StartError> {
     // A node that has lost the broker role starts without waiting for the metadata, so it cannot judge its partitions.
@@ -533,119 +496,6 @@ fn rename_strays(node: &Node) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Creates the node and its member of the metadata quorum from the content of the log directories.
-pub(crate) fn open_node(
-    options: &Options,
-    opened: OpenedStorage,
-    fs: Arc<dyn FileSystem>,
-    clock: Clock,
-    addresses: &[(String, SocketAddr)],
-) -> Result<(Arc<Node>, Quorum), StartError> {
-    let config = &options.config;
-    let OpenedStorage {
-        identity,
-        directories,
-        unusable,
-        bootstrap,
-        metadata_id,
-        is_new,
-        journals,
-    } = opened;
-    check_adopted_acls(config, &bootstrap)?;
-    for (directory, recovered) in &journals {
-        log_recovery(directory, recovered);
-    }
-    for (path, cause) in &unusable {
-        let path = path.display();
-        error!(
-            "Failed to create or validate data directory {path}: {}",
-            with_causes(cause)
-        );
-        warn!("Stopping serving logs in dir {path}");
-    }
-    if is_new {
-        let (paths, id) = (absolute_directories(config), &identity.cluster_id);
-        let version = MetadataVersion::DEFAULT;
-        if ottla_quorum::is_sole_voter(config) {
-            info!(
-                "Formatting the log directories {paths} for a new cluster with id {id} and metadata.version {version}."
-            );
-        } else {
-            info!(
-                "Formatting the log directories {paths} for cluster {id} with metadata.version {version}."
-            );
-        }
-    }
-    let directories = Directories::new(
-        fs,
-        directories,
-        unusable.into_iter().map(|(path, _)| path).collect(),
-        config,
-        entropy::number()?,
-    )?;
-    for directory in directories.online() {
-        let (path, count) = (directory.path().display(), directory.logs_to_recover());
-        if count > 0 && config.identity.roles.broker {
-            info!("Recovering {count} logs from {path} since no clean shutdown file was found");
-        }
-    }
-    for (directory, cause) in directories.failed() {
-        let path = directory.path().display();
-        error!("Error while loading log dir {path}: {}", with_causes(cause));
-        warn!("Stopping serving logs in dir {path}");
-    }
-    let incarnation = entropy::uuid()?;
-    let roles = &config.identity.roles;
-    let mut quorum = Quorum::open(
-        QuorumStart {
-            fs: directories.file_system(),
-            directory: Path::new(&config.metadata_log.dir).to_owned(),
-            directory_id: metadata_id,
-            cluster_id: identity.cluster_id.clone(),
-            bootstrap,
-            broker: roles.broker.then(|| {
-                let cluster_id = &identity.cluster_id;
-                registration(config, cluster_id, &directories, incarnation, addresses)
-            }),
-            controller: roles
-                .controller
-                .then(|| controller_registration(config, incarnation, addresses)),
-            config: config.clone(),
-            seed: entropy::seed()?,
-        },
-        clock.now(),
-    )
-    .inspect_err(|_| abandon_start(&directories, BrokerEpoch::NONE))?;
-    directories.use_removals(quorum.removals());
-    if directories.may_have_outdated_metadata() {
-        quorum.doubt_log();
-    }
-    if directories.had_partitions() {
-        quorum.expect_existing_log();
-    }
-    if let Some(cut) = quorum.take_cut() {
-        warn!("{cut}");
-    }
-    let node = Arc::new(Node::new(
-        identity.cluster_id,
-        config.clone(),
-        directories,
-        Arc::clone(&options.loggers),
-        entropy::number()?,
-    ));
-    Ok((node, quorum))
-}
-
-/// Logs what was recovered from a journal that the previous process had left.
-fn log_recovery(directory: &Path, recovered: &Recovered) {
-    let directory = directory.display();
-    let WrittenBack { logs, bytes } = recovered.content;
-    // An outdated journal was reported when it was set aside.
-    if !recovered.is_outdated {
-        info!("Wrote {bytes} bytes of {logs} logs back from the journal in {directory}");
-    }
-}
-
 fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
     let missing = config.missing_protections();
     if missing.is_empty() {
@@ -659,24 +509,11 @@ fn check_protections(config: &BrokerConfig) -> Result<(), StartError> {
 fn check_mistakes(options: &Options) -> Result<(), StartError> {
     let mut mistakes = options.config.mistakes();
     if mistakes.iter().any(|mistake| mistake.depends_on_listeners) {
-        mistakes = crate::dry_run::with_stored_settings(options).mistakes();
+        mistakes = dry_run::with_stored_settings(options).mistakes();
     }
     if mistakes.is_empty() {
         return Ok(());
     }
     let reasons = Vec::from_iter(mistakes.iter().map(ToString::to_string));
     Err(StartError::Unsupported(reasons.join(" ")))
-}
-
-/// Refuses ZooKeeper's authorizer on adopted storage, whose topics have left their ACLs in ZooKeeper.
-fn check_adopted_acls(config: &BrokerConfig, bootstrap: &Bootstrap) -> Result<(), StartError> {
-    let mut records = bootstrap.records().iter();
-    if config.names_zookeeper_authorizer()
-        && records.any(|it| matches!(it.record, MetadataRecord::TopicRecord(_)))
-    {
-        let reason = "authorizer.class.name names ZooKeeper's authorizer, but the topics were adopted without their ACLs. \
-                      Set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer, and create the ACLs with `ottla acls`.";
-        return Err(StartError::Unsupported(reason.to_owned()));
-    }
-    Ok(())
 }

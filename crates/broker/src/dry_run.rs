@@ -27,12 +27,12 @@ use self::{overlay::Overlay, ports::Ports};
 use crate::{
     admin::AdminListener,
     admin_defaults::AdminDefaults,
-    broker::{Options, open_node},
     clock::Clock,
     entropy,
     error::StartError,
     listeners::check_settings,
     network::{opa, sasl::Sasl, tls::Tls},
+    opening::{Options, open_node},
     thread_limit, tiering,
 };
 

@@ -57,6 +57,7 @@ mod health;
 mod listeners;
 mod metrics;
 mod network;
+mod opening;
 mod platform;
 #[cfg(feature = "console")]
 mod process;
@@ -73,14 +74,15 @@ mod tiering;
 mod validation;
 
 pub use admin_defaults::AdminDefaults;
-#[doc(hidden)]
-pub use broker::absolute_directories;
-pub use broker::{Broker, Options, Stopped};
+pub use broker::{Broker, Stopped};
 pub use builder::{Builder, EmbeddedCluster, Topic};
 pub use dry_run::{DryRun, DryRunScope};
 pub use error::StartError;
 pub use faults::Fault;
 pub use metrics::NodeMetrics;
+pub use opening::Options;
+#[doc(hidden)]
+pub use opening::absolute_directories;
 pub use ottla_config::SecurityProtocol;
 #[doc(hidden)]
 pub use ottla_net::refuse_shadowing;

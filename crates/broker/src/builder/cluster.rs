@@ -26,9 +26,10 @@ use super::{
     unsynced::Unsynced,
 };
 use crate::{
-    broker::{Broker, Guest, Options},
+    broker::{Broker, Guest},
     error::{StartError, with_causes},
     faults::Faults,
+    opening::Options,
     running::Ending,
 };
 
