@@ -61,7 +61,7 @@ def pause_5_s(cluster: Cluster) -> None:
 
 @Event(job={"default_acks": True}, accepted=FAILOVER_WITH_DEFAULT_ACKS)
 def pause_default_acks(cluster: Cluster) -> None:
-    """The default is acks=1 in sarama, aiokafka and Java 2.8."""
+    """The default is acks=1 in sarama, @platformatic/kafka, aiokafka and Java 2.8."""
     pause_5_s(cluster)
 
 

@@ -98,7 +98,9 @@ async function platformatic(job) {
   const login = job.user ? { sasl: { mechanism: "PLAIN", username: job.user, password: job.user } } : {};
   const common = { clientId: "platformatic", bootstrapBrokers: job.bootstrap.split(","), autocreateTopics: Boolean(job.auto_create), ...login };
   if (job.mode === "produce") {
-    const producer = new Producer({ ...common, idempotent: Boolean(job.idempotent) });
+    // The library's default is acks=1.
+    const acks = job.default_acks ? {} : { acks: -1 };
+    const producer = new Producer({ ...common, ...acks, idempotent: Boolean(job.idempotent) });
     await produce((message) => producer.send({ messages: [{ topic: job.topic, ...message }] }));
     return producer.close();
   }
