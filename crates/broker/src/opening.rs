@@ -23,6 +23,9 @@ use crate::{
     error::{StartError, with_causes},
 };
 
+/// The logger of the start, whose level `kafka.server.BrokerServer` sets.
+const LOGGER: &str = "ottla_broker::broker";
+
 /// The options for starting a node.
 #[derive(Debug)]
 pub struct Options {
@@ -60,20 +63,23 @@ pub(crate) fn open_node(
     for (path, cause) in &unusable {
         let path = path.display();
         error!(
+            target: LOGGER,
             "Failed to create or validate data directory {path}: {}",
             with_causes(cause)
         );
-        warn!("Stopping serving logs in dir {path}");
+        warn!(target: LOGGER, "Stopping serving logs in dir {path}");
     }
     if is_new {
         let (paths, id) = (absolute_directories(config), &identity.cluster_id);
         let version = MetadataVersion::DEFAULT;
         if ottla_quorum::is_sole_voter(config) {
             info!(
+                target: LOGGER,
                 "Formatting the log directories {paths} for a new cluster with id {id} and metadata.version {version}."
             );
         } else {
             info!(
+                target: LOGGER,
                 "Formatting the log directories {paths} for cluster {id} with metadata.version {version}."
             );
         }
@@ -88,13 +94,13 @@ pub(crate) fn open_node(
     for directory in directories.online() {
         let (path, count) = (directory.path().display(), directory.logs_to_recover());
         if count > 0 && config.identity.roles.broker {
-            info!("Recovering {count} logs from {path} since no clean shutdown file was found");
+            info!(target: LOGGER, "Recovering {count} logs from {path} since no clean shutdown file was found");
         }
     }
     for (directory, cause) in directories.failed() {
         let path = directory.path().display();
-        error!("Error while loading log dir {path}: {}", with_causes(cause));
-        warn!("Stopping serving logs in dir {path}");
+        error!(target: LOGGER, "Error while loading log dir {path}: {}", with_causes(cause));
+        warn!(target: LOGGER, "Stopping serving logs in dir {path}");
     }
     let incarnation = entropy::uuid()?;
     let roles = &config.identity.roles;
@@ -126,7 +132,7 @@ pub(crate) fn open_node(
         quorum.expect_existing_log();
     }
     if let Some(cut) = quorum.take_cut() {
-        warn!("{cut}");
+        warn!(target: LOGGER, "{cut}");
     }
     let node = Arc::new(Node::new(
         identity.cluster_id,
@@ -141,6 +147,7 @@ pub(crate) fn open_node(
 pub(crate) fn abandon_start(directories: &Directories, registered: BrokerEpoch) {
     if let Err(error) = directories.abandon_start(registered) {
         warn!(
+            target: LOGGER,
             "The last shutdown no longer counts as clean: {}",
             with_causes(&error)
         );
@@ -163,7 +170,7 @@ fn log_recovery(directory: &Path, recovered: &Recovered) {
     let WrittenBack { logs, bytes } = recovered.content;
     // An outdated journal was reported when it was set aside.
     if !recovered.is_outdated {
-        info!("Wrote {bytes} bytes of {logs} logs back from the journal in {directory}");
+        info!(target: LOGGER, "Wrote {bytes} bytes of {logs} logs back from the journal in {directory}");
     }
 }
 
