@@ -21,7 +21,7 @@ read_node_settings() {
   done
 }
 
-# Prints the client properties with which the nodes connect to each other. A later line overrides an earlier one.
+# Prints the client properties with which the nodes connect to each other.
 node_login() {
   local -A node login
   local map protocol mechanism prefix key
