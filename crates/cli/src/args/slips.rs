@@ -43,7 +43,7 @@ pub(crate) enum Repeat {
     Entries(char),
 }
 
-/// One use of an option on a command line.
+/// An option and its values, at one place of a command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Occurrence {
     /// The long name, without dashes.

@@ -12,6 +12,7 @@ use ottla_records::{
     validate::{Rules, validate_produce_batch},
 };
 use tokio::time::Instant;
+use tracing::debug;
 
 use crate::{
     backend::CALL_TIMEOUT,
@@ -37,8 +38,13 @@ impl<'a> PlannedTopic<'a> {
         let described = match caller.admin.validate_topic(&NewTopic::new(name)).await {
             Ok(described) => described,
             Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => return Ok(None),
-            // The creation reports its own errors.
-            Err(_) => None,
+            // If the topic cannot be created either, the caller gets that error.
+            Err(error) => {
+                debug!(
+                    "The defaults of a new topic are unknown, so Kafka's are assumed: {error:?}"
+                );
+                None
+            }
         };
         let mut rules = Rules::default();
         for (key, value) in described.iter().flat_map(|it| &it.configs) {

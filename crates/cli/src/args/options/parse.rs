@@ -36,7 +36,7 @@ impl From<ParseError> for Exception {
     }
 }
 
-/// One use of an option.
+/// An option that the parser has found on the command line, with its value.
 #[derive(Clone, Debug)]
 pub(crate) struct Given {
     pub(crate) name: &'static str,

@@ -60,7 +60,8 @@ pub(in crate::sync) async fn compare(shared: &Shared, topics: &[(&str, &str)]) -
 
 /// The values that a topic without settings has on the target. Empty if they cannot be read.
 ///
-/// They are those that the positions topic inherits. Reading the brokers' settings would need a right on the cluster.
+/// The values are read from the positions topic, which inherits them. Reading the brokers' settings would need a right on
+/// the cluster.
 pub(in crate::sync) async fn target_defaults(shared: &Shared) -> BTreeSet<Limits> {
     let topic = &*shared.context.flow.worker.positions.name;
     let answers = Answers::ask(&shared.target, &[topic], Values::Inherited).await;
