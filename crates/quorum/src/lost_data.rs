@@ -13,6 +13,12 @@ impl Quorum {
         self.raft.expect_existing_log();
     }
 
+    /// Declares that this node formats empty directories at every start, so an empty log is no sign of a new cluster. The
+    /// node then helps to begin a log only together with all other voters. Call it before the first [`Self::turn`].
+    pub const fn await_all_voters(&mut self) {
+        self.raft.await_all_voters();
+    }
+
     /// Declares that the directories are missing that would show whether the metadata log is outdated. Call it before
     /// the first [`Self::turn`].
     #[doc(hidden)]

@@ -12,7 +12,7 @@ use ottla_links::{Address, Links};
 use ottla_metadata::{
     Bootstrap, Consent, ControllerConfig, Image, RegisterBroker, RegisterController,
 };
-use ottla_raft::{ElectionState, LostRecords, Raft, RaftStart, ReplicaKey};
+use ottla_raft::{ElectionState, FirstElection, LostRecords, Raft, RaftStart, ReplicaKey};
 use ottla_storage::fs::FileSystem;
 use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid};
 use tracing::{info, warn};
@@ -228,7 +228,8 @@ fn start_raft(
         timing: timing(config),
         seed: start.timer_seed(),
     };
-    let mut raft = Raft::with_lost_records(initial, lost);
+    let has_peers = !config.identity.roles.broker || !is_sole_voter(config);
+    let mut raft = Raft::with_precautions(initial, lost, FirstElection::Guarded { has_peers });
     let has_run = lost.is_some() || raft.log_end() > Offset(0);
     if election.is_none() && has_run && raft.is_voter() && raft.voters().len() > 1 {
         info!(

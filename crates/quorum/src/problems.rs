@@ -107,15 +107,7 @@ impl Quorum {
         {
             self.note_leader(BrokerId::NONE);
             self.is_leader_lost = true;
-            let lacks_log = if self.raft.lacks_records() {
-                " This node has lost metadata records, so it votes only for a voter that has them. Start all voters, or \
-                 see 'A damaged metadata log' in operate/disks.md."
-            } else if self.raft.is_voter() && self.raft.awaits_existing_log() {
-                " This voter has partitions but an empty metadata log, so it votes only for a voter that has a log. \
-                 If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in operate/disks.md."
-            } else {
-                ""
-            };
+            let lacks_log = self.reason_to_wait();
             self.problems.report(now, Subject::Leader, || {
                 format!(
                     "No leader of the metadata quorum has been reachable for {} s: without an active controller, \
@@ -125,6 +117,29 @@ impl Quorum {
                     self.members.describe()
                 )
             });
+        }
+    }
+
+    /// The sentences that explain why this node does not help to elect a leader. Empty if it does.
+    fn reason_to_wait(&self) -> String {
+        const LOST: &str = "If a disk is not mounted, stop this node and mount it; otherwise see 'Lost metadata' in operate/disks.md.";
+        if self.raft.lacks_records() {
+            " This node has lost metadata records, so it votes only for a voter that has them. Start all voters, or \
+             see 'A damaged metadata log' in operate/disks.md."
+                .to_owned()
+        } else if self.raft.is_voter() && self.raft.awaits_existing_log() {
+            format!(
+                " This voter has partitions but an empty metadata log, so it votes only for a voter that has a log. {LOST}"
+            )
+        } else if let Some(node) = self.raft.holder_of_existing_log() {
+            format!(
+                " This voter has an empty metadata log, and does not begin a new one, because node {node} has this cluster's log. {LOST}"
+            )
+        } else if self.raft.awaits_all_voters() {
+            " This voter has an empty metadata log, and begins a new one only if all voters run and have none. Start all voters."
+                .to_owned()
+        } else {
+            String::new()
         }
     }
 

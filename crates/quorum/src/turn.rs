@@ -32,6 +32,9 @@ impl Quorum {
                 error => return Err(error),
             }
         }
+        if self.raft.would_begin_second_log() {
+            return Err(MetadataLogError::ClusterExists);
+        }
         // No acknowledgement leaves this node before the turn ends.
         self.mark_end(now)?;
         self.commit_removals();

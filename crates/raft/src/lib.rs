@@ -56,7 +56,7 @@ pub use message::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, FetchRequest, FetchResponse,
     FetchSnapshotRequest, FetchSnapshotResponse, Outcome, Request, Response, VoteRequest,
 };
-pub use raft::{Detection, LostRecords, Raft, ReplicaStatus};
+pub use raft::{Detection, FirstElection, LostRecords, Raft, ReplicaStatus};
 pub use replica::{ElectionState, ReplicaKey};
 pub use start::{RaftStart, StartError};
 pub use timing::Timing;

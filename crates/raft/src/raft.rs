@@ -16,6 +16,7 @@ use crate::{
 };
 
 mod detection;
+mod first_election;
 mod following;
 mod invariants;
 mod leading;
@@ -27,6 +28,7 @@ mod transitions;
 mod voting;
 
 pub use detection::Detection;
+pub use first_election::FirstElection;
 pub use leading::ReplicaStatus;
 pub use lost_records::LostRecords;
 
@@ -64,6 +66,8 @@ pub struct Raft {
     halted: bool,
     /// Whether the quorum is known to have a log, although the local one may be empty.
     expects_log: bool,
+    /// What this node has learnt about an existing log while its own is empty.
+    guard: first_election::Guard,
     /// Whether the local log may be an outdated one, until it has caught up with a leader.
     doubts_log: bool,
     /// The records that the log has lost, until they are fetched again.
@@ -109,6 +113,19 @@ impl Raft {
     /// As [`Self::new`] does.
     #[must_use]
     pub fn with_lost_records(start: RaftStart, lost: Option<LostRecords>) -> Self {
+        Self::with_precautions(start, lost, FirstElection::Unguarded)
+    }
+
+    /// Like [`Self::with_lost_records`], with precautions for the election that begins the log.
+    ///
+    /// # Panics
+    /// As [`Self::new`] does.
+    #[must_use]
+    pub fn with_precautions(
+        start: RaftStart,
+        lost: Option<LostRecords>,
+        first: FirstElection,
+    ) -> Self {
         let first_id = start.first_request_id();
         let has_lost_vote =
             start.election == ElectionState::default() && start.log.last_epoch() > LeaderEpoch(0);
@@ -136,6 +153,7 @@ impl Raft {
             outputs: VecDeque::new(),
             halted: false,
             expects_log: false,
+            guard: first_election::Guard::new(first, start.now),
             doubts_log: false,
             lost,
             survey: None,
@@ -511,10 +529,16 @@ impl Raft {
 
     fn on_request(&mut self, token: RequestToken, request: Request) {
         match request {
-            Request::Vote(vote) => self.on_vote(token, &vote),
+            Request::Vote(vote) => {
+                self.note_log_of(vote.replica.id, vote.last_offset);
+                self.on_vote(token, &vote);
+            }
             Request::BeginQuorumEpoch(begin) => self.on_begin_quorum_epoch(token, &begin),
             Request::EndQuorumEpoch(end) => self.on_end_quorum_epoch(token, &end),
-            Request::Fetch(fetch) => self.on_fetch(token, fetch),
+            Request::Fetch(fetch) => {
+                self.note_log_of(fetch.replica.id, fetch.offset);
+                self.on_fetch(token, fetch);
+            }
             Request::FetchSnapshot(part) => self.on_fetch_snapshot(token, &part),
         }
     }

@@ -46,6 +46,12 @@ pub enum MetadataLogError {
     #[error("the active controller lacks records of the metadata log in {}. {DIVERGED}", path.display())]
     #[doc(hidden)]
     OtherHistory { path: PathBuf },
+    #[error(
+        "this controller is formatted as the only voter of a new cluster, but other nodes already have the metadata log of \
+         that cluster. If its disk is not mounted, mount it. To join the other controllers, empty its directories and format \
+         them with --no-initial-controllers. If there are none, see 'Lost metadata' in operate/disks.md"
+    )]
+    ClusterExists,
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
     #[deprecated(note = "never returned: a quorum may have several voters")]

@@ -28,7 +28,7 @@ impl Raft {
         let is_stale = outcome.epoch < self.election.epoch
             || outcome.error == ErrorCode::UNKNOWN_LEADER_EPOCH
             || outcome.error == ErrorCode::BROKER_NOT_AVAILABLE;
-        if is_stale {
+        if is_stale || outcome.epoch > self.election.epoch && self.refuses_later_epoch() {
             self.peers.back_off(self.now, from, &self.timing);
         } else if outcome.epoch > self.election.epoch {
             match outcome.leader {

@@ -83,7 +83,7 @@ impl Raft {
             return;
         }
         if voters.is_empty() {
-            if !self.is_sole_voter() {
+            if !self.is_sole_voter() || self.listens_for_log() {
                 self.fetch(Destination::Bootstrap);
             }
             return;

@@ -16,6 +16,7 @@ use crate::{
 };
 
 mod detection;
+mod first_election;
 mod following;
 mod leading;
 mod losses;
@@ -59,7 +60,16 @@ fn log_of(end: i64) -> LogState {
 
 impl Node {
     fn new(voters: &[i32], election: ElectionState, log: LogState) -> Self {
-        let raft = Raft::new(RaftStart {
+        Self::started(voters, election, log, FirstElection::Unguarded)
+    }
+
+    fn started(
+        voters: &[i32],
+        election: ElectionState,
+        log: LogState,
+        first: FirstElection,
+    ) -> Self {
+        let start = RaftStart {
             now: Mono(0),
             local: key(1),
             voters: voters.iter().map(|id| key(*id)).collect(),
@@ -68,9 +78,9 @@ impl Node {
             log,
             timing: Timing::default(),
             seed: 3,
-        });
+        };
         let mut node = Self {
-            raft,
+            raft: Raft::with_precautions(start, None, first),
             now: Mono(0),
             orders: Vec::new(),
             persisted: Vec::new(),

@@ -78,6 +78,10 @@ impl Raft {
             }));
             return;
         }
+        if let election_deadline @ Some(_) = self.first_election_delay() {
+            self.switch(Role::Unattached(Unattached { election_deadline }));
+            return;
+        }
         let wait = self.jitter.up_to_twice(self.timing.election_timeout);
         let mut election = Election::new(self.voters.current(), self.now + wait);
         election.record(self.local.id, Ballot::Granted);

@@ -46,8 +46,8 @@ impl Raft {
             self.become_unattached(request.epoch);
         }
         self.check_voter_key(request.voter.as_ref())?;
-        if (self.awaits_existing_log() && request.last_offset == Offset(0))
-            || self.may_lack_lost_records(request)
+        let knows_of_log = self.awaits_existing_log() || self.holder_of_existing_log().is_some();
+        if (knows_of_log && request.last_offset == Offset(0)) || self.may_lack_lost_records(request)
         {
             return Ok(false);
         }
@@ -113,8 +113,11 @@ impl Raft {
     }
 
     pub(super) fn count_votes(&mut self) {
+        self.note_ballots();
         match &self.role {
-            Role::Prospective(election) if election.is_won() => self.become_candidate(),
+            Role::Prospective(election) if election.is_won() && self.may_begin_log(election) => {
+                self.become_candidate()
+            }
             Role::Prospective(election) if election.is_lost() => self.abandon_pre_vote(),
             Role::Candidate(election) if election.is_won() => {
                 let granting = election.voters_with(Ballot::Granted);
