@@ -101,7 +101,10 @@ def earlier_charts(release: Release) -> str:
             # That chart leaves the strategy to its default, which a server-side apply cannot remove.
             release.expect_refusal(lambda: release.upgrade({}), "spec.updateStrategy.rollingUpdate")
             options = ["--server-side=false"]
-        release.upgrade({"image": {"tag": "next"}}, "--wait", *options)
+        if commit in ("f140516", RELEASE):
+            # Those charts have a NetworkPolicy that admits every client.
+            release.expect_refusal(lambda: release.upgrade({}), "networkPolicy.clientPeers")
+        release.upgrade({"image": {"tag": "next"}, "networkPolicy": {"clientPeers": [{"namespaceSelector": {}}]}}, "--wait", *options)
         release.expect_updated("next")
         release.helm("uninstall")
         release.wait_until(lambda: not release.get("pods")["items"], "the pods are gone")

@@ -37,7 +37,7 @@ RENDERED = {
     "terminationGracePeriodSeconds: 1000000": "terminationGracePeriodSeconds: 1000000\n",
     "topologySpreadConstraints: [{topologyKey: a, labelSelector: {matchLabels: {b: c}}}]": '{"matchLabels":{"b":"c"}},"topologyKey":"a"}',
     "updater: {image: 'tools:1'}": 'image: "tools:1"',
-    "{networkPolicy: null, scram: null}": "kind: NetworkPolicy",
+    "{networkPolicy: null, scram: null}": "kind: StatefulSet",
 }
 # Values whose text is lost before the chart sees them, with the name in the error.
 NEED_QUOTES = {
@@ -105,7 +105,7 @@ def warnings() -> str:
         variable + "valueFrom: {secretKeyRef: {name: a, key: b}}}]": everyone,
     }
     for values, expected in cases.items():
-        notes = helm("install", values, "--dry-run=client").partition("\nNOTES:")[2]
+        notes = helm("install", values, "--dry-run=client", "--set=networkPolicy.enabled=false").partition("\nNOTES:")[2]
         named = [line.split()[3] for line in notes.splitlines() if line.startswith("WARNING: The listener")]
         expect(named == expected, f"the notes for {values!r} warn of {expected}: {notes}")
     for kind in ("ClusterIP", "NodePort", "LoadBalancer"):
@@ -133,14 +133,22 @@ def network_policy() -> str:
         return {port for port in ports if any(port in one for one in ranges)}
 
     outer = ports - {9093, 9094}
-    expect(reached(own, "") == ports and reached(stranger, "") == outer, "only the release's pods reach the inner ports")
-    expect(reached(stranger, "", "--is-upgrade") == ports, "an upgrade adds no policy")
-    expect(reached(stranger, "networkPolicy: {enabled: on}", "--is-upgrade") == outer, "an upgrade adds the policy on request")
-    expect(reached(stranger, "networkPolicy: {enabled: false}") == ports, "the policy can be turned off")
-    expect(reached(tool, f"networkPolicy: {{innerPeers: {peers}}}") == ports, "inner peers reach the inner ports")
+    expect(reached(stranger, "") == ports, "there is no policy by default")
+    found = [reached(labels, "networkPolicy: {enabled: on}") for labels in (stranger, own)]
+    expect(found == [set(), {9092, 9093, 9094}], "a policy without peers admits only the release's pods")
+    expect(reached(stranger, f"networkPolicy: {{enabled: false, clientPeers: {peers}}}") == ports, "the policy can be turned off")
+    expect(reached(tool, f"networkPolicy: {{innerPeers: {peers}, clientPeers: {peers}}}") == ports, "inner peers reach the inner ports")
     limited = f"networkPolicy: {{clientPeers: {peers}}}"
     found = [reached(labels, limited, "--is-upgrade") for labels in (tool, stranger, own)]
     expect(found == [outer, set(), {9092, 9093, 9094}], "client peers limit the other ports")
     (updater,) = of_kind(read_yaml(helm("template", limited)), "Deployment")
     expect(reached(updater["spec"]["template"]["metadata"]["labels"], limited) == {9094}, "the updater reaches the listener INTERNAL")
-    return "the inner ports are open only to the release's pods, and an upgrade closes nothing unasked"
+    logins = "config: {listener.security.protocol.map: 'CLIENT:SASL_SSL,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT'}"
+    for values in (logins, f"networkPolicy: {{innerPeers: {peers}}}"):
+        try:
+            helm("template", values)
+        except Failure as failure:
+            expect("networkPolicy.clientPeers" in str(failure), f"the error for {values} names the remedy: {failure}")
+        else:
+            raise Failure(f"the chart accepts {values}")
+    return "the inner ports are open only to the release's pods, and no port is opened unasked"

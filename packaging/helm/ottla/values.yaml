@@ -111,9 +111,9 @@ scram:
 
 # Closes the ports of the listeners CONTROLLER (9093) and INTERNAL (9094) to pods outside the release.
 networkPolicy:
-  # true, false or auto. With auto, a new release gets the policy, and an upgrade adds none unless there are peers below.
+  # true, false or auto. With auto, the release has the policy if clientPeers is not empty.
   enabled: auto
-  # The peers that reach all other ports, as in a NetworkPolicy's `from`. Empty means everyone.
+  # The peers that reach all other ports, as in a NetworkPolicy's `from`. `[{namespaceSelector: {}}]` means every pod.
   clientPeers: []
   # Further peers that reach the three listeners, such as tools that use --bootstrap-controller.
   innerPeers: []

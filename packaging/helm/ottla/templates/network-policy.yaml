@@ -24,14 +24,14 @@ spec:
             matchLabels: {{- include "ottla.updaterSelector" . | nindent 14 }}
       ports:
         - {protocol: TCP, port: 9094}
-    # The ranges keep the ports of exporters, sidecars and further listeners open. Some network plugins ignore endPort.
-    - ports:
+    {{- with $policy.clientPeers }}
+    # The ranges include the ports of exporters, sidecars and further listeners. Some network plugins ignore endPort.
+    - from: {{- toYaml . | nindent 8 }}
+      ports:
         - {protocol: TCP, port: 9092}
         - {protocol: TCP, port: 9644}
         - {protocol: TCP, port: 8081}
         - {protocol: TCP, port: 1, endPort: 9091}
         - {protocol: TCP, port: 9095, endPort: 65535}
-      {{- with $policy.clientPeers }}
-      from: {{- toYaml . | nindent 8 }}
-      {{- end }}
+    {{- end }}
 {{- end }}
