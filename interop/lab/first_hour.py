@@ -145,7 +145,7 @@ $ timeout 4 ottla schemas list # exits with 1
 error: No cluster is named, so the default http://127.0.0.1:8081 was tried, but the server there needs TLS...
 $ ottla cluster down --dir secured
 ...
-$ ottla server-start --override log.dirs=sasl --override listeners=SASL_PLAINTEXT://localhost:9092 \\
+$ ottla server-start --override "log.dirs=$PWD/sasl" --override listeners=SASL_PLAINTEXT://localhost:9092 \\
   --override sasl.enabled.mechanisms=PLAIN --override sasl.mechanism.inter.broker.protocol=PLAIN \\
   --override 'listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
   username="a" password="b" user_a="b";' 2> sasl.log & server=$!

@@ -13,6 +13,8 @@ mkdir -p /opt/kafka /etc/kafka/{docker/original,secrets} /etc/confluent/docker /
 tar --extract --file "$1" --directory /opt/kafka --strip-components 1
 install -m 755 -t /etc/kafka/docker "$here"/{run,ready}
 install -m 644 -t /etc/kafka/docker "$here/settings.sh"
+# A published port does not reach a container's loopback address.
+sed -i '/^listeners=/s|://localhost:|://:|g' /opt/kafka/config/{,kraft/}{server,broker,controller}.properties
 sed 's|^log.dirs=.*|log.dirs=/var/lib/kafka/data|; /^#/d' /opt/kafka/config/kraft/server.properties >/etc/kafka/docker/server.properties
 echo log.dirs=/var/lib/kafka/data >/etc/kafka/kafka.properties
 cp /etc/kafka/{kafka,docker/server}.properties /etc/kafka/docker/original

@@ -212,6 +212,12 @@ pub(crate) fn chain(error: &dyn std::error::Error) -> String {
     text
 }
 
+const AUTO_FORMAT: &str = "ottla.storage.auto.format";
+
+/// The variables that make `true` the default of [`AUTO_FORMAT`]. The image sets the first one for every start, and the Debian
+/// package sets the second one until a start has succeeded.
+const FORMATTING_STARTS: [&str; 2] = ["OTTLA_CONTAINER", "OTTLA_FIRST_START"];
+
 /// Reads the configuration file and the password files of a server.
 pub(crate) fn sources(
     file: Option<&Path>,
@@ -234,6 +240,9 @@ pub(crate) fn sources(
     for text in settings {
         overrides.push(parse_override(text).map_err(|error| error.to_string())?);
     }
+    let is_told_to_format = FORMATTING_STARTS
+        .iter()
+        .any(|it| environment.get(it).is_some());
     let environment = container::with_passwords(environment)?;
     let mut sources = Sources {
         file,
@@ -245,6 +254,11 @@ pub(crate) fn sources(
         let defaults = TRIAL_DEFAULTS.map(|(key, value)| (key.to_owned(), value.to_owned()));
         // The later of two overrides counts.
         sources.overrides.splice(..0, defaults);
+    }
+    if is_told_to_format && !sources.sets(AUTO_FORMAT) {
+        sources
+            .overrides
+            .push((AUTO_FORMAT.to_owned(), "true".to_owned()));
     }
     Ok(sources)
 }

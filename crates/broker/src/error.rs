@@ -124,7 +124,10 @@ impl StartError {
     #[doc(hidden)]
     #[must_use]
     pub const fn is_unformatted(&self) -> bool {
-        matches!(self, Self::Format(FormatError::Unformatted))
+        matches!(
+            self,
+            Self::Format(FormatError::Unformatted | FormatError::NotTold { .. })
+        )
     }
 
     /// An invalid setting of the admin listener, the console or the schema registry.

@@ -131,6 +131,12 @@ pub(crate) fn open_node(
     if directories.had_partitions() {
         quorum.expect_existing_log();
     }
+    if config
+        .auto_format()
+        .unwrap_or_else(|| options.cluster_id.is_some())
+    {
+        quorum.await_all_voters();
+    }
     if let Some(cut) = quorum.take_cut() {
         warn!(target: LOGGER, "{cut}");
     }

@@ -6,7 +6,10 @@ use ottla_security::sasl::Host;
 
 use crate::{
     error::{ConfigError, Origin},
-    node::broker::{BrokerConfig, Written},
+    node::{
+        broker::{BrokerConfig, Written},
+        first_start::is_loopback,
+    },
     properties::{
         Properties,
         providers::{Providers, is_secret},
@@ -163,7 +166,8 @@ impl Sources {
             given.insert("log.dirs".to_owned(), self.default_log_dir);
         }
         if advertises {
-            listen_where_advertised(&mut given);
+            let in_image = self.environment.iter().any(|it| it.0 == "OTTLA_CONTAINER");
+            listen_where_advertised(&mut given, in_image);
         }
         let is_before_kraft = standalone::is_before_kraft(&given);
         if is_before_kraft || may_lack_keys {
@@ -317,8 +321,8 @@ fn resolve_references(
 }
 
 /// Advertised listeners alone make a broker listen on their ports, on every interface, as in Apache Kafka's
-/// image.
-fn listen_where_advertised(given: &mut ConfigMap) {
+/// image. Outside Ottla's image, a loopback address is advertised only to this machine, so the broker listens only there.
+fn listen_where_advertised(given: &mut ConfigMap, in_image: bool) {
     let is_controller = given
         .get("process.roles")
         .is_some_and(|roles| roles.trim() == "controller");
@@ -326,11 +330,16 @@ fn listen_where_advertised(given: &mut ConfigMap) {
     let Some(advertised) = advertised.filter(|text| !text.is_empty() && !is_controller) else {
         return;
     };
-    let everywhere = |entry: &str| match (entry.split_once("://"), entry.rsplit_once(':')) {
-        (Some((name, _)), Some((_, port))) => format!("{name}://0.0.0.0:{port}"),
-        _ => entry.to_owned(),
+    let listener = |entry: &str| {
+        let parts = entry.split_once("://");
+        match parts.and_then(|(name, address)| Some((name, address.rsplit_once(':')?))) {
+            Some((name, (host, port))) if in_image || !is_loopback(host) => {
+                format!("{name}://0.0.0.0:{port}")
+            }
+            _ => entry.to_owned(),
+        }
     };
-    let listeners: Vec<String> = advertised.split(',').map(everywhere).collect();
+    let listeners: Vec<String> = advertised.split(',').map(listener).collect();
     given
         .entry("listeners".to_owned())
         .or_insert_with(|| listeners.join(","));

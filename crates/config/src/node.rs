@@ -4,6 +4,7 @@ pub(crate) mod authorization;
 pub(crate) mod broker;
 pub(crate) mod directories;
 pub(crate) mod failover;
+pub(crate) mod first_start;
 pub(crate) mod listener_limits;
 pub(crate) mod listeners;
 pub(crate) mod protection;

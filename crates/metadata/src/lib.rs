@@ -49,6 +49,7 @@ mod image;
 mod log_report;
 mod record;
 mod refusal;
+mod replicas;
 #[doc(hidden)]
 pub mod system_topics;
 mod version;
@@ -64,6 +65,7 @@ pub use image::Image;
 pub use log_report::{LogCondition, LogReport, ReportLogs};
 pub use record::{Position, VersionedRecord};
 pub use refusal::Refusal;
+pub use replicas::USUAL_REPLICAS;
 pub use version::{MetadataVersion, UnknownMetadataVersion};
 
 /// The commands for [`Controller::decide`], with their parts and replies.

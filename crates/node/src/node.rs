@@ -13,6 +13,7 @@ mod error_counts;
 mod fetchers;
 mod health;
 mod injected;
+mod internal_replicas;
 mod lasting_errors;
 mod linking;
 mod log_tasks;
@@ -33,7 +34,7 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
-use ottla_metadata::{Image, LevelRange, ReportLogs, supported_features};
+use ottla_metadata::{ConfigKind, Image, LevelRange, ReportLogs, supported_features};
 use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
@@ -41,8 +42,8 @@ use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
 pub use self::linking::MirrorReporter;
 use self::{
     auto_creations::AutoCreations, coordinator_moves::CoordinatorMoves, error_counts::ErrorCounts,
-    lasting_errors::LastingErrors, missing_topics::RefusedCreations, replies::Replies,
-    state_machines::StateMachines,
+    internal_replicas::Growth, lasting_errors::LastingErrors, missing_topics::RefusedCreations,
+    replies::Replies, state_machines::StateMachines,
 };
 pub use self::{
     backup::{BackupReport, BackupStatus},
@@ -93,6 +94,7 @@ pub struct Node {
     error_counts: ErrorCounts,
     lasting_errors: LastingErrors,
     refused_creations: RefusedCreations,
+    growth: Growth,
     /// The subsystems outside this crate.
     health_sources: parking_lot::Mutex<Vec<Arc<dyn HealthSource>>>,
     config_check: OnceLock<Arc<dyn ConfigCheck>>,
@@ -139,6 +141,7 @@ impl Node {
             error_counts: ErrorCounts::default(),
             lasting_errors: LastingErrors::default(),
             refused_creations: RefusedCreations::default(),
+            growth: Growth::default(),
             health_sources: parking_lot::Mutex::default(),
             config_check: OnceLock::new(),
             schema_validator: OnceLock::new(),
@@ -387,9 +390,18 @@ impl Node {
             return self.partitions.logs_reported(now.mono, outcome, out);
         }
         if let MetadataReply::AlteredConfigs(outcomes) = &reply
-            && let (None, [(_, Err(refusal))]) = (token, &outcomes[..])
+            && let (None, [(resource, Err(refusal))]) = (token, &outcomes[..])
         {
-            self.partitions.losses_refused(now.mono, refusal);
+            if resource.kind == ConfigKind::TOPIC {
+                self.growth.refused(now.mono, refusal);
+            } else {
+                self.partitions.losses_refused(now.mono, refusal);
+            }
+        }
+        if let MetadataReply::ElectedLeaders(topics, error) = &reply
+            && token.is_none()
+        {
+            self.growth.reassigned(now.mono, topics, *error);
         }
         if let MetadataReply::AssignedReplicas(outcome) = &reply
             && token.is_none()

@@ -140,6 +140,7 @@ impl Node {
             self.partitions().follow_rollback(now.mono, out);
             self.remote().notify(Event::MetadataChanged, out);
         }
+        self.grow_internal_topics(now.mono, out);
         faults
     }
 }

@@ -32,8 +32,10 @@ def life(network: Network, base: Path, package: Path) -> str:
         root.run("ls", "/usr/share/ottla/monitoring/alerts.yml", "/usr/share/ottla/monitoring/dashboard.json")
         root.run("bash", "-ec", "source /usr/share/bash-completion/completions/ottla; complete -p ottla")
         expect(root.run("ls", "-A", "/var/lib/ottla") == "", "the installation formats nothing")
+        root.run("sed", "-i", "s|^listeners=PLAINTEXT://localhost|listeners=PLAINTEXT://|", PROPERTIES)
         server = service.start()
         service.wait_for("READY=1")
+        expect(not root.succeeds("ls", "/etc/ottla/first-start"), "only the first start may format the directories of a reachable node")
         client.round_trip()
         id = client.cluster_id()
         for private in ("/etc/ottla", DATA):
@@ -79,12 +81,19 @@ def join_cluster(machine: Machine, service: Service) -> None:
 class Service:
     def __init__(self, machine: Machine, messages: socket.socket) -> None:
         self._machine, self._messages = machine, messages
+        self._after_start = "true"
 
     def start(self) -> Server:
         root = self._machine.login()
-        unit = _assignments(root.run("cat", UNIT))
+        text = root.run("cat", UNIT)
+        unit = _assignments(text)
         expect(unit["Type"] == "notify", "the unit waits for a notification")
-        variables = _assignments(unit["Environment"]) | _assignments(root.run("cat", unit["EnvironmentFile"].lstrip("-")))
+        variables = _assignments(unit["Environment"])
+        for line in text.splitlines():
+            key, _, path = line.partition("=-")
+            if key == "EnvironmentFile" and root.succeeds("test", "-e", path):
+                variables |= _assignments(root.run("cat", path))
+        self._after_start = unit["ExecStartPost"].lstrip("+")
         uid, gid = (int(root.run("id", option, unit["User"])) for option in ("-u", "-g"))
         user = User(uid, gid, variables | {"NOTIFY_SOCKET": "/run/notify"}, unit["WorkingDirectory"])
         return self._machine.login(user).start("sh", "-c", f"umask {unit['UMask']}; exec {unit['ExecStart']}")
@@ -100,6 +109,8 @@ class Service:
                 message = self._messages.recv(4096).decode()
             except TimeoutError:
                 break
+            if "READY=1" in message:
+                self._machine.login().run("sh", "-c", self._after_start)
             if text in message:
                 return message
             expect("EXTEND_TIMEOUT_USEC=" in message, f"{text} comes next, not {message!r}")

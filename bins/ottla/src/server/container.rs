@@ -60,10 +60,15 @@ fn read_password(path: &Path) -> io::Result<String> {
 }
 
 /// The image's cluster id, unless a directory is formatted already. All nodes of a compose file must agree on one.
+///
+/// An id lets a node format its directories, so a node that other hosts can reach gets it only if it may format them anyway.
 pub(crate) fn default_cluster_id(config: &BrokerConfig) -> Option<String> {
+    let may_format = config
+        .auto_format()
+        .unwrap_or_else(|| !config.is_reachable());
     let mut directories = config.logs.dirs.iter().chain([&config.metadata_log.dir]);
     let is_formatted = directories.any(|it| Path::new(it).join("meta.properties").exists());
-    (!is_formatted).then(|| DEFAULT_CLUSTER_ID.to_owned())
+    (may_format && !is_formatted).then(|| DEFAULT_CLUSTER_ID.to_owned())
 }
 
 #[cfg(test)]

@@ -12,6 +12,8 @@ mod deployments;
 mod disk_full;
 mod dynamic_settings;
 mod erasure;
+mod first_start;
+mod fitting_replicas;
 #[path = "../inputs/mod.rs"]
 mod inputs;
 mod joining;

@@ -167,13 +167,8 @@ pub fn describe_loggers(
 #[must_use]
 pub fn describe_broker(node: &BrokerConfig, names: Option<&[&str]>) -> Vec<Described> {
     let layers = node.layers();
-    let is_set = |name: &str| {
-        [&layers.own, &layers.shared, &layers.fixed]
-            .iter()
-            .any(|map| map.contains_key(name))
-    };
     let known = keys(Scope::Broker).iter();
-    let listed = known.filter(|key| !key.hidden || is_set(key.name));
+    let listed = known.filter(|key| !key.hidden || node.sets(key.name));
     let mut all: Vec<&str> = listed.map(|key| key.name).collect();
     let set = layers
         .own

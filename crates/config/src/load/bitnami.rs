@@ -1,6 +1,6 @@
 //! The variables and defaults of Bitnami's image, beyond its prefix `KAFKA_CFG_`.
 
-use super::{Warning, environment, standalone};
+use super::{Warning, environment};
 use crate::{
     error::ConfigError,
     node::listeners::{PROTOCOL_MAP, split_endpoint},
@@ -96,14 +96,12 @@ pub(super) fn complete(
         && variables
             .get("process.roles")
             .is_some_and(|it| it.starts_with(PREFIX))
+        && !given.keys().any(|it| names_controllers(it))
     {
-        standalone::size_internal_topics(given);
-        if !given.keys().any(|it| names_controllers(it)) {
-            given.insert(
-                "controller.quorum.bootstrap.servers".to_owned(),
-                "localhost:9093".to_owned(),
-            );
-        }
+        given.insert(
+            "controller.quorum.bootstrap.servers".to_owned(),
+            "localhost:9093".to_owned(),
+        );
     }
     let applies = is_origin(variables, has_file)
         && !given.contains_key("ssl.client.auth")

@@ -175,18 +175,7 @@ fn the_name_of_a_store_replaces_its_path_as_in_apaches_image() {
 }
 
 #[test]
-fn bitnamis_internal_topics_fit_the_quorum() {
-    for (more, replicas) in [
-        ("", 1),
-        ("~CONTROLLER_QUORUM_VOTERS=0@a:1", 1),
-        ("~CONTROLLER_QUORUM_VOTERS=0@a:1,1@b:1,2@c:1", 3),
-        ("~OFFSETS_TOPIC_REPLICATION_FACTOR=2", 2),
-    ] {
-        assert_eq!(
-            load(&[NODE, more]).config.offsets.topic_replication_factor,
-            replicas
-        );
-    }
+fn bitnamis_initial_controllers_are_refused() {
     assert!(
         sources(&[NODE, "KAFKA_INITIAL_CONTROLLERS=1@a:1:x"])
             .load()

@@ -29,7 +29,7 @@ pub(super) fn check_single_node(config: &BrokerConfig) -> Result<(), ConfigError
     ];
     match keys
         .into_iter()
-        .find(|key| config.value(key).and_then(number) > Some(1))
+        .find(|key| config.sets(key) && config.value(key).and_then(number) > Some(1))
     {
         Some(key) if !config.logs.dirs.iter().any(|dir| is_formatted(dir)) => {
             Err(ConfigError::ZooKeeperCluster { key })
@@ -51,7 +51,6 @@ pub(super) fn complete(given: &mut ConfigMap, host: &str) {
     }
     default(given, "process.roles", "broker,controller");
     default(given, "controller.listener.names", "CONTROLLER");
-    size_internal_topics(given);
     if given["process.roles"].contains("controller") {
         add_controller_listener(given);
     }
@@ -174,24 +173,5 @@ fn name_inter_broker_listener(given: &mut ConfigMap) {
     let is_controller = |name: &str| controllers.iter().any(|one| one.eq_ignore_ascii_case(name));
     if let Some(name) = names.find(|name| !is_controller(name)) {
         default(given, "inter.broker.listener.name", name);
-    }
-}
-
-/// Gives the internal topics one replica per controller, up to the usual three.
-pub(super) fn size_internal_topics(given: &mut ConfigMap) {
-    let count = |key: &str| given.get(key).map_or(0, |list| split_list(list).len());
-    let replicas =
-        match count("controller.quorum.voters").max(count("controller.quorum.bootstrap.servers")) {
-            0 | 1 => "1",
-            2 => "2",
-            _ => "3",
-        };
-    default(given, "offsets.topic.replication.factor", replicas);
-    for topic in ["share.coordinator.state.topic", "transaction.state.log"] {
-        let factor = format!("{topic}.replication.factor");
-        default(given, &factor, replicas);
-        if matches!(given[&factor].trim(), "1" | "2") || replicas != "3" {
-            default(given, &format!("{topic}.min.isr"), "1");
-        }
     }
 }

@@ -54,7 +54,7 @@ fn without_file_the_sample_holds_on_loopback() {
         .map(|endpoint| endpoint.host.as_deref())
         .collect();
     assert_eq!(hosts, [Some("127.0.0.1"); 2]);
-    assert_eq!(config.offsets.topic_replication_factor, 1);
+    assert!(!config.is_reachable() && config.relative_directory().is_none());
     assert_eq!(config.text("broker.id").as_deref(), Some("1"));
 }
 
@@ -183,7 +183,7 @@ fn variables_from_before_kraft_start_as_such_a_file_does() {
             addresses(&loaded),
             "PLAINTEXT://0.0.0.0:9192,CONTROLLER://127.0.0.1:0 as PLAINTEXT://example.org:19192"
         );
-        assert_eq!(loaded.config.offsets.topic_replication_factor, 1);
+        assert!(loaded.config.is_reachable());
         let node_id = ottla_types::BrokerId(2);
         let key = key.to_owned();
         assert_eq!(
@@ -513,21 +513,33 @@ fn sample_files_load_without_warnings() {
 }
 
 #[test]
-fn several_voters_without_a_file_replicate_the_internal_topics() {
-    for (voters, expected) in [
-        ("1@a:1", (1, 1)),
-        ("1@a:1,2@b:1", (2, 1)),
-        ("1@a:1,2@b:1,3@c:1", (3, 2)),
+fn an_advertised_loopback_address_opens_no_other_interface_outside_the_image() {
+    let advertised = ("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://localhost:9092");
+    for (variables, host) in [
+        (&[advertised][..], "localhost"),
+        (&[advertised, ("OTTLA_CONTAINER", "1")], "0.0.0.0"),
+        (&[(advertised.0, "PLAINTEXT://example.org:9092")], "0.0.0.0"),
     ] {
-        let config = with_overrides(&[("controller.quorum.voters", voters)])
-            .unwrap()
-            .config;
-        assert_eq!(
-            (
-                config.offsets.topic_replication_factor,
-                config.transactions.topic_min_isr
-            ),
-            expected
+        let config = from_environment(variables).unwrap().config;
+        assert_eq!(config.listeners.listeners[0].host.as_deref(), Some(host));
+        assert_eq!(config.is_reachable(), host != "localhost");
+    }
+}
+
+#[test]
+fn any_listener_beyond_loopback_makes_a_node_reachable() {
+    for setting in [
+        ("listeners", "PLAINTEXT://:9092"),
+        (
+            "listeners",
+            "PLAINTEXT://[::1]:9092,CONTROLLER://10.0.0.1:9093",
+        ),
+        ("ottla.admin.listener", ":9644"),
+        ("ottla.rest.proxy.listener", "0.0.0.0:8082"),
+    ] {
+        assert!(
+            with_overrides(&[setting]).unwrap().config.is_reachable(),
+            "{setting:?}"
         );
     }
 }

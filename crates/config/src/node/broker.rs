@@ -208,6 +208,15 @@ impl BrokerConfig {
         self.values.find(key)
     }
 
+    /// Whether any source gives `key` a value, so that its default does not apply.
+    #[must_use]
+    pub fn sets(&self, key: &str) -> bool {
+        let Layers {
+            own, shared, fixed, ..
+        } = &self.layers;
+        [own, shared, fixed].iter().any(|it| it.contains_key(key))
+    }
+
     /// The effective value of a key as text; `None` if it is not set. Works for unknown keys too. A secret
     /// gives `[hidden]`.
     #[must_use]

@@ -265,13 +265,12 @@ impl Controller {
             let message = "Number of partitions was set to an invalid non-positive value.";
             return Err(Refusal::new(ErrorCode::INVALID_PARTITIONS, message));
         }
-        let defaults = &self.effective.topics;
         let partitions = match topic.num_partitions {
-            -1 => defaults.num_partitions,
+            -1 => self.effective.topics.num_partitions,
             given => given,
         };
         let replication_factor = match topic.replication_factor {
-            -1 => i16::try_from(defaults.default_replication_factor).unwrap_or(i16::MAX),
+            -1 => self.image.default_factor(&self.effective, &topic.name),
             given => given,
         };
         let placed = self.place(partitions.saturate(), replication_factor);
@@ -285,7 +284,7 @@ impl Controller {
         partitions: usize,
         replication_factor: i16,
     ) -> Result<Vec<Vec<BrokerId>>, String> {
-        let brokers = self.usable_brokers();
+        let brokers = self.usable_brokers(replication_factor);
         let placed = placement::place(brokers, partitions, replication_factor, &mut self.entropy);
         placed.map_err(|reason| {
             let mut all = self.image.cluster().brokers();
@@ -312,19 +311,21 @@ impl Controller {
             .collect()
     }
 
-    /// Brokers that new replicas can be placed on.
-    fn usable_brokers(&self) -> Vec<UsableBroker> {
-        let brokers = self.image.cluster().brokers();
-        let usable = brokers.filter(|broker| {
-            self.sessions.shutdown_offset(broker.id).is_none()
-                && !broker.is_cordoned()
-                && !self.image.configs().is_drained(broker.id)
-        });
+    /// Brokers that new replicas can be placed on. One that is shutting down counts as fenced, but only if the others are
+    /// too few, so that a rolling restart neither refuses topics nor gives them fewer replicas.
+    fn usable_brokers(&self, replication_factor: i16) -> Vec<UsableBroker> {
+        let is_stopping = |it: &Broker| self.sessions.shutdown_offset(it.id).is_some();
+        let (stopping, mut usable): (Vec<_>, Vec<_>) =
+            self.image.open_brokers().partition(|it| is_stopping(it));
+        if usize::try_from(replication_factor).is_ok_and(|it| usable.len() < it) {
+            usable.extend(stopping);
+        }
         usable
+            .into_iter()
             .map(|broker| UsableBroker {
                 id: broker.id,
                 rack: broker.rack.clone(),
-                fenced: broker.fenced,
+                fenced: broker.fenced || is_stopping(broker),
             })
             .collect()
     }

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use ottla_config::{ConfigMap, Described};
+use ottla_config::{ConfigMap, ConfigSource, Described};
 use ottla_metadata::{ConfigKind, Image, check_topic_name};
 use ottla_protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse,
@@ -178,7 +178,18 @@ fn describe_broker(
         ));
     }
     check_own_id(node, name, " or empty string,")?;
-    Ok(ottla_config::describe_broker(&node.config(), wanted))
+    let mut described = ottla_config::describe_broker(&node.config(), wanted);
+    for it in &mut described {
+        if it.source == ConfigSource::Default
+            && let Some(value) = node.fitted_default(&it.name)
+        {
+            it.value = Some(value.to_string());
+            for synonym in &mut it.synonyms {
+                synonym.value.clone_from(&it.value);
+            }
+        }
+    }
+    Ok(described)
 }
 
 /// Checks that `name` is the id of this node. `or` is inserted into the error message.

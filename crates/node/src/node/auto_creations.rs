@@ -5,19 +5,18 @@ use std::{
     time::Duration,
 };
 
-use ottla_config::{ConfigSource, describe_broker};
 use ottla_metadata::{CreateTopics, NewTopic, Refusal};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{
-    ErrorCode, Mono, Saturate,
+    ErrorCode, Mono,
     system_topics::{COORDINATOR_TOPICS, SystemTopic},
     text::Quoted,
 };
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
-use super::Node;
+use super::{Node, internal_replicas::Replicas};
 use crate::{
     partitions::Output,
     topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC},
@@ -163,17 +162,7 @@ impl Node {
     /// the controller's otherwise.
     fn default_topic(&self, name: &str) -> NewTopic {
         let config = self.config();
-        let if_set = |key: &str, value: i32| {
-            let described = describe_broker(&config, Some(&[key]));
-            if described
-                .iter()
-                .any(|it| it.source != ConfigSource::Default)
-            {
-                value
-            } else {
-                -1
-            }
-        };
+        let if_set = |key: &str, value: i32| if config.sets(key) { value } else { -1 };
         let factor = if_set(
             "default.replication.factor",
             config.topics.default_replication_factor,
@@ -190,7 +179,10 @@ impl Node {
     /// topics.
     fn internal_topic(&self, name: &str) -> Option<NewTopic> {
         let config = |key: &str, value: &dyn ToString| (key.to_owned(), Some(value.to_string()));
-        let (num_partitions, replication_factor, configs) = match name {
+        let replicas = Replicas::of(self.static_config(), name);
+        let replication_factor = replicas.factor(&self.image());
+        let min_isr = replicas.min_isr(replication_factor);
+        let (num_partitions, configs) = match name {
             OFFSETS_TOPIC => {
                 let offsets = &self.static_config().offsets;
                 let configs = vec![
@@ -198,11 +190,7 @@ impl Node {
                     config("segment.bytes", &offsets.topic_segment_bytes),
                     config("compression.type", &"producer"),
                 ];
-                (
-                    offsets.topic_num_partitions,
-                    offsets.topic_replication_factor,
-                    configs,
-                )
+                (offsets.topic_num_partitions, configs)
             }
             TRANSACTION_TOPIC => {
                 let transactions = &self.static_config().transactions;
@@ -210,38 +198,24 @@ impl Node {
                     config("unclean.leader.election.enable", &false),
                     config("compression.type", &"uncompressed"),
                     config("cleanup.policy", &"compact"),
-                    config("min.insync.replicas", &transactions.topic_min_isr),
+                    config("min.insync.replicas", &min_isr),
                     config("segment.bytes", &transactions.topic_segment_bytes),
                 ];
-                (
-                    transactions.topic_num_partitions,
-                    transactions.topic_replication_factor,
-                    configs,
-                )
+                (transactions.topic_num_partitions, configs)
             }
             SHARE_STATE_TOPIC => {
                 let shares = &self.static_config().shares;
                 let configs = vec![
                     config("cleanup.policy", &"delete"),
                     config("compression.type", &"producer"),
-                    config("min.insync.replicas", &shares.topic_min_isr),
+                    config("min.insync.replicas", &min_isr),
                     config("segment.bytes", &shares.topic_segment_bytes),
                     config("retention.ms", &-1),
                 ];
-                (
-                    shares.topic_num_partitions,
-                    shares.topic_replication_factor,
-                    configs,
-                )
+                (shares.topic_num_partitions, configs)
             }
             METADATA_TOPIC if self.context.serves_tiering() => {
                 let topic = &self.static_config().tiering().metadata_topic;
-                let image = self.image();
-                let all = image.cluster().brokers();
-                let open = all.filter(|it| !it.is_cordoned() && !image.configs().is_drained(it.id));
-                let brokers: i16 = open.take(3).count().max(1).saturate();
-                let factor = topic.replication_factor.unwrap_or(brokers);
-                let min_isr = topic.min_isr.unwrap_or(if factor >= 3 { 2 } else { 1 });
                 let configs = vec![
                     config("cleanup.policy", &"delete"),
                     config("min.insync.replicas", &min_isr),
@@ -250,7 +224,7 @@ impl Node {
                     config("retention.ms", &topic.retention_ms),
                     config("unclean.leader.election.enable", &false),
                 ];
-                (topic.partitions, factor, configs)
+                (topic.partitions, configs)
             }
             _ => return None,
         };

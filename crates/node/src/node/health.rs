@@ -73,6 +73,8 @@ impl Node {
             // `report_missing_topics` covers these.
             auto_creations: _,
             refused_creations: _,
+            // The tools report topics with a single replica.
+            growth: _,
             // The tools compare the `TieringReport` of all brokers.
             remote: _,
             backup: _,

@@ -10,7 +10,7 @@ use ottla_types::{
 };
 use parking_lot::Mutex;
 
-use super::Node;
+use super::{Node, internal_replicas::Replicas};
 use crate::{
     health::{Problem, Severity, Subject},
     topics::is_internal_topic,
@@ -55,27 +55,15 @@ impl Node {
         let is_missing = |topic: &str| image.topics().by_name(topic).is_none();
         let mut refused = self.refused_creations.0.lock().clone();
         refused.retain(|topic, (at, _)| now < *at + MEMORY && is_missing(topic));
-        let brokers: i16 = image
-            .cluster()
-            .brokers()
-            .filter(|it| !it.is_cordoned() && !image.configs().is_drained(it.id))
-            .count()
-            .saturate();
+        let brokers: i16 = image.open_brokers().count().saturate();
         let remedy = if image.cluster().brokers().any(|it| it.is_cordoned()) {
             "Lift the cordon of a broker (cordoned.log.dirs), start more brokers"
         } else {
             "Start more brokers"
         };
         // Nearly every cluster has consumer groups, but many never see a transaction or a share group.
-        let factors = [
-            (config.offsets.topic_replication_factor, Severity::Degraded),
-            (
-                config.transactions.topic_replication_factor,
-                Severity::Notice,
-            ),
-            (config.shares.topic_replication_factor, Severity::Notice),
-        ];
-        for (row, (factor, if_untried)) in COORDINATOR_TOPICS.iter().zip(factors) {
+        let severities = [Severity::Degraded, Severity::Notice, Severity::Notice];
+        for (row, if_untried) in COORDINATOR_TOPICS.iter().zip(severities) {
             let (topic, setting, users) = (row.name, row.factor_key, row.users.to_lowercase());
             let refusal = refused.remove(topic);
             let severity = if refusal.is_some() {
@@ -83,13 +71,13 @@ impl Node {
             } else {
                 if_untried
             };
-            let reason = match refusal {
-                _ if factor > brokers && is_missing(topic) => format!(
+            let reason = match (Replicas::of(config, topic).factor, refusal) {
+                (Some(factor), _) if factor > brokers && is_missing(topic) => format!(
                     "{setting} is {factor}, and only {} can take replicas. {remedy}, or lower the setting and restart",
                     counted(brokers, "broker")
                 ),
-                Some((_, reason)) => reason,
-                None => continue,
+                (_, Some((_, reason))) => reason,
+                (_, None) => continue,
             };
             let text = format!("Topic {topic}, which {users} need, cannot be created: {reason}.");
             problems.push(Problem::new(severity, format!("{users} cannot work"), text));

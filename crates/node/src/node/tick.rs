@@ -12,6 +12,7 @@ impl Node {
         self.coordinators().tick(now.mono, out);
         self.share_partitions().tick(now.mono, out);
         self.partitions.tick(now, out);
+        self.grow_internal_topics(now.mono, out);
     }
 
     /// Whether the response to `frame` must not be sent: it is an `acks=1` write, and the process has paused since its

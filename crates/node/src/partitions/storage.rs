@@ -1,7 +1,7 @@
 //! Opens the log directories at the start, and formats new ones.
 //!
-//! S1  directories are formatted only if none has a `meta.properties` and this node may create a cluster.
-//!     Otherwise a voter whose disk is not mounted would start without its vote
+//! S1  directories are formatted only if none has a `meta.properties`, and the node was told to format them or serves only
+//!     its own machine. Otherwise a node whose disk is not mounted would start without its data and its vote
 //! S2  a first start that finds partitions which the bootstrap records do not name fails without changing
 //!     anything
 //! S3  a node writes itself as the only voter only if its configuration names no other controller
@@ -17,7 +17,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_config::{BrokerConfig, Value, is_same_dir};
+use ottla_config::{BrokerConfig, is_same_dir};
 use ottla_metadata::{Bootstrap, MetadataVersion, VersionedRecord};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_quorum::is_sole_voter;
@@ -34,7 +34,7 @@ use ottla_storage::{
     journal,
     snapshot::{self, BOOTSTRAP_FILE, SnapshotError, SnapshotId},
 };
-use ottla_types::{Uuid, WallMs};
+use ottla_types::{Uuid, WallMs, text::Quoted};
 use tracing::{error, info, warn};
 
 use super::directories::paths;
@@ -65,6 +65,18 @@ pub enum FormatError {
          or with one id from 'ottla storage random-uuid' for all nodes of a new cluster."
     )]
     Unformatted,
+    /// No directory is formatted, and the node could begin a cluster, but was not told to.
+    #[error(
+        "No readable meta.properties files found, and this node does not begin a new cluster by itself, because {reason}. \
+         If it has run before, {advice}. For a new cluster, start it once with '--override ottla.storage.auto.format=true', \
+         or run 'ottla storage format'."
+    )]
+    NotTold {
+        /// The reason, as a clause.
+        reason: String,
+        /// The likely remedy for a node that has data somewhere.
+        advice: &'static str,
+    },
     /// An unformatted controller cannot know whether it creates a quorum or joins one.
     #[error(
         "This controller is not formatted, and controller.quorum.bootstrap.servers names other nodes, so the first \
@@ -193,7 +205,7 @@ pub fn open_storage(
     let is_empty = |handle: &&LogDirectory| handle.meta_properties().is_none();
     let is_new = unusable.is_empty() && handles.iter().all(|handle| is_empty(&handle));
     if let Some(empty) = handles.iter().find(is_empty)
-        && config.value("ottla.storage.auto.format") == Some(&Value::Boolean(false))
+        && config.auto_format() == Some(false)
     {
         return Err(FormatError::AutoFormatDisabled(empty.path().to_owned()));
     }
@@ -339,8 +351,19 @@ fn format_added(
 /// Checks that a node whose directories are all empty may format them (S1, S3).
 fn check_may_format(config: &BrokerConfig, cluster_id: Option<&str>) -> Result<(), FormatError> {
     let has_dynamic_quorum = config.identity.roles.controller && config.quorum.voters.is_empty();
+    let is_told = config.auto_format() == Some(true);
     if cluster_id.is_none() && !is_sole_voter(config) {
         Err(FormatError::Unformatted)
+    } else if let Some(path) = config.relative_directory().filter(|_| !is_told) {
+        Err(FormatError::NotTold {
+            reason: format!("the log directory {} is a relative path", Quoted(path)),
+            advice: "start it in the same working directory as then, or make the path absolute",
+        })
+    } else if !is_told && cluster_id.is_none() && config.is_reachable() {
+        Err(FormatError::NotTold {
+            reason: "other hosts can reach it".to_owned(),
+            advice: "mount its disk, or correct log.dirs",
+        })
     } else if has_dynamic_quorum && !names_only_itself(config) {
         Err(FormatError::UnknownVoters)
     } else {

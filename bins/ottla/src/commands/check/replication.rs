@@ -23,7 +23,8 @@ pub(super) fn check(node: &Node, stored: Option<&Stored>, report: &mut Report) {
             .config
             .text(key)
             .and_then(|it| it.parse::<usize>().ok());
-        if let Some(factor) = factor.filter(|it| *it > brokers && !exists) {
+        if let Some(factor) = factor.filter(|it| *it > brokers && !exists && node.config.sets(key))
+        {
             report.advise(
                 Kind::Warning,
                 format_args!("{feature} would not work: {key} is {factor}, but the number of known brokers is {brokers}, so {topic} cannot be created."),

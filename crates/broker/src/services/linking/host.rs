@@ -58,8 +58,7 @@ impl NodeHost {
         view.foreign_broker = (brokers()
             .find(|it| !it.fenced && !Consent::of(it.incarnation_id).compares_logs()))
         .map(|it| it.id.0);
-        view.replication_factor =
-            i16::try_from(config.topics.default_replication_factor).unwrap_or(1);
+        view.replication_factor = image.default_factor(&config, "");
         view.allows_without_acls = config.allows_without_acls() == Ok(true);
         view.registry_topic.clone_from(&config.admin.registry_topic);
         for topic in image.topics().iter() {

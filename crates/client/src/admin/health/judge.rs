@@ -30,7 +30,7 @@ use crate::{
 };
 
 /// The order of findings: causes, then their consequences, then what can wait.
-const ORDER: [Cause; 40] = [
+const ORDER: [Cause; 41] = [
     Cause::NoBroker,
     Cause::QuorumLost,
     Cause::BrokerDown,
@@ -71,6 +71,7 @@ const ORDER: [Cause; 40] = [
     Cause::CertificateExpiring,
     Cause::BackupProblem,
     Cause::Reassignment,
+    Cause::SingleReplica,
 ];
 
 type BrokerStates = BTreeMap<i32, BrokerState>;

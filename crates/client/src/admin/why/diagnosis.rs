@@ -105,6 +105,8 @@ causes! {
     Throttled = "throttled",
     /// A reassignment is adding replicas.
     Reassignment = "reassignment",
+    /// Topics have one replica, although the cluster has several brokers.
+    SingleReplica = "single-replica",
     /// A group or a follower is behind, and catching up.
     CatchingUp = "catching-up",
     /// The group's lag consists of records that have just arrived.

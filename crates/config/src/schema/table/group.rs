@@ -16,7 +16,7 @@ rows! {
     Int "offsets.load.buffer.size" = "5242880", AtLeast(1), High ReadOnly,
         "Bytes read at a time when committed offsets are loaded.";
     Short "offsets.topic.replication.factor" = "3", AtLeast(1), High ReadOnly,
-        "Replication factor of `__consumer_offsets`.";
+        "Replication factor of `__consumer_offsets`. Unless it is set, the topic gains one replica per broker, up to three.";
     Int "offsets.topic.num.partitions" = "50", AtLeast(1), High ReadOnly,
         "Partitions of `__consumer_offsets`; must not change once it exists.";
     Int "offsets.topic.segment.bytes" = "104857600", AtLeast(1), High ReadOnly,

@@ -27,8 +27,8 @@ rows! {
         "Time for which a deleted topic stays on disk and in remote storage, so that it can be undeleted. 0 erases it at once. A change also applies to earlier deletions. If a broker and the active controller differ, the shorter time applies.";
     String "ottla.protected.topics.pattern" = null, Unchecked, Medium ClusterWide hidden,
         "A regular expression for the whole names of topics that cannot be deleted.";
-    Boolean "ottla.storage.auto.format" = "true", Unchecked, Medium ReadOnly hidden,
-        "Whether a start may format empty log directories. With `false`, only `ottla storage format` does, as in Apache Kafka, so a node whose disks are all unmounted cannot begin a new cluster.";
+    Boolean "ottla.storage.auto.format" = null, Unchecked, Medium ReadOnly hidden,
+        "Whether a start may format empty log directories. Unless it is set, a node does so only at absolute paths, and only if no other host can reach it or `CLUSTER_ID` is set. With `false`, only `ottla storage format` does, as in Apache Kafka.";
     String "ottla.ssl.crl.location" = null, Unchecked, Medium PerBroker hidden,
         "A file of certificate revocation lists, in PEM or DER, which is read again when it changes. Every issuer in a peer's chain then needs a current list in it. Can be set for a listener, where an empty value turns it off.";
     String "ottla.admin.listener" = null, Unchecked, High ReadOnly hidden,

@@ -6,7 +6,7 @@ rows! {
     Int "controller.socket.timeout.ms" = "30000", Unchecked, Medium ReadOnly,
         "Socket timeout of the channel from controller to brokers.";
     Int "default.replication.factor" = "1", Unchecked, Medium ReadOnly,
-        "Replication factor of topics that are created without one.";
+        "Replication factor of topics that are created without one. Unless it is set, they get one replica per registered broker, up to three.";
     Long "replica.lag.time.max.ms" = "30000", Unchecked, High ReadOnly,
         "Time after which a follower that has not caught up is removed from the ISR.";
     Int "replica.socket.timeout.ms" = "30000", Unchecked, High ReadOnly,

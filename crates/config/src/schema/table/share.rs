@@ -34,9 +34,9 @@ rows! {
     Int "share.coordinator.state.topic.num.partitions" = "50", AtLeast(1), High ReadOnly,
         "Partitions of `__share_group_state`; must not change once it exists.";
     Short "share.coordinator.state.topic.replication.factor" = "3", AtLeast(1), High ReadOnly,
-        "Replication factor of `__share_group_state`.";
+        "Replication factor of `__share_group_state`. Unless it is set, the topic gains one replica per broker, up to three.";
     Short "share.coordinator.state.topic.min.isr" = "2", AtLeast(1), High ReadOnly,
-        "`min.insync.replicas` of `__share_group_state`.";
+        "`min.insync.replicas` of `__share_group_state`. Unless it is set, it is 1 while the topic has fewer than three replicas.";
     Int "share.coordinator.state.topic.segment.bytes" = "104857600", AtLeast(1), High ReadOnly,
         "Segment size of `__share_group_state`.";
     Int "share.coordinator.threads" = "1", AtLeast(1), Medium ReadOnly,

@@ -4,11 +4,11 @@ use super::rows;
 
 rows! {
     Int "transaction.state.log.min.isr" = "2", AtLeast(1), High ReadOnly,
-        "`min.insync.replicas` of `__transaction_state`.";
+        "`min.insync.replicas` of `__transaction_state`. Unless it is set, it is 1 while the topic has fewer than three replicas.";
     Int "transaction.state.log.load.buffer.size" = "5242880", AtLeast(1), High ReadOnly,
         "Bytes read at a time when transaction state is loaded.";
     Short "transaction.state.log.replication.factor" = "3", AtLeast(1), High ReadOnly,
-        "Replication factor of `__transaction_state`.";
+        "Replication factor of `__transaction_state`. Unless it is set, the topic gains one replica per broker, up to three.";
     Int "transaction.state.log.num.partitions" = "50", AtLeast(1), High ReadOnly,
         "Partitions of `__transaction_state`; must not change once it exists.";
     Int "transaction.state.log.segment.bytes" = "104857600", AtLeast(1), High ReadOnly,

@@ -34,7 +34,7 @@ pub(super) fn disks(review: &mut Review<'_>) {
             review.not_checked(format_args!("The volume of {directory}: {error}"));
         }
     }
-    if review.is("ottla.storage.auto.format", "true") {
+    if review.config.auto_format() != Some(false) {
         review.risk(
             "A start may format empty directories, so a node whose disks are not mounted can start without its data.",
             "Set ottla.storage.auto.format=false once the node is formatted.",

@@ -80,7 +80,8 @@ fn defaults(review: &mut Review<'_>) {
             ("share.coordinator.state.topic.min.isr", 2),
         ]);
     }
-    minimums.retain(|(key, least)| review.number(key) < *least);
+    // A key that is not set follows the number of brokers, which has its own item.
+    minimums.retain(|(key, least)| review.config.sets(key) && review.number(key) < *least);
     if !minimums.is_empty() {
         let found = Vec::from_iter(
             minimums

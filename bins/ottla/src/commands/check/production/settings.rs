@@ -1,8 +1,6 @@
 //! The items on listeners, the backup and fast failover.
 
-use std::net::IpAddr;
-
-use ottla_config::BrokerConfig;
+use ottla_config::{BrokerConfig, is_loopback};
 use ottla_types::system_topics::SystemTopic;
 
 use super::Review;
@@ -135,14 +133,6 @@ fn accepts_unsigned_tokens(config: &BrokerConfig, listener: &str) -> bool {
         (key.starts_with(&prefix) || key.starts_with("sasl."))
             && value.contains("OAuthBearerUnsecuredValidatorCallbackHandler")
     })
-}
-
-fn is_loopback(host: &str) -> bool {
-    host == "localhost"
-        || host
-            .trim_matches(['[', ']'])
-            .parse()
-            .is_ok_and(|it: IpAddr| it.is_loopback())
 }
 
 pub(super) fn backup(review: &mut Review<'_>) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_types::system_topics::is_kafka_internal;
+use ottla_types::system_topics::{PROBE_TOPIC, is_kafka_internal};
 
 use super::{BrokerStates, Report, disks::is_full, followers};
 use crate::admin::{
@@ -93,6 +93,7 @@ pub(super) fn check(seen: &Observations, states: &BrokerStates) -> Report {
     check_offline(&mut report, seen, offline);
     check_writes(&mut report, seen, &lacking);
     check_restores(&mut report, seen);
+    check_single_replicas(&mut report, seen, states);
     followers::check(&mut report, seen, states, &lacking);
     report
 }
@@ -115,6 +116,32 @@ fn check_restores(report: &mut Report, seen: &Observations) {
         Status::Degraded,
         brief,
         Finding::new(Cause::Restoring, text),
+    );
+}
+
+/// One replica can be a choice, so the status stays healthy.
+fn check_single_replicas(report: &mut Report, seen: &Observations, states: &BrokerStates) {
+    let single = seen
+        .partitions()
+        .iter()
+        .filter(|it| it.metadata.replicas.len() == 1);
+    let mut topics = BTreeSet::from_iter(single.map(|it| &*it.id.topic));
+    topics.remove(PROBE_TOPIC);
+    if topics.is_empty() || states.len() < 2 {
+        return;
+    }
+    let verb = if topics.len() == 1 { "has" } else { "have" };
+    let brief = format!("{} {verb} only one replica", counted(topics.len(), "topic"));
+    let text = format!(
+        "{brief}, so one failed disk loses records: {}. To add replicas, run `ottla balance --topics NAME \
+         --replication-factor {} --execute`.",
+        listed(topics),
+        states.len().min(3)
+    );
+    report.add(
+        Status::Healthy,
+        brief,
+        Finding::new(Cause::SingleReplica, text),
     );
 }
 
