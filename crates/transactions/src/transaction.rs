@@ -203,6 +203,7 @@ impl Transaction {
         expected: Option<Producer>,
         unused_id: Option<ProducerId>,
     ) -> Result<Self, Refusal> {
+        expected.map_or(Ok(()), |given| self.check_not_early(given))?;
         let is_known = |given: Producer| {
             given.id == self.producer.id
                 || (given.id == self.previous_id && given.epoch >= LAST_EPOCH)
@@ -244,8 +245,20 @@ impl Transaction {
         Ok(next)
     }
 
+    /// Makes a producer wait that was given a new id at the end of its last epoch. That id applies once the markers are written.
+    fn check_not_early(&self, producer: Producer) -> Result<(), ErrorCode> {
+        if self.state.is_prepared()
+            && self.next_id != ProducerId::NONE
+            && producer.id == self.next_id
+        {
+            return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
+        }
+        Ok(())
+    }
+
     /// Checks that `producer` owns the transactional id, and that no markers are being written.
     fn check_producer(&self, producer: Producer) -> Result<(), ErrorCode> {
+        self.check_not_early(producer)?;
         if producer.id != self.producer.id {
             Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         } else if producer.epoch != self.producer.epoch {
@@ -303,6 +316,7 @@ impl Transaction {
         version: TransactionVersion,
         unused_id: Option<ProducerId>,
     ) -> Result<Step, Refusal> {
+        self.check_not_early(producer)?;
         // The first request gave the producer a new epoch. If the answer was lost, the producer sends the
         // request again with the old epoch.
         let is_repeated = version.bumps_epoch() && self.replaced(producer);

@@ -12,6 +12,28 @@ fn every_transcript_holds() {
     });
 }
 
+#[test]
+fn a_producer_with_a_new_id_waits_for_the_markers_of_its_old_one() {
+    let mut script = Script::new(true);
+    script.run("climb a 32766");
+    script.run("add a P1:32766 0");
+    script.stop_settling();
+    script.run("commit a P1:32766");
+    let answers = script.run("committed 32769");
+    assert_eq!(answers[0], "commit a P1:32766 -> P2:0");
+    for request in [
+        "add a P2:0 0",
+        "verify a P2:0 0",
+        "abort a P2:0",
+        "init a P2:0",
+    ] {
+        assert_eq!(
+            script.run(request),
+            [format!("{request} -> CONCURRENT_TRANSACTIONS")]
+        );
+    }
+}
+
 /// The replies in `recorded/` are those of Apache Kafka 4.3.1, recorded with
 /// `interop/python/transactions.py`.
 #[test]

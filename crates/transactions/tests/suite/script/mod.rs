@@ -47,6 +47,10 @@ impl Script {
         script
     }
 
+    pub(crate) const fn stop_settling(&mut self) {
+        self.settles = false;
+    }
+
     fn now(&self) -> Now {
         Now {
             mono: Mono::from_ms(self.elapsed_ms),
