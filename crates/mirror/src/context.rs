@@ -1,7 +1,8 @@
 //! The values that all tasks of a flow share.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::{config::Flow, retry::Retry, status::FlowStatus, stop::Stop};
@@ -19,6 +20,9 @@ pub(crate) struct Context {
     pub(crate) stop: Stop,
     /// Asks discovery to look up the remote topics, because a slot has found one with another id.
     pub(crate) new_remote_id: Arc<Notify>,
+    /// The source topics with a stored position in an earlier topic of their name, as of the last survey. Their offset syncs
+    /// describe that topic too.
+    pub(crate) replaced_sources: Arc<Mutex<BTreeSet<Arc<str>>>>,
 }
 
 impl Context {

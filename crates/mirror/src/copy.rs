@@ -10,7 +10,7 @@
 //! - K2: a slot reads its positions only after it has fenced its earlier producers, and up to the end of the positions
 //!   topic. It does both again after any failure of a write or commit. Safety does not depend on the group.
 //! - K3: a position moves past a record only if the target has acknowledged it, it is aborted or a control record, or
-//!   the source has deleted it, which is reported.
+//!   the source has deleted or lost it, which is reported.
 //! - K4: a refused record stops its own partition and no other. The records before it are copied.
 //! - K5: an offset sync describes a committed record.
 //! - K6: a batch whose checksum is wrong is not copied, unless `check.crcs` is off.
@@ -22,6 +22,7 @@
 //!   keeps room for the largest batch that it has decompressed (at most 128 MiB), and each partition needs about
 //!   1 KiB, and up to 8 KiB for offset syncs that wait.
 
+mod gaps;
 mod group;
 mod lag;
 mod partition;
@@ -29,6 +30,7 @@ mod peers;
 mod plan;
 mod position;
 mod reader;
+mod repartitioned;
 mod replaced;
 mod report;
 mod slot;
@@ -65,6 +67,7 @@ struct Shared {
     store: store::Store,
     syncs: syncs::Outbox,
     ends: lag::Ends,
+    gaps: gaps::Gaps,
     /// The result of the latest survey.
     report: watch::Sender<report::Report>,
     /// The latest id of each source topic whose recreation has been counted.
@@ -81,6 +84,7 @@ pub(crate) async fn run(
         store: store::Store::new(&context.flow),
         syncs: syncs::Outbox::default(),
         ends: lag::Ends::default(),
+        gaps: gaps::Gaps::default(),
         lease: watch::Sender::new(None),
         report: watch::Sender::default(),
         slots: Mutex::default(),
@@ -94,6 +98,7 @@ pub(crate) async fn run(
         never = report::run(&shared) => match never {},
         never = survey::run(&shared) => match never {},
         never = shared.syncs.run(&shared.context) => match never {},
+        never = shared.gaps.run(&shared.context) => match never {},
         never = shared.ends.run(&shared.context) => match never {},
     }
 }

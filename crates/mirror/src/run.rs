@@ -38,6 +38,7 @@ impl Mirror {
                 status: FlowStatus::new(flow.to_string()),
                 stop: stop.clone(),
                 new_remote_id: Arc::default(),
+                replaced_sources: Arc::default(),
             };
             flows.push(context.clone());
             tasks.spawn(async {

@@ -187,6 +187,13 @@ impl FlowStatus {
         topic.counts.recreations += 1;
     }
 
+    /// Counts offsets that are missing in the middle of a source partition.
+    pub(crate) fn offsets_lost(&self, topic: &str, offsets: u64) {
+        let mut state = self.state.lock();
+        let counts = &mut state.topics.entry(topic.into()).or_default().counts;
+        counts.lost = counts.lost.saturating_add(offsets);
+    }
+
     /// Sets or clears the error of an activity. [`Retry`](crate::retry::Retry) does this for its activity.
     pub(crate) fn set_problem(&self, activity: &str, error: Option<String>) {
         let mut state = self.state.lock();

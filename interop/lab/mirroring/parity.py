@@ -34,6 +34,15 @@ ACLS = (
 # writes heartbeats. It keeps positions in small segments.
 ONLY_MM2 = ("mm2-configs.", "mm2-status.")
 POSITIONS, SMALL_SEGMENTS = "mm2-offsets.", ", 'segment.bytes': '4194304'"
+# It also sets the target's default retention on each remote topic.
+DEFAULT_RETENTION = {
+    "cleanup.policy": "delete",
+    "retention.ms": "604800000",
+    "retention.bytes": "-1",
+    "delete.retention.ms": "86400000",
+    "min.compaction.lag.ms": "0",
+    "max.compaction.lag.ms": "9223372036854775807",
+}
 
 # A description of each observed thing, by its name.
 Facts = dict[str, str]
@@ -106,7 +115,8 @@ def observe(apache: Apache, ottla: Path, java: Java, home: Path, scenario: Scena
         for flow in flows:
             facts |= flow.facts()
         for side in sides:
-            facts |= {f"{side.alias} topics {name}": str(topic) for name, topic in side.do("topics").items()}
+            for name, topic in side.do("topics").items():
+                facts[f"{side.alias} topics {name}"] = str({key: value for key, value in topic.items() if DEFAULT_RETENTION.get(key) != value})
             facts |= {f"{side.alias} ACLs {acl}": "present" for acl in side.do("acls")}
             facts |= {f"{side.alias} RemoteClusterUtils {name}": str(value) for name, value in side.do("upstream").items()}
         return facts

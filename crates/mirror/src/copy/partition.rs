@@ -74,16 +74,18 @@ pub(super) struct Partition {
     served: Option<Instant>,
     retired_source: Retired,
     retired_target: Retired,
+    /// The new id of the source topic. Nothing is fetched until the position has that id.
+    new_source: Option<Uuid>,
     /// The latest new id of the target topic. Nothing is written to it until the position has that id.
     pub(super) new_target: Uuid,
     /// The number of transactions in a row that have failed because of this partition.
     spoiled: u32,
-    /// The offset up to which deleted records have been reported.
+    /// The offset up to which deleted or missing records have been reported.
     lost_until: i64,
     /// The target offset after the last write.
     target_end: i64,
-    /// Whether the target's log was found to be shorter than expected, and no record has been committed since.
-    is_target_short: bool,
+    /// See [`Position::truncated_at`]. It outlasts a rollback.
+    truncated_at: Option<i64>,
     lessons: Lessons,
     syncs: Tracker,
     /// The uncommitted records, and their newest timestamp.
@@ -114,7 +116,8 @@ impl Partition {
             spoiled: 0,
             lost_until: 0,
             target_end: 0,
-            is_target_short: false,
+            truncated_at: None,
+            new_source: None,
             lessons: Lessons::default(),
             syncs: Tracker::default(),
             tally: Default::default(),
@@ -125,10 +128,10 @@ impl Partition {
     pub(super) fn roll_back(&mut self) {
         (self.position, self.fetched) = (self.committed, None);
         let last_copy = self.committed.and_then(|it| it.last_copy);
-        self.target_end = match last_copy {
-            Some((_, downstream)) if !self.is_target_short => downstream.saturating_add(1),
-            _ => 0,
-        };
+        self.target_end = last_copy.map_or(0, |(_, downstream)| downstream.saturating_add(1));
+        if let Some(position) = &mut self.position {
+            position.truncated_at = position.truncated_at.or(self.truncated_at);
+        }
         (self.syncs, self.tally) = Default::default();
     }
 
@@ -180,7 +183,7 @@ impl Partition {
         }
         let (mut copied, newest) = std::mem::take(&mut self.tally);
         if copied.records > 0 {
-            (self.spoiled, self.is_target_short) = (0, false);
+            self.spoiled = 0;
             let age = Duration::from_millis(wall_ms().saturating_sub(newest).max(0).unsigned_abs());
             copied.latency = (newest > 0).then_some(age);
             self.watched.status.copied(copied);
@@ -265,8 +268,9 @@ impl Partition {
             }
         }
         self.retired_target = Retired::new(old.target_id);
+        self.truncated_at = None;
         if let Some(position) = &mut self.position {
-            position.target_id = self.new_target;
+            (position.target_id, position.truncated_at) = (self.new_target, None);
         }
     }
 
@@ -294,6 +298,10 @@ impl Partition {
                     &format!("{target} is being restored. Let `ottla restore` finish."),
                 );
             }
+            Ok(Finding::Repartitioned) => self.stop(
+                next,
+                &format!("{target} was repartitioned, so its records would be copied a second time. Delete that topic to start a new copy."),
+            ),
             // Repeated heartbeats do no harm.
             Ok(Finding::Different(difference))
                 if self.shared.context.counts_as_lag(&source.topic) =>
@@ -360,6 +368,10 @@ impl Partition {
         let Some(first) = plan.origins.first() else {
             return true;
         };
+        if let Some(end) = self.position.and_then(|it| it.truncated_at) {
+            self.stop(first.first_offset(), &self.explain_truncation(end));
+            return false;
+        }
         let id = self
             .position
             .map(|position| position.target_id)
@@ -452,20 +464,31 @@ impl Partition {
         Ok(())
     }
 
-    /// Reports that the target's log ends at `end`, before records that were copied. The next session looks for a new
-    /// topic id, and otherwise continues at the committed position.
+    /// Notes that the target's log ends at `end`, before records that were copied. The next session looks for a new topic id.
+    /// Otherwise it continues at the committed position, or stops if committed records are gone.
     fn found_target_short(&mut self, end: i64) -> ClientError {
-        self.is_target_short = true;
-        let (flow, target) = (&self.shared.context.flow, &self.target);
-        tracing::error!(
-            "[{flow}] {target} on {} ends at offset {end}, but records were copied up to offset {}. Unless its topic was \
-             created again, it was truncated, probably by an unclean leader election. Committed records that it has lost \
-             are copied again only if you delete the topic.",
-            flow.target(),
-            self.target_end - 1,
+        let last_copy = self.committed.and_then(|it| it.last_copy);
+        if last_copy.is_some_and(|(_, last)| end <= last) {
+            self.truncated_at = Some(end);
+        }
+        let text = format!(
+            "{} was truncated or recreated: it ends at offset {end}",
+            self.target
         );
-        let text = format!("{target} was truncated or recreated: it ends at offset {end}");
         ClientError::api_with(ErrorCode::OFFSET_OUT_OF_RANGE, Some(&text))
+    }
+
+    fn explain_truncation(&self, end: i64) -> String {
+        let flow = &self.shared.context.flow;
+        format!(
+            "{} on {} has lost the copied records from offset {end} on, probably in an unclean leader election. If the \
+             source still has all records, delete the remote topic to start a new copy. Otherwise find the source offset N of \
+             the last committed record before offset {end}, write {{\"offset\":N}} with the key {} to {}, and restart the mirror.",
+            self.target,
+            flow.target(),
+            String::from_utf8_lossy(&self.key),
+            flow.worker.positions.name,
+        )
     }
 
     fn refused(&mut self, batch: &PreparedBatch, origin: &Origin, error: &ClientError) {

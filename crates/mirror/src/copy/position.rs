@@ -29,6 +29,9 @@ pub(super) struct Position {
     /// The source and target offsets of the last copied record. The next owner repeats them as an offset sync, because
     /// a crash just after a commit loses its syncs.
     pub(super) last_copy: Option<(i64, i64)>,
+    /// The offset at which the remote partition has ended, if that was before `last_copy`. It is stored because the aborted
+    /// writes of later attempts would hide the loss.
+    pub(super) truncated_at: Option<i64>,
 }
 
 impl Position {
@@ -50,6 +53,9 @@ impl Position {
         if let Some((upstream, downstream)) = self.last_copy {
             fields.insert("upstream".into(), upstream.into());
             fields.insert("downstream".into(), downstream.into());
+        }
+        if let Some(end) = self.truncated_at {
+            fields.insert("target_truncated_at".into(), end.into());
         }
         Value::Object(fields).to_string().into_bytes()
     }
@@ -81,6 +87,7 @@ impl Position {
             source_id: id("topic_id")?,
             target_id: id("target_topic_id")?,
             last_copy: offset("upstream").zip(offset("downstream")),
+            truncated_at: offset("target_truncated_at"),
         };
         // Only this program writes -1 with a topic id, for a partition that starts again at offset 0.
         let is_set = next > 0 || next == 0 && field("topic_id").is_some();
@@ -90,12 +97,18 @@ impl Position {
 
 /// The key of a partition's position.
 pub(super) fn key(connector: &str, cluster: &str, partition: &TopicPartition) -> Vec<u8> {
-    let (index, topic) = (partition.partition.0, json!(&*partition.topic));
-    format!(
-        "{}{index},\"topic\":{topic}}}]",
-        key_prefix(connector, cluster)
-    )
-    .into_bytes()
+    let (prefix, suffix) = (key_prefix(connector, cluster), key_suffix(&partition.topic));
+    format!("{prefix}{}{suffix}", partition.partition.0).into_bytes()
+}
+
+/// The end of all keys of a topic.
+pub(super) fn key_suffix(topic: &str) -> String {
+    format!(",\"topic\":{}}}]", json!(topic))
+}
+
+/// Whether two topic ids are both known, and not equal.
+pub(super) fn differ(stored: Uuid, current: Uuid) -> bool {
+    !stored.is_zero() && !current.is_zero() && stored != current
 }
 
 /// The beginning of all keys of a flow.
@@ -133,6 +146,7 @@ mod tests {
         position.source_id = Uuid::from_entropy([7; 16]).unwrap();
         position.target_id = Uuid::from_entropy([8; 16]).unwrap();
         position.last_copy = Some((5, 9));
+        position.truncated_at = Some(4);
         position.cursor = Cursor {
             next: 0,
             epoch: Some(LeaderEpoch(3)),
@@ -147,6 +161,7 @@ mod tests {
             source_id: Uuid::ZERO,
             target_id: Uuid::ZERO,
             last_copy: None,
+            truncated_at: None,
         };
         assert_eq!(Position::decode(&position.encode()), Ok(Some(position)));
     }

@@ -1,6 +1,6 @@
 //! The examination of a remote partition whose topic has another id than its position names, or that has no position.
 //!
-//! The topic was either created again, or restored. A restore keeps the offsets, but the records and the positions may come
+//! The topic was created again, repartitioned, or restored. A restore keeps the offsets, but the records and the positions may come
 //! from different moments, as when only one of their topics is restored. So a position is valid only if its last copy is the
 //! last committed record.
 
@@ -11,7 +11,10 @@ use ottla_client::{
     Isolation, OffsetSpec, TopicPartition, admin::OffsetQuery,
 };
 use ottla_records::{AnyBatch, BatchHeader};
-use ottla_types::system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE, is_restored_producer};
+use ottla_types::{
+    repartition::Partitioner,
+    system_topics::{RESTORE_IN_PROGRESS, RESTORE_SOURCE, is_restored_producer},
+};
 use tokio::time::timeout;
 
 use super::{lag::impatient, position::Position};
@@ -28,6 +31,8 @@ pub(super) enum Finding {
     Recreated,
     /// An unfinished restore.
     Restoring,
+    /// The copied records, in other partitions and at other offsets.
+    Repartitioned,
     /// Restored records that end at the position.
     Matching,
     /// Restored records that differ from the position in the stated way.
@@ -66,7 +71,7 @@ impl<'a> Examiner<'a> {
         position: Option<Position>,
     ) -> Result<Finding, ClientError> {
         let topic = [ConfigResource::topic(&*remote.topic)];
-        let keys = [RESTORE_SOURCE, RESTORE_IN_PROGRESS];
+        let keys = [RESTORE_SOURCE, RESTORE_IN_PROGRESS, Partitioner::SETTING];
         let entries = match self.admin.describe_config_keys(&topic, &keys).await.pop() {
             // The producer ids still show a restore.
             Some(Err(error)) if error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
@@ -79,6 +84,10 @@ impl<'a> Examiner<'a> {
             return Ok(Finding::Restoring);
         }
         let origin = value(RESTORE_SOURCE).filter(|it| !it.is_empty());
+        let mut own = entries.iter().filter(|it| it.is_set_on(&topic[0]));
+        if position.is_some() && origin.is_none() && own.any(|it| it.name == Partitioner::SETTING) {
+            return Ok(Finding::Repartitioned);
+        }
         let start = self.offset(remote, OffsetSpec::Earliest).await?;
         let end = self.offset(remote, OffsetSpec::Latest).await?;
         let first = match self.first_batch(remote, start..end).await {

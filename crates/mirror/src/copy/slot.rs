@@ -18,6 +18,7 @@ use super::{
     partition::Partition,
     position::Position,
     reader::{Partitions, Reader},
+    repartitioned::Repartitioned,
     replaced::Examiner,
     slot_of,
     store::Values,
@@ -281,10 +282,34 @@ impl Slot {
                 Box::pin(partition.follow_new_target(examiner)).await;
             }
         }
+        let now = Instant::now();
+        if self
+            .partitions
+            .values()
+            .any(|it| it.needs_source_check(now))
+        {
+            Box::pin(self.check_sources(now)).await;
+        }
         if self.partitions.values().any(Partition::needs_start_check) {
             Box::pin(self.check_starts(&Examiner::new(&flow.target))).await;
         }
         Ok(())
+    }
+
+    /// Stops the partitions whose copy would repeat the records of a repartitioned topic, and restarts those of recreated ones.
+    async fn check_sources(&mut self, now: Instant) {
+        let all = self.partitions.values_mut();
+        let due = Vec::from_iter(all.filter(|it| it.needs_source_check(now)));
+        let mut topics = Vec::from_iter(due.iter().map(|it| Arc::clone(&it.source.topic)));
+        topics.dedup();
+        let found = Repartitioned::look_up(&self.shared, topics).await;
+        for partition in due {
+            partition.follow_source(found.as_ref());
+            // The operator may delete the remote topic meanwhile.
+            if let Some(at) = partition.health.resume_at().filter(|at| *at > now) {
+                self.refresh_at = self.refresh_at.min(at);
+            }
+        }
     }
 
     /// Stops the partitions without a position whose copy would repeat restored records.

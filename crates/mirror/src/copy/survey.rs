@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 use super::{
     Shared, is_valid,
     lag::impatient,
-    position::{self, Position},
+    position::{self, Position, differ},
     report::{Progress, Report},
     slot_of,
     store::Values,
@@ -44,6 +44,8 @@ struct Measured {
     /// The stored position, or else the log start offset.
     position: Option<i64>,
     end: Option<i64>,
+    /// The target offset of the last copied record.
+    last_copy: Option<i64>,
 }
 
 impl Measured {
@@ -150,6 +152,7 @@ impl Surveyor<'_> {
         for (source, end) in self.offsets(&partitions, OffsetQuery::Latest).await {
             partitions.entry(source).and_modify(|it| it.end = Some(end));
         }
+        self.check_targets(&partitions).await;
         let lag = self.total(&partitions);
         let counted = partitions
             .iter()
@@ -182,7 +185,7 @@ impl Surveyor<'_> {
     ) -> Partitions {
         let flow = &self.shared.context.flow;
         let copies: BTreeSet<_> = remotes.topics.values().map(|it| it.id).collect();
-        let mut partitions = Partitions::new();
+        let (mut partitions, mut replaced) = (Partitions::new(), BTreeSet::new());
         for (name, topic) in topics {
             let remote = remotes.topics.get(&*flow.remote_topic(name));
             let (remote_id, remote_count) =
@@ -207,17 +210,49 @@ impl Surveyor<'_> {
                 let starts_over = position.is_some_and(|it| {
                     !has_remote || differ(it.source_id, topic.id) || differ(it.target_id, remote_id)
                 });
+                if position.is_some_and(|it| differ(it.source_id, topic.id)) {
+                    replaced.insert(Arc::clone(name));
+                }
+                let position = position.filter(|_| !starts_over);
                 let measured = Measured {
                     has_leader,
                     has_remote,
                     starts_over,
-                    position: position.filter(|_| !starts_over).map(|it| it.cursor.next),
+                    position: position.map(|it| it.cursor.next),
+                    last_copy: position.and_then(|it| it.last_copy).map(|it| it.1),
                     end: None,
                 };
                 partitions.insert(source, measured);
             }
         }
+        *self.shared.context.replaced_sources.lock() = replaced;
         partitions
+    }
+
+    /// Fails the survey if a remote partition has lost copied records. Its slot notices that only at its next write.
+    async fn check_targets(&mut self, partitions: &Partitions) {
+        let flow = &self.shared.context.flow;
+        let copies = BTreeMap::from_iter(partitions.iter().filter_map(|(source, it)| {
+            let remote = TopicPartition::new(flow.remote_topic(&source.topic), source.partition.0);
+            Some((remote, it.last_copy?))
+        }));
+        let queries = Vec::from_iter(copies.keys().map(|it| (it.clone(), OffsetQuery::Latest)));
+        let ends = self
+            .target
+            .partition_offsets(&queries, Isolation::ReadUncommitted);
+        for (remote, end) in ends.await {
+            match (end, copies.get(&remote)) {
+                (Ok(Some(end)), Some(last)) if end.offset <= *last => self.fail(|| {
+                    format!(
+                        "{remote} on {} ends at offset {}, but records were copied up to offset {last}. To copy them \
+                         again, delete the remote topic",
+                        flow.target.name, end.offset
+                    )
+                }),
+                (Err(error), _) => tracing::debug!("[{flow}] The end of {remote} is unknown: {error}"),
+                _ => {}
+            }
+        }
     }
 
     /// The high watermarks of all `partitions`, or the log start offsets of those without a position.
@@ -318,9 +353,4 @@ fn stored_position(
     stored
         .get(key.as_slice())
         .map_or(Ok(None), |value| Position::decode(value))
-}
-
-/// Whether two topic ids are both known, and not equal.
-fn differ(stored: Uuid, current: Uuid) -> bool {
-    !stored.is_zero() && !current.is_zero() && stored != current
 }

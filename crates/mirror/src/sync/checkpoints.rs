@@ -227,6 +227,11 @@ async fn positions<'a>(
             if let Some(topic) = mirrored.get(&source.topic)
                 && source.partition.0 < topic.partitions
                 && filter.accepts(&source.topic)
+                && !shared
+                    .context
+                    .replaced_sources
+                    .lock()
+                    .contains(&source.topic)
             {
                 positions.push(Position {
                     group,

@@ -2,7 +2,8 @@
 //!
 //! Records keep their timestamps, so a target with a shorter retention would delete old ones as soon as they arrive. This job
 //! compares the effective settings, wherever they come from, and sets the source's values where the copy would keep less. It
-//! lowers no limit. Every process runs it, because every process writes records.
+//! lowers no limit. It also sets the values that the copy inherits, because a lower default of the target would delete records
+//! before the next comparison. Every process runs it, because every process writes records.
 //!
 //! R1  no record is written to a remote topic before the topic with that id has been checked
 //! R2  if the settings cannot be read or corrected, the topic has a [`Hazard`], which holds back the records at risk
@@ -178,7 +179,13 @@ async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, boo
     for (&(name, remote), comparison) in topics.iter().zip(&compared.topics) {
         // Without the settings sync, the mirror chooses the settings only of the topics that it creates.
         let may_change = flow.topics.sync_configs.is_some() || shared.created.lock().contains(name);
-        let needed = comparison.iter().flat_map(|it| it.shortfalls(excluded));
+        // Inherited values are set once the copy keeps enough, so that their refusal cannot hold up a correction.
+        let needed = comparison
+            .iter()
+            .flat_map(|it| match it.shortfalls(excluded) {
+                shortfalls if shortfalls.is_empty() => it.inherited(excluded),
+                shortfalls => shortfalls,
+            });
         let needed = Vec::from_iter(needed.map(|(key, value)| AlterConfig::set(key, value)));
         if may_change && !needed.is_empty() {
             changes.insert(ConfigResource::topic(remote), needed);
@@ -192,6 +199,13 @@ async fn correct(shared: &Shared, topics: &[(&str, &str)]) -> (Vec<Outcome>, boo
         };
         let needed = comparison.shortfalls(excluded);
         if needed.is_empty() {
+            if let Some(Err(error)) = results.get(&ConfigResource::topic(remote)) {
+                tracing::warn!(
+                    "[{flow}] The retention of {remote} cannot be set on the topic, so it follows the defaults of {}: {}",
+                    flow.target.name,
+                    error.to_string().replace(char::is_control, " "),
+                );
+            }
             return Outcome::Safe;
         }
         let values = joined(needed.iter().map(|(key, value)| format!("{key}={value}")));

@@ -99,7 +99,7 @@ async fn copy(shared: &Shared, topics: &[(&str, &str)], errors: &mut Errors) {
 }
 
 /// Like [`apply`], but corrects the changes with which a copy would keep less than its source. For example, a value that the
-/// source inherits stays set on the remote topic if the target's default is lower.
+/// source inherits stays set on the remote topic, so that no lower default of the target applies.
 async fn apply_with_retention(shared: &Shared, updates: Vec<Update<'_>>, errors: &mut Errors) {
     if updates.is_empty() {
         return;

@@ -10,8 +10,10 @@ use tokio::time::Instant;
 
 use super::{Partition, Retired};
 use crate::copy::{
+    gaps::Skipped,
     plan::cursor_after,
-    position::{Cursor, Position},
+    position::{Cursor, Position, differ},
+    repartitioned::Repartitioned,
 };
 
 /// The part of a request that concerns one partition.
@@ -65,7 +67,9 @@ impl Partition {
         if leader < 0 {
             return Err(ClientError::api(ErrorCode::LEADER_NOT_AVAILABLE));
         }
-        self.check_source(topic.id);
+        if !self.check_source(topic.id) {
+            return Ok(None);
+        }
         self.follower.take_if(|(_, until)| *until <= now);
         let ahead = self.fetched.as_ref().map(|(_, after)| *after);
         let cursor = ahead.or_else(|| self.position.map(|it| it.cursor));
@@ -83,15 +87,59 @@ impl Partition {
         )))
     }
 
-    /// Compares the id of the source topic with that of the position.
-    fn check_source(&mut self, id: Uuid) {
+    /// Compares the id of the source topic with that of the position. Returns false if it has changed.
+    fn check_source(&mut self, id: Uuid) -> bool {
         let Some(position) = self.position.as_mut().filter(|_| !id.is_zero()) else {
-            return;
+            return true;
         };
-        let old = std::mem::replace(&mut position.source_id, id);
-        if !old.is_zero() && old != id {
-            self.retired_source = Retired::new(old);
-            self.recreated(id, &format!("its id has changed from {old} to {id}"));
+        if !differ(position.source_id, id) {
+            (position.source_id, self.new_source) = (id, None);
+            return true;
+        }
+        if self.new_source.replace(id) != Some(id) {
+            self.pause(format!(
+                "examining the topic {}, which has a new id",
+                self.source.topic
+            ));
+        }
+        false
+    }
+
+    /// Whether the partition is about to be copied from its beginning, which needs [`Self::follow_source`] first.
+    pub(in crate::copy) fn needs_source_check(&self, now: Instant) -> bool {
+        self.needs_start_check() || self.new_source.is_some() && !self.health.is_paused(now)
+    }
+
+    /// Stops the partition if its topic was repartitioned after records were copied. Otherwise follows a new topic id.
+    pub(in crate::copy) fn follow_source(&mut self, found: Result<&Repartitioned, &ClientError>) {
+        let Some(old) = self.position else { return };
+        let (flow, topic) = (&self.shared.context.flow, &self.source.topic);
+        let id = self.new_source.unwrap_or(old.source_id);
+        match found {
+            Err(error) => self.pause(format!("examining {topic} on {}: {error}", flow.source())),
+            Ok(found) if found.would_repeat(&self.shared, topic, id, old.target_id) => {
+                let cause = format!(
+                    "{topic} on {} was repartitioned, so its records would be copied a second time. Delete the topic {} on \
+                     {} to start a new copy.",
+                    flow.source(),
+                    self.target.topic,
+                    flow.target(),
+                );
+                self.stop(old.cursor.next, &cause);
+            }
+            Ok(_) if id != old.source_id => {
+                self.new_source = None;
+                self.position = Some(Position {
+                    source_id: id,
+                    ..old
+                });
+                self.retired_source = Retired::new(old.source_id);
+                self.recreated(
+                    id,
+                    &format!("its id has changed from {} to {id}", old.source_id),
+                );
+            }
+            Ok(_) => {}
         }
     }
 
@@ -141,6 +189,7 @@ impl Partition {
                     source_id: question.topic_id,
                     target_id: Uuid::ZERO,
                     last_copy: None,
+                    truncated_at: None,
                 });
                 self.publish_position();
             }
@@ -165,6 +214,7 @@ impl Partition {
             source_id,
             target_id: Uuid::ZERO,
             last_copy: None,
+            truncated_at: None,
         });
         match flow.source.consumer.config.auto_offset_reset {
             AutoOffsetReset::Earliest => (self.committed, self.initial) = (position, position),
@@ -229,6 +279,10 @@ impl Partition {
             }
             return;
         };
+        if let Some(skipped) = Skipped::find(&batches, next.max(self.lost_until)) {
+            self.lost_until = skipped.span.end;
+            (self.shared.gaps).add((self.source.clone(), question.topic_id), skipped);
+        }
         let last = batches
             .batches()
             .flatten()

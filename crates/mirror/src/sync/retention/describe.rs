@@ -141,10 +141,14 @@ async fn ask_broker(
                 Values::Inherited => inherited(entry),
             }
         };
+        let is_inherited = |key: &str| {
+            let mut entries = result.configs.iter();
+            entries.any(|entry| entry.name == key && entry.config_source != TOPIC_SOURCE)
+        };
         let limits = ClientError::check(result.error_code, result.error_message.as_deref());
         (
             result.resource_name.to_string(),
-            limits.map(|()| Limits::read(value)),
+            limits.map(|()| Limits::read(value).inheriting(is_inherited)),
         )
     });
     Ok(results.collect())

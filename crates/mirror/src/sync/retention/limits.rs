@@ -27,22 +27,39 @@ pub(in crate::sync) fn keys() -> impl Iterator<Item = &'static str> {
 
 /// The effective settings of a topic on one broker. A key that the broker does not describe is not compared.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::sync) struct Limits(BTreeMap<&'static str, String>);
+pub(in crate::sync) struct Limits {
+    values: BTreeMap<&'static str, String>,
+    /// The keys whose values are the broker's defaults.
+    inherited: BTreeSet<&'static str>,
+}
 
 impl Limits {
     pub(super) fn read<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Self {
         let values = keys().filter_map(|key| Some((key, value(key)?.trim().to_owned())));
-        Self(values.collect())
+        Self {
+            values: values.collect(),
+            inherited: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn inheriting(mut self, is_inherited: impl Fn(&str) -> bool) -> Self {
+        self.inherited = keys().filter(|key| is_inherited(key)).collect();
+        self
+    }
+
+    /// Whether `key` has an effect under the cleanup policy.
+    fn applies(&self, key: &str) -> bool {
+        key == POLICY || LIMITS.iter().any(|it| it.0 == key && self.cleans_by(it.1))
     }
 
     fn cleans_by(&self, mode: &str) -> bool {
-        let policy = self.0.get(POLICY).map_or(DELETE, String::as_str);
+        let policy = self.values.get(POLICY).map_or(DELETE, String::as_str);
         policy.split(',').any(|word| word.trim() == mode)
     }
 
     /// The value of `key`. A negative value means no limit, and becomes the largest number.
     fn limit(&self, key: &str) -> Option<i64> {
-        let limit: i64 = self.0.get(key)?.parse().ok()?;
+        let limit: i64 = self.values.get(key)?.parse().ok()?;
         Some(if limit < 0 { i64::MAX } else { limit })
     }
 
@@ -51,6 +68,12 @@ impl Limits {
         self.cleans_by(mode)
             && (mode == COMPACT || is_limited(RETENTION_MS) || is_limited(RETENTION_BYTES))
     }
+}
+
+/// The value of `key` on the broker that keeps most.
+fn highest<'a>(brokers: &'a BTreeSet<Limits>, key: &str) -> Option<&'a str> {
+    let broker = brokers.iter().max_by_key(|it| it.limit(key))?;
+    broker.values.get(key).map(String::as_str)
 }
 
 /// The settings of a source topic and of its copy. Brokers with different defaults add an element each.
@@ -89,7 +112,7 @@ impl Comparison {
         }
         for (key, mode) in LIMITS.into_iter().filter(|(key, _)| !excluded.matches(key)) {
             let values = self.sources.iter();
-            let values = values.filter_map(|source| source.limit(key).zip(source.0.get(key)));
+            let values = values.filter_map(|source| source.limit(key).zip(source.values.get(key)));
             let Some((highest, value)) = values.max() else {
                 continue;
             };
@@ -107,6 +130,19 @@ impl Comparison {
         needed
     }
 
+    /// The values that the copy inherits, and would lose records by if the target's defaults were lowered.
+    pub(super) fn inherited(&self, excluded: &Patterns) -> BTreeMap<&'static str, &str> {
+        let is_exposed = |key: &&str| {
+            let mut targets = self.targets.iter();
+            !excluded.matches(key)
+                && targets.any(|it| it.inherited.contains(key) && it.applies(key))
+        };
+        let exposed = keys().filter(is_exposed);
+        exposed
+            .filter_map(|key| Some((key, highest(&self.targets, key)?)))
+            .collect()
+    }
+
     /// The copy's `retention.ms`, if nothing else removes records that the source keeps.
     pub(super) fn only_age_limit(&self, excluded: &Patterns) -> Option<i64> {
         let ageless = self.after(
@@ -121,16 +157,19 @@ impl Comparison {
             .filter(|_| self.shortfalls_of(&ageless, excluded).is_empty())
     }
 
-    /// Corrects `changes`, so that the copy keeps all that the source keeps once they are made. A removed value is
-    /// replaced by one of the target's `defaults`, so it stays if these are unknown.
+    /// Corrects `changes`, so that the copy keeps all that the source keeps once they are made. A value that has an effect
+    /// is never removed, but replaced by the highest of the target's `defaults`. It stays if these are unknown.
     pub(in crate::sync) fn protect<'a>(
         &'a self,
         changes: &mut Changes<'a>,
-        defaults: &BTreeSet<Limits>,
+        defaults: &'a BTreeSet<Limits>,
         excluded: &Patterns,
     ) {
         let has_default = |key: &str| {
-            !defaults.is_empty() && defaults.iter().all(|limits| limits.0.contains_key(key))
+            !defaults.is_empty()
+                && defaults
+                    .iter()
+                    .all(|limits| limits.values.contains_key(key))
         };
         for key in keys().filter(|key| !has_default(key)) {
             if changes.get(key) == Some(&None) {
@@ -138,11 +177,22 @@ impl Comparison {
             }
         }
         for (key, value) in self.shortfalls_of(&self.after(changes, defaults), excluded) {
-            let is_current = |target: &Limits| target.0.get(key).is_some_and(|it| it == value);
+            changes.insert(key, Some(value));
+        }
+        let after = self.after(changes, defaults);
+        for key in keys() {
+            if changes.get(key) == Some(&None) && after.iter().any(|it| it.applies(key)) {
+                changes.insert(key, highest(defaults, key));
+            }
+            let is_current = |target: &Limits| {
+                let own = target
+                    .values
+                    .get(key)
+                    .filter(|_| !target.inherited.contains(key));
+                own.is_some_and(|it| changes.get(key) == Some(&Some(it.as_str())))
+            };
             if self.targets.iter().all(is_current) {
                 changes.remove(key);
-            } else {
-                changes.insert(key, Some(value));
             }
         }
     }
@@ -169,8 +219,8 @@ impl Comparison {
         let changed = |target: &Limits, defaults: &Limits| {
             Limits::read(|key| match changes.get(key) {
                 Some(Some(value)) => Some(*value),
-                Some(None) => defaults.0.get(key).map(String::as_str),
-                None => target.0.get(key).map(String::as_str),
+                Some(None) => defaults.values.get(key).map(String::as_str),
+                None => target.values.get(key).map(String::as_str),
             })
         };
         let unknown = defaults.is_empty().then(Limits::default);
@@ -295,7 +345,21 @@ mod tests {
         }
         let (removal, unlimited) = ("retention.ms=", "retention.ms=-1");
         for (source, target, defaults, planned, made) in [
-            ("", unlimited, Some(""), removal, removal),
+            (
+                "",
+                unlimited,
+                Some("retention.ms=800|retention.ms=900"),
+                removal,
+                "retention.ms=900",
+            ),
+            ("", "", Some(""), removal, ""),
+            (
+                "",
+                "",
+                Some(""),
+                "delete.retention.ms=",
+                "delete.retention.ms=",
+            ),
             (
                 "",
                 unlimited,

@@ -16,6 +16,11 @@ use crate::harness::{Clusters, admin, read, recreate, stop, until, until_status,
 
 const FLOW: &str = "A->B.enabled = true\nemit.heartbeats.enabled = false";
 const NO_SYNC: &str = "sync.topic.configs.enabled = false";
+const UNLIMITED: [&str; 3] = [
+    "cleanup.policy=delete",
+    "retention.bytes=-1",
+    "retention.ms=-1",
+];
 const YEAR_2001_MS: i64 = 1_000_000_000_000;
 
 fn with(key: &str, value: &str) -> Builder {
@@ -66,18 +71,23 @@ async fn inherited_settings_are_copied_before_the_records_where_the_copy_then_ke
     let mirror = clusters.mirror(&format!(
         "{FLOW}\nsync.topic.configs.interval.seconds = 3600\nrefresh.topics.interval.seconds = 3600"
     ));
-    let kept = ["cleanup.policy=delete", "retention.ms=-1"];
+    let kept = UNLIMITED;
     read(b, "A.new", 0, 1).await;
     assert_eq!(settings(b, "A.new").await, kept);
     read(b, "A.existing", 0, 1).await;
     assert_eq!(
         settings(b, "A.existing").await,
-        [kept[0], "retention.bytes=9000000", kept[1]]
+        [kept[0], "retention.bytes=9000000", kept[2]]
     );
     until_settings(
         b,
         "A.compacted",
-        &["cleanup.policy=compact", "min.compaction.lag.ms=5000"],
+        &[
+            "cleanup.policy=compact",
+            "delete.retention.ms=86400000",
+            "max.compaction.lag.ms=9223372036854775807",
+            "min.compaction.lag.ms=5000",
+        ],
     )
     .await;
 
@@ -105,19 +115,21 @@ async fn changes_of_the_defaults_of_any_broker_are_followed() {
             .unwrap();
     };
     let mirror = clusters.mirror(FLOW);
-    until_settings(b, "A.t", &["retention.ms=-1"]).await;
+    until_settings(b, "A.t", &UNLIMITED).await;
+    let until_age = async |ms: &str| {
+        let age = format!("retention.ms={ms}");
+        until_settings(b, "A.t", &[UNLIMITED[0], UNLIMITED[1], &age]).await;
+    };
 
     // The removal of the source's value must not expose the copy to a lower default.
     set_default(b, "2", AlterConfig::set("log.retention.ms", "9000")).await;
     alter(a, "t", &[AlterConfig::delete("retention.ms")]).await;
-    until_settings(b, "A.t", &["retention.ms=604800000"]).await;
+    until_age("604800000").await;
 
-    set_default(b, "2", AlterConfig::delete("log.retention.ms")).await;
-    until_settings(b, "A.t", &[]).await;
-    set_default(b, "1", AlterConfig::set("log.cleanup.policy", "compact")).await;
-    until_settings(b, "A.t", &["cleanup.policy=delete"]).await;
+    set_default(b, "2", AlterConfig::set("log.retention.ms", "900000000")).await;
+    until_age("900000000").await;
     set_default(a, "", AlterConfig::set("log.retention.ms", "-1")).await;
-    until_settings(b, "A.t", &["cleanup.policy=delete", "retention.ms=-1"]).await;
+    until_age("-1").await;
     stop(mirror).await;
 }
 
@@ -131,7 +143,7 @@ async fn an_excluded_setting_is_left_to_the_target() {
         "{FLOW}\nconfig.properties.exclude = retention.ms, min.insync.replicas"
     ));
     read(&clusters.b, "A.t", 0, 1).await;
-    assert_eq!(settings(&clusters.b, "A.t").await, ["retention.bytes=-1"]);
+    assert_eq!(settings(&clusters.b, "A.t").await, UNLIMITED[..2]);
     stop(mirror).await;
 }
 
@@ -150,7 +162,7 @@ async fn without_the_settings_sync_old_records_wait_for_an_existing_topic() {
     let mirror = clusters.mirror(&format!("{FLOW}\n{NO_SYNC}"));
 
     read(b, "A.new", 0, 1).await;
-    assert_eq!(settings(b, "A.new").await, ["retention.ms=-1"]);
+    assert_eq!(settings(b, "A.new").await, UNLIMITED);
     read(b, "A.recent", 0, 1).await;
     assert_eq!(settings(b, "A.recent").await, [""; 0]);
     check_held(
@@ -202,7 +214,7 @@ async fn records_wait_while_a_right_is_missing() {
     admin(b).delete_acls(&[AclFilter::default()]).await.unwrap();
     for topic in ["A.u", "A.v"] {
         read(b, topic, 0, 1).await;
-        assert_eq!(settings(b, topic).await, ["retention.ms=-1"]);
+        assert_eq!(settings(b, topic).await, UNLIMITED);
     }
     stop(mirror).await;
 }
@@ -233,4 +245,23 @@ async fn records_wait_while_the_target_rejects_a_needed_value() {
     )
     .await;
     stop(mirror).await;
+}
+
+#[tokio::test]
+async fn a_lowered_default_of_the_target_deletes_nothing() {
+    let clusters = Clusters::start(&[("t", 1)]);
+    let b = &clusters.b;
+    write(&clusters.a, "t", 0, ["kept"]).await;
+    let mirror = clusters.mirror(FLOW);
+    read(b, "A.t", 0, 1).await;
+    stop(mirror).await;
+
+    let brokers = ConfigResource::new(ConfigResource::BROKER, "");
+    let lowered = ["log.retention.ms", "log.retention.bytes"].map(|key| AlterConfig::set(key, "1"));
+    admin(b).alter_configs(&brokers, &lowered).await.unwrap();
+    b.run_retention("A.t").unwrap();
+    let copy = [TopicPartition::new("A.t", 0)];
+    let admin = admin(b);
+    let starts = admin.list_offsets(&copy, OffsetSpec::Earliest, Isolation::ReadUncommitted);
+    assert_eq!(starts.await.unwrap()[&copy[0]], 0);
 }

@@ -53,6 +53,18 @@ pub(super) async fn settings(cluster: &EmbeddedCluster, topic: &str) -> Vec<Stri
     own
 }
 
+/// [`settings`] without those that only keep the target's default retention in force.
+async fn copied_settings(cluster: &EmbeddedCluster, topic: &str) -> Vec<String> {
+    let defaults = [
+        "cleanup.policy=delete",
+        "retention.bytes=-1",
+        "retention.ms=604800000",
+    ];
+    let mut own = settings(cluster, topic).await;
+    own.retain(|it| !defaults.contains(&&**it));
+    own
+}
+
 pub(super) async fn alter(cluster: &EmbeddedCluster, topic: &str, changes: &[AlterConfig]) {
     let resource = ConfigResource::topic(topic);
     admin(cluster)
@@ -78,7 +90,7 @@ async fn new_topics_partitions_and_settings_are_followed() {
     let mirror = clusters.mirror("A->B.enabled = true\ntopics.exclude = secret");
 
     let copied = ["max.message.bytes=5000", "retention.ms=3600000"];
-    assert_eq!(settings(b, "A.orders").await, copied);
+    assert_eq!(copied_settings(b, "A.orders").await, copied);
     assert_eq!(topics(b).await["A.orders"], 3);
     for (cluster, topic) in [
         (a, "mm2-offset-syncs.B.internal"),
@@ -110,7 +122,7 @@ async fn new_topics_partitions_and_settings_are_followed() {
             "retention.ms=7200000",
             "unclean.leader.election.enable=true",
         ];
-        let is_equal = settings(b, "A.orders").await == expected
+        let is_equal = copied_settings(b, "A.orders").await == expected
             && topics(b).await["A.orders"] == 5
             && visible(b).await == ["A.heartbeats", "A.late", "A.orders", "heartbeats"];
         is_equal.then_some(())
@@ -166,12 +178,12 @@ async fn settings_that_the_target_does_not_know_are_skipped_and_named() {
     ));
 
     assert_eq!(read(b, "A.new", 0, 1).await[0].text(), "copied");
-    assert_eq!(settings(b, "A.new").await, ["retention.ms=3600000"]);
+    assert_eq!(copied_settings(b, "A.new").await, ["retention.ms=3600000"]);
     for name in ["new", "existing"] {
         alter(a, name, &[AlterConfig::set("retention.ms", "7200000")]).await;
         let remote = format!("A.{name}");
         let is_synced =
-            async || (settings(b, &remote).await == ["retention.ms=7200000"]).then_some(());
+            async || (copied_settings(b, &remote).await == ["retention.ms=7200000"]).then_some(());
         until("the known setting", is_synced).await;
         let lines = logged::with(&format!("{remote} is mirrored without"));
         assert_eq!(lines.len(), 1, "{lines:?}");
@@ -211,14 +223,14 @@ async fn values_that_the_target_rejects_are_skipped_and_named() {
     ));
 
     assert_eq!(read(b, "A.new", 0, 1).await[0].text(), "copied");
-    assert_eq!(settings(b, "A.new").await, ["retention.ms=3600000"]);
+    assert_eq!(copied_settings(b, "A.new").await, ["retention.ms=3600000"]);
     for name in ["new", "existing"] {
         let remote = format!("A.{name}");
         // The second change shows that the round of the first has ended.
         for value in ["7200000", "9000000"] {
             alter(a, name, &[AlterConfig::set("retention.ms", value)]).await;
             let expected = [format!("retention.ms={value}")];
-            let is_synced = async || (settings(b, &remote).await == expected).then_some(());
+            let is_synced = async || (copied_settings(b, &remote).await == expected).then_some(());
             until("the valid setting", is_synced).await;
         }
         for keys in ["segment.bytes", "local.retention.ms, remote.storage.enable"] {
@@ -414,7 +426,7 @@ async fn jobs_that_are_turned_off_change_nothing() {
     assert_eq!(visible(a).await, ["late", "orders"]);
     assert_eq!(visible(b).await, ["A.orders", "heartbeats"]);
     assert!(!topics(b).await.contains_key("A.checkpoints.internal"));
-    assert_eq!(settings(b, "A.orders").await, [""; 0]);
+    assert_eq!(copied_settings(b, "A.orders").await, [""; 0]);
     assert_eq!(
         admin(b).describe_acls(&AclFilter::default()).await.unwrap(),
         []
