@@ -76,6 +76,7 @@ mod recorded;
 mod refusals;
 mod request;
 mod reset;
+mod rewrite;
 mod saved;
 mod share;
 mod streams;

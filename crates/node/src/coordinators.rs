@@ -41,7 +41,7 @@ use parking_lot::{Mutex, RwLock};
 use tracing::{info, warn};
 
 use self::{
-    groups::{GroupSettings, Groups},
+    groups::{GroupEvent, GroupSettings, Groups},
     load::Load,
     log_settings::LogSettings,
     producer_ids::ProducerIds,
@@ -313,6 +313,13 @@ impl AllCoordinators {
         }
     }
 
+    /// To be called when a partition has lost records. A group coordinator that has loaded them still has their offsets.
+    pub(crate) fn records_lost(&self, partition: &Partition, out: &mut Vec<Output>) {
+        if let Some(coordinator) = self.groups.coordinator_of(partition) {
+            out.push(coordinator.task(TaskKind::Event(GroupEvent::RecordsLost)));
+        }
+    }
+
     /// To be called when lost records of a partition are back, which its coordinator may have skipped.
     pub(crate) fn reload(&self, partition: &Partition, out: &mut Vec<Output>) {
         if let Some(host) = self.of(partition) {
@@ -580,6 +587,10 @@ impl<M: Machine> Host for Coordinators<M> {
 impl<M: Machine> PartitionCoordinator<M> {
     pub(crate) const fn partition(&self) -> &Arc<Partition> {
         &self.partition
+    }
+
+    pub(crate) const fn leader_epoch(&self) -> LeaderEpoch {
+        self.leader_epoch
     }
 
     /// The figures of the state machine. If it is busy, returns the previous ones instead of waiting for a disk (G5).

@@ -17,6 +17,9 @@ mod reply_collector;
 pub(crate) use dead_letters::{LetterBatch, LetterFault, LetterRoute};
 pub(crate) use reply_collector::{Receiver, ReplyCollector};
 
+/// The end of the client id with which a broker sends its messages.
+pub(crate) const CLIENT_ID_SUFFIX: &str = "-messenger";
+
 /// A message to other brokers: pass it to [`Messenger`](crate::Messenger).
 #[derive(Debug)]
 pub struct Message(pub(crate) Content);

@@ -10,10 +10,12 @@ use std::{
 };
 
 use ottla_client::{
-    AutoOffsetReset, Consumer, ConsumerConfig, ErrorCode, ProduceRecord, Producer, ProducerConfig,
-    TopicPartition, admin::groups::CommittedOffset, partition_for_key,
+    AlterConfig, AutoOffsetReset, ConfigResource, Consumer, ConsumerConfig, ErrorCode,
+    ProduceRecord, Producer, ProducerConfig, TopicPartition, admin::groups::CommittedOffset,
+    partition_for_key,
 };
 use ottla_test_wait::{block_on, until};
+use ottla_types::repartition::{Role, STATE, is_copy};
 
 use self::history::History;
 use crate::{
@@ -346,4 +348,115 @@ fn a_connected_reader_holds_the_finish_up_and_a_finished_queue_does_not() {
         "topics set orders ottla.repartition=false",
         "Only `ottla topics repartition` sets",
     );
+}
+
+/// The errors of a consumer's requests for records, for the end offset, and for its group's offset.
+fn consumer_errors(history: &History) -> [ErrorCode; 3] {
+    use ottla_client::protocol::messages::{
+        self as m, fetch_request, list_offsets_request, offset_fetch_request,
+    };
+    block_on(async {
+        let admin = history.admin();
+        let described = admin.describe_partitions(&["orders".into()]).await.unwrap();
+        let topic_id = described.topics["orders"].id;
+        let broker = *described.brokers.keys().next().unwrap();
+        let connection = admin.cluster().node(broker).await.unwrap();
+        let fetch = m::FetchRequest {
+            topics: vec![fetch_request::FetchTopic {
+                topic: "orders".into(),
+                topic_id,
+                partitions: vec![Default::default()],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let list = m::ListOffsetsRequest {
+            replica_id: -1,
+            topics: vec![list_offsets_request::ListOffsetsTopic {
+                name: "orders".into(),
+                partitions: vec![list_offsets_request::ListOffsetsPartition {
+                    timestamp: -1,
+                    ..Default::default()
+                }],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let offsets = m::OffsetFetchRequest {
+            groups: vec![offset_fetch_request::OffsetFetchRequestGroup {
+                group_id: "billing".into(),
+                topics: Some(vec![offset_fetch_request::OffsetFetchRequestTopics {
+                    name: "orders".into(),
+                    topic_id,
+                    partition_indexes: vec![0],
+                    ..Default::default()
+                }]),
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let fetched = connection.call(&fetch).await.unwrap();
+        let listed = connection.call(&list).await.unwrap();
+        let committed = connection.call(&offsets).await.unwrap();
+        [
+            fetched.decode(m::FetchResponse::decode).unwrap().responses[0].partitions[0].error_code,
+            listed
+                .decode(m::ListOffsetsResponse::decode)
+                .unwrap()
+                .topics[0]
+                .partitions[0]
+                .error_code,
+            committed
+                .decode(m::OffsetFetchResponse::decode)
+                .unwrap()
+                .groups[0]
+                .error_code,
+        ]
+    })
+}
+
+#[test]
+fn no_consumer_can_start_between_the_last_check_and_the_swap() {
+    let server = start(&[]);
+    let mut history = History::create(server.address(), "orders", 2, "");
+    history.write(20);
+    history.commit("billing", |_, count| count);
+    run(
+        &server,
+        "topics repartition orders --partitions 4 --execute",
+    )
+    .ok();
+
+    // The steps of a finish that is interrupted before its last check.
+    let topics = block_on(history.admin().describe_all_partitions())
+        .unwrap()
+        .topics;
+    let (copy, described) = topics.iter().find(|it| is_copy(it.0)).unwrap();
+    let seal = [AlterConfig::set(
+        STATE,
+        Role::Sealed(described.id).to_string(),
+    )];
+    block_on(
+        history
+            .admin()
+            .alter_configs(&ConfigResource::topic("orders"), &seal),
+    )
+    .unwrap();
+    assert_eq!(consumer_errors(&history), [ErrorCode::NONE; 3]);
+    let deleted = block_on(history.admin().delete_topics(&[copy.to_string()]));
+    deleted.unwrap().remove(0).result.unwrap();
+    let waits = [
+        ErrorCode::NOT_LEADER_OR_FOLLOWER,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER,
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+    ];
+    until("consumers wait", || consumer_errors(&history) == waits);
+
+    run(
+        &server,
+        "topics repartition orders --finish --execute --allow-readers",
+    )
+    .ok();
+    assert_eq!(consumer_errors(&history), [ErrorCode::NONE; 3]);
+    history.check(4);
 }

@@ -210,6 +210,11 @@ impl FetchState {
         self.replica_id < 0
     }
 
+    /// Whether the leader needs the follower's next fetch at once.
+    fn is_awaited_by(&self, partition: &Partition) -> bool {
+        !self.is_consumer() && partition.awaits_fetch_of(BrokerId(self.replica_id))
+    }
+
     /// The deadline after a read. Reports an outage that the response will not show.
     fn next_deadline(
         &mut self,
@@ -272,6 +277,7 @@ impl FetchState {
             .any(|part| match (&part.partition, &part.read) {
                 (Some(partition), Some(read)) if part.awaits_appends() => {
                     partition.visible_end(self.bound) != read.visible_end
+                        || self.is_awaited_by(partition)
                         || self.wants_high_watermark
                             && partition.high_watermark().0 != read.high_watermark
                 }
@@ -364,7 +370,7 @@ fn read_and_report(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionRes
 }
 
 /// Reads all partitions. Returns the results, the number of bytes, and whether the request must be answered
-/// now: for an error, a diverging epoch or a preferred read replica.
+/// now: for an error, a diverging epoch, a preferred read replica, or a confirmation of the leader.
 fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, usize, bool) {
     let mut bytes = 0;
     let mut must_answer = false;
@@ -431,6 +437,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
             must_answer |= read.diverging.is_some();
         }
         must_answer |= !part.error_code.is_none() || part.preferred.is_some();
+        must_answer |= (part.partition.as_ref()).is_some_and(|it| state.is_awaited_by(it));
         parts.push(part);
     }
     (parts, bytes, must_answer)
@@ -476,6 +483,13 @@ fn read_one(
         Ok(partition) => partition,
         Err(error) => return failed(error.error_code, error.leader),
     };
+    if reader.replica_id < 0 && call.awaits_swap(&partition) {
+        // With the partition, the client is listed as a reader of the topic.
+        return PartitionResult {
+            partition: Some(partition),
+            ..failed(ErrorCode::NOT_LEADER_OR_FOLLOWER, None)
+        };
+    }
     let throttled = reader.throttle;
     let throttled = throttled.map_or(Throttled::No, |it| it.applies_to(&partition));
     if throttled == Throttled::HeldBack {

@@ -194,8 +194,12 @@ impl Question {
             DEBUGGING => hosted.replica(topic, index),
             _ => hosted.leader_in_epoch(topic, index, asked.current_leader_epoch),
         };
+        let partition = partition.map_err(|error| error.error_code)?;
+        if replica_id == CONSUMER && call.awaits_swap(&partition) {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
         Ok(Self {
-            partition: partition.map_err(|error| error.error_code)?,
+            partition,
             query,
             current_leader_epoch: asked.current_leader_epoch,
             place,

@@ -6,7 +6,6 @@
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
-    time::Duration,
 };
 
 use ottla_groups::{GroupReply, GroupRequest};
@@ -19,12 +18,12 @@ use ottla_protocol::messages::{
         OffsetFetchResponseTopic, OffsetFetchResponseTopics,
     },
 };
-use ottla_types::{ErrorCode, Saturate, extensions::tags};
+use ottla_types::{ErrorCode, extensions::tags};
 
 use crate::{
-    admission::{Admitted, TopicKey},
+    admission::TopicKey,
     api::groups::{ask, coordinator_of},
-    request::{Call, Reply},
+    request::{Call, Reply, confirm_coordinators},
 };
 
 /// First version with several groups.
@@ -33,10 +32,6 @@ const GROUPS: i16 = 8;
 const BY_ID: i16 = 10;
 /// First version with an error code for the group.
 const GROUP_ERROR: i16 = 2;
-
-/// The time without new metadata and without a follower's fetch after which a coordinator may have been replaced. It is just below
-/// the 1.5 s after which a fast failover begins.
-const SILENCE: Duration = Duration::from_millis(1400);
 
 /// The properties of a request that its response depends on.
 #[derive(Debug)]
@@ -87,44 +82,35 @@ pub(crate) fn handle(call: &mut Call<'_>, request: OffsetFetchRequest<'_>) -> Re
         take_forbidden(call, &mut group, &mut refused);
         shape.refused.push(refused);
         shape.wholes.push(group.topics.is_none());
-        let admitted = call.access().group(group.group_id.to_string());
-        requests.push((
-            admitted.and_then(|it| match require_stable && may_be_replaced(call, &it) {
-                true => Err(ErrorCode::NOT_COORDINATOR),
-                false => Ok(it),
-            }),
-            GroupRequest::OffsetFetch {
+        requests.push((call.access().group(group.group_id.to_string()), group));
+    }
+    // A deposed coordinator lacks the latest commits, so a consumer would repeat records, or whole transactions.
+    let node = call.node;
+    let admitted = requests.iter().filter_map(|it| it.0.as_ref().ok());
+    let coordinators = Vec::from_iter(admitted.filter_map(|it| coordinator_of(node, it).ok()));
+    confirm_coordinators(call, coordinators, move |call, confirmed| {
+        let requests = requests.into_iter().map(|(admitted, group)| {
+            let admitted = admitted.and_then(|id| {
+                // Consumers name their topics. Tools that ask for all offsets of a group do not wait for a swap.
+                let mut topics = group.topics.iter().flatten();
+                if !confirmed.includes(&*coordinator_of(call.node, &id)?) {
+                    Err(ErrorCode::NOT_COORDINATOR)
+                } else if topics.any(|it| call.awaits_swap_of(&it.name)) {
+                    Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
+                } else {
+                    Ok(id)
+                }
+            });
+            let request = GroupRequest::OffsetFetch {
                 group,
                 require_stable,
-            },
-        ));
-    }
-    ask(call, requests, |call, replies| {
-        respond(call, replies, shape)
-    })
-}
-
-/// Whether another broker may have become the coordinator of `group` without this broker's knowledge.
-///
-/// This broker's offsets could then be older than the group's commits, and a consumer that starts from them would repeat
-/// committed transactions. New metadata would tell of another coordinator, and so would the silence of the elected follower.
-fn may_be_replaced(call: &Call<'_>, group: &Admitted<String>) -> bool {
-    let now = call.now.mono;
-    if now.since(call.node.context().published_at()) < SILENCE {
-        return false;
-    }
-    let Ok(coordinator) = coordinator_of(call.node, group) else {
-        // `ask` repeats this lookup, and returns its error to the client.
-        return false;
-    };
-    let wait_ms = call.node.static_config().replication.fetch_wait_max_ms;
-    let limit = SILENCE.max(Duration::from_millis(wait_ms.saturate()) * 2);
-    let partition = coordinator.partition();
-    let leader = partition.waiting_writes(true);
-    leader.iter().flat_map(|it| &it.followers).any(|it| {
-        // Below `min.insync.replicas`, followers that have left the ISR are still eligible (KIP-966).
-        (it.is_in_sync || partition.is_under_min_isr())
-            && it.fetched_at.is_none_or(|at| now.since(at) >= limit)
+            };
+            (admitted, request)
+        });
+        let requests = Vec::from_iter(requests);
+        ask(call, requests, |call, replies| {
+            respond(call, replies, shape)
+        })
     })
 }
 

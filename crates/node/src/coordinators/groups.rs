@@ -143,6 +143,8 @@ pub(crate) enum GroupEvent {
     ShareStateAnswered(ShareCallId, Arc<[ShareStateResult]>),
     /// The regular expressions of a group were matched against the topics.
     RegexesMatched(RegexMatches),
+    /// The coordinator's partition has lost records.
+    RecordsLost,
 }
 
 /// The reply to a [`GroupCall`].
@@ -403,6 +405,8 @@ impl Machine for Groups {
             GroupEvent::SettingsChanged(group, settings) => {
                 self.coordinator.group_settings_changed(&group, settings);
             }
+            GroupEvent::RecordsLost if self.is_active => self.coordinator.rewrite_offsets(now),
+            GroupEvent::RecordsLost => {}
             GroupEvent::TopicsDecided(topics) => self.topics_decided(&topics),
             GroupEvent::ShareStateAnswered(call, results) => {
                 self.coordinator.share_state_answered(now, &call, &results);

@@ -1,7 +1,7 @@
 //! Loads a coordinator: replays its partition of the internal topic.
 //!
-//! A record that cannot be read fails the load, because an older state would apply without it. A failed load is
-//! repeated. Records of unknown types, which an aborted upgrade may leave, are skipped with a warning.
+//! A record that is damaged or missing fails the load until it is back or its loss is acknowledged, because an older state
+//! would apply without it. A failed load is repeated. Records of unknown types, which an aborted upgrade may leave, are skipped with a warning.
 //!
 //! The coordinator serves once all loaded records are committed. That cannot happen while too few replicas are in
 //! sync; a second state machine with only the committed records answers reads meanwhile.
@@ -71,6 +71,25 @@ struct LoadError {
     cause: Unreadable,
 }
 
+/// Records that no replica has, and whose loss is not acknowledged.
+#[derive(Debug, thiserror::Error)]
+#[error("the records up to offset {0} are missing, and their loss is not acknowledged")]
+struct Missing(Offset);
+
+fn check_complete(partition: &Partition) -> Result<(), LoadError> {
+    let log = partition.log();
+    let segments = log.damaged_segments().into_iter();
+    let mut holes = segments.flat_map(|it| it.bridged());
+    match holes.find(|it| it.end > log.log_start_offset()) {
+        None => Ok(()),
+        Some(hole) => Err(LoadError {
+            code: ErrorCode::CORRUPT_MESSAGE,
+            offset: hole.start,
+            cause: Missing(hole.end.plus(-1)).into(),
+        }),
+    }
+}
+
 impl<M: Machine> Coordinators<M> {
     /// Runs the load that is due for the coordinator of a partition, if there is one. A load that was ordered for
     /// an earlier leader epoch may find a newer coordinator.
@@ -103,7 +122,10 @@ impl<M: Machine> Coordinators<M> {
             leader_epoch: coordinator.leader_epoch,
         };
         let mut machine = M::new(&self.settings, place, self.seeds.lock().next());
-        let replayed = coordinator.replay(&mut machine, end, self.log_settings.read_bytes);
+        // Reads pass missing records, and the broker may find some during the replay.
+        let replayed = check_complete(partition)
+            .and_then(|()| coordinator.replay(&mut machine, end, self.log_settings.read_bytes))
+            .and_then(|()| check_complete(partition));
         let mut state = coordinator.state.lock();
         if state.is_stopped {
             return Ok(());
@@ -118,12 +140,17 @@ impl<M: Machine> Coordinators<M> {
             if !is_view {
                 state.load = Load::Due;
             }
-            partition.log().suspect(offset);
+            let section = if cause.is::<Missing>() {
+                "Missing segment files"
+            } else {
+                partition.log().suspect(offset);
+                "Damaged records"
+            };
             state.retry_pause = (state.retry_pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
             coordinator.next_load.set(now.mono + state.retry_pause, out);
             let text = format!(
                 "The {kind} cannot load {name} at offset {offset}: {}. Its clients get \
-                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. See 'Damaged records' in \
+                 COORDINATOR_LOAD_IN_PROGRESS; the next attempt is in {} ms. See '{section}' in \
                  operate/disks.md.",
                 with_causes(&*cause),
                 state.retry_pause.as_millis()

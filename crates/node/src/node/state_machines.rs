@@ -69,6 +69,10 @@ impl PartitionObserver for StateMachines {
         self.coordinators.log_failed(partition, out);
     }
 
+    fn records_lost(&self, partition: &Partition, out: &mut Vec<Output>) {
+        self.coordinators.records_lost(partition, out);
+    }
+
     fn records_returned(&self, partition: &Partition, out: &mut Vec<Output>) {
         self.coordinators.reload(partition, out);
     }

@@ -20,6 +20,9 @@ pub(crate) trait PartitionObserver: fmt::Debug + Send + Sync {
     /// The log directory of the partition has failed.
     fn log_failed(&self, partition: &Partition, out: &mut Vec<Output>);
 
+    /// No replica has some records of the partition any more.
+    fn records_lost(&self, partition: &Partition, out: &mut Vec<Output>);
+
     /// Records whose loss was recorded can be read again.
     fn records_returned(&self, partition: &Partition, out: &mut Vec<Output>);
 

@@ -42,8 +42,8 @@ use super::{PeerClient, remote_logs::RemoteLogManager};
 use crate::{
     coordinators::groups::GroupEvent,
     messages::{
-        Content, EndOffsetQuestion, LetterBatch, LetterRoute, MembersQuestion, Message, Question,
-        Receiver, ReplyCollector,
+        CLIENT_ID_SUFFIX, Content, EndOffsetQuestion, LetterBatch, LetterRoute, MembersQuestion,
+        Message, Question, Receiver, ReplyCollector,
     },
     node::Node,
     partitions::Output,
@@ -130,7 +130,7 @@ impl Messenger {
             limit: millis(config.transactions.add_partitions_backoff_max_ms),
         };
         Self {
-            links: Links::new(format!("broker-{local}-messenger"), FIRST_LINK),
+            links: Links::new(format!("broker-{local}{CLIENT_ID_SUFFIX}"), FIRST_LINK),
             busy: BTreeSet::new(),
             unanswered: config.fast_failover().is_enabled.then(Unanswered::default),
             questions: QuestionQueue::new(retries),

@@ -11,6 +11,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Offset};
 
 use crate::{OK, capture};
 
+const TRANSACTIONS: &str = "__transaction_state";
 const LOADING: ErrorCode = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
 
 fn start(disk: &MemoryFileSystem, settings: &[(&str, &str)]) -> TestNode {
@@ -158,6 +159,10 @@ fn commit(cluster: &mut Cluster, committed_offset: i64) {
 
 fn fetch(cluster: &mut Cluster, require_stable: bool) -> Result<i64, ErrorCode> {
     cluster.run_for(Duration::from_secs(15));
+    fetch_now(cluster, require_stable)
+}
+
+fn fetch_now(cluster: &mut Cluster, require_stable: bool) -> Result<i64, ErrorCode> {
     let request = m::OffsetFetchRequest {
         group_id: "g".into(),
         topics: None,
@@ -185,11 +190,147 @@ fn a_coordinator_loads_the_records_that_are_put_back() {
     let bytes = cluster.disk(1).read(path).unwrap();
     cluster.disk(1).remove_file(path).unwrap();
     cluster.start(1);
-    assert_eq!(fetch(&mut cluster, true), Err(OK));
+    assert_eq!(fetch(&mut cluster, true), Err(LOADING));
     cluster.disk(1).replace(path, &bytes).unwrap();
     cluster.run_for(Duration::from_secs(15));
     lines.check(&["__consumer_offsets-0 can read all of its lost offset 0"]);
     assert_eq!(fetch(&mut cluster, true), Ok(7));
+}
+
+#[test]
+fn coordinators_wait_until_missing_records_are_given_up() {
+    let (lines, _guard) = capture();
+    let mut cluster = Cluster::separate(1, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    let topics = [OFFSETS_TOPIC, TRANSACTIONS];
+    for topic in topics {
+        cluster.create_topic(topic, &[1], &[("cleanup.policy", "compact")]);
+    }
+    commit(&mut cluster, 7);
+    init(&mut cluster, 1, None).unwrap();
+    cluster.stop(1);
+    for topic in topics {
+        let path = format!("/data/{topic}-0/00000000000000000000.log");
+        cluster.disk(1).remove_file(Path::new(&path)).unwrap();
+    }
+    cluster.start(1);
+    assert_eq!(fetch(&mut cluster, false), Err(LOADING));
+    assert_eq!(init(&mut cluster, 1, None), Err(LOADING));
+    lines.check(&["are missing, and their loss is not acknowledged"]);
+    for topic in topics {
+        cluster.acknowledge_losses(topic);
+    }
+    assert_eq!(fetch(&mut cluster, false), Err(OK));
+    init(&mut cluster, 1, None).unwrap();
+}
+
+#[test]
+fn a_running_coordinator_writes_the_offsets_of_missing_records_again() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(1, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1], &[("cleanup.policy", "compact")]);
+    commit(&mut cluster, 7);
+    let path = Path::new("/data/__consumer_offsets-0/00000000000000000000.log");
+    cluster.disk(1).remove_file(path).unwrap();
+    cluster.run_for(Duration::from_mins(1));
+    assert_eq!(cluster.losses(OFFSETS_TOPIC).len(), 1);
+    cluster.acknowledge_losses(OFFSETS_TOPIC);
+    cluster.stop(1);
+    cluster.start(1);
+    assert_eq!(fetch(&mut cluster, true), Ok(7));
+}
+
+/// Initializes the transactional id `x`, and returns its producer id and epoch.
+fn init(
+    cluster: &mut Cluster,
+    broker: i32,
+    known: Option<(i64, i16)>,
+) -> Result<(i64, i16), ErrorCode> {
+    cluster.run_for(Duration::from_millis(200));
+    let (producer_id, producer_epoch) = known.unwrap_or((-1, -1));
+    let request = m::InitProducerIdRequest {
+        transactional_id: Some("x".into()),
+        transaction_timeout_ms: 60_000,
+        producer_id,
+        producer_epoch,
+        ..Default::default()
+    };
+    let response = cluster.ask(broker, 5, &request);
+    let response = response.read(m::InitProducerIdResponse::decode);
+    match response.error_code {
+        OK => Ok((response.producer_id, response.producer_epoch)),
+        code => Err(code),
+    }
+}
+
+/// The errors of requests that a coordinator refuses from memory, if `producer` has no open transaction.
+fn refusals(cluster: &mut Cluster, (producer_id, producer_epoch): (i64, i16)) -> [ErrorCode; 4] {
+    use m::add_partitions_to_txn_request::{
+        AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+    };
+    let verification = m::AddPartitionsToTxnRequest {
+        transactions: vec![AddPartitionsToTxnTransaction {
+            transactional_id: "x".into(),
+            producer_id,
+            producer_epoch,
+            verify_only: true,
+            topics: vec![AddPartitionsToTxnTopic {
+                name: "t".into(),
+                partitions: vec![0],
+                ..Default::default()
+            }],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let verified = cluster.ask(1, 5, &verification);
+    let verified = verified.read(m::AddPartitionsToTxnResponse::decode);
+    let result = &verified.results_by_transaction[0].topic_results[0].results_by_partition[0];
+    let mut end = |id: &'static str| {
+        let request = m::EndTxnRequest {
+            transactional_id: id.into(),
+            producer_id,
+            producer_epoch,
+            committed: true,
+            ..Default::default()
+        };
+        let response = cluster.ask(1, 4, &request);
+        response.read(m::EndTxnResponse::decode).error_code
+    };
+    [
+        ErrorCode(result.partition_error_code),
+        end("x"),
+        end("unknown"),
+        init(cluster, 1, Some((producer_id, producer_epoch + 7))).expect_err("a refusal"),
+    ]
+}
+
+#[test]
+fn only_a_confirmed_coordinator_fails_a_producer() {
+    let _capture = capture();
+    let mut cluster = Cluster::separate(2, 1, &[]);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(TRANSACTIONS, &[1, 2], &[]);
+    let producer = init(&mut cluster, 1, None).unwrap();
+    let confirmed = [
+        ErrorCode::TRANSACTION_ABORTABLE,
+        ErrorCode::INVALID_TXN_STATE,
+        ErrorCode::INVALID_PRODUCER_ID_MAPPING,
+        ErrorCode::PRODUCER_FENCED,
+    ];
+    assert_eq!(refusals(&mut cluster, producer), confirmed);
+    // For broker 1, this looks the same as a follower that has become the leader.
+    cluster.stall_fetchers(2);
+    assert_eq!(
+        refusals(&mut cluster, producer),
+        [ErrorCode::NOT_COORDINATOR; 4]
+    );
+    cluster.stop(2);
+    cluster.wait_until("the follower is out of sync", |it| {
+        it.isr(TRANSACTIONS) == [1]
+    });
+    assert_eq!(refusals(&mut cluster, producer), confirmed);
 }
 
 #[test]
@@ -212,22 +353,25 @@ fn committed_offsets_are_served_with_too_few_replicas() {
 }
 
 #[test]
-fn a_coordinator_that_may_have_been_replaced_serves_no_stable_offsets() {
+fn a_coordinator_that_may_have_been_replaced_serves_no_offsets() {
     let _capture = capture();
     let mut cluster = Cluster::separate(2, 1, &[]);
     cluster.create_topic("t", &[1], &[]);
     cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[]);
     commit(&mut cluster, 1);
-    // Either new metadata or the follower's fetches show that broker 1 still leads.
+    // The metadata may be late, so only the follower can confirm that broker 1 still leads.
     cluster.stall_fetchers(2);
-    assert_eq!(fetch(&mut cluster, true), Ok(1));
+    assert_eq!(
+        fetch_now(&mut cluster, false),
+        Err(ErrorCode::NOT_COORDINATOR)
+    );
     cluster.heal();
     cluster.run_for(Duration::from_mins(1));
     cluster.kill(3);
     assert_eq!(fetch(&mut cluster, true), Ok(1));
     cluster.stall_fetchers(2);
     assert_eq!(fetch(&mut cluster, true), Err(ErrorCode::NOT_COORDINATOR));
-    assert_eq!(fetch(&mut cluster, false), Ok(1));
+    assert_eq!(fetch(&mut cluster, false), Err(ErrorCode::NOT_COORDINATOR));
 }
 
 #[test]

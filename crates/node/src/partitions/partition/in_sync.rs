@@ -1,9 +1,12 @@
 //! The leader's view of its followers: their fetch positions, and proposals for the in-sync set.
 
+mod confirmation;
+
 use ottla_metadata::AlteredPartition;
 use ottla_replication::{FollowerFetch, IsrProposal, IsrRefusal};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Offset};
 
+pub(super) use self::confirmation::Confirmations;
 use super::Partition;
 use crate::partitions::output::Output;
 
@@ -22,6 +25,7 @@ impl Partition {
         if leader.follower_fetched(now, fetch)?.is_some() {
             self.publish(&mut progress, out);
         }
+        progress.confirmations.fetched(fetch.broker, out);
         Ok(())
     }
 

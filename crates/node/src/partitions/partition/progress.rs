@@ -8,6 +8,7 @@ use ottla_types::{ErrorCode, LeaderEpoch, Mono, Offset};
 use super::{
     ReadBound,
     arrivals::Arrivals,
+    in_sync::Confirmations,
     role::{LeaderAndIsr, Role},
     tail::Tail,
     uncommitted_bytes::UncommittedBytes,
@@ -30,6 +31,7 @@ pub(super) struct Progress {
     fetches: Vec<Waiter>,
     /// Fetches of followers, which wait for the log end.
     followers: Vec<Waiter>,
+    pub(super) confirmations: Confirmations,
     /// The last stable offset when the high watermark last rose.
     pub(super) stable_end: Offset,
     pub(super) uncommitted: UncommittedBytes,
@@ -73,6 +75,7 @@ impl Progress {
             next_role: None,
             fetches: Vec::new(),
             followers: Vec::new(),
+            confirmations: Confirmations::default(),
             stable_end: Offset::NONE,
             uncommitted: UncommittedBytes::default(),
             unacknowledged: Vec::new(),

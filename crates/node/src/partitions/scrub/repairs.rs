@@ -530,6 +530,7 @@ impl HostedPartitions {
                         describe(&missing)
                     );
                 }
+                self.observer.records_lost(partition, out);
                 self.review_directory(partition, out);
             }
         }

@@ -119,7 +119,7 @@ fn check_recorded(report: &mut Report, reports: &Reports<'_>) {
         losses.iter().any(|(_, it)| it.reuses_offsets()).then(|| "After an election or a lost replica, new records reuse the offsets, so check those of the consumer groups.".to_owned()),
         losses.iter().any(|(_, it)| it.cause == cause::MISSING).then(|| "Consumers skip missing records. To put segment files back, see docs/operate/disks.md#missing-segment-files.".to_owned()),
         losses.iter().any(|(_, it)| it.cause == cause::LATE).then(|| "Stop the old cluster's producers, read those offsets there with read_committed, and send the records to this cluster.".to_owned()),
-        losses.iter().any(|(topic, _)| *topic == OFFSETS_TOPIC).then(|| "Groups that do not commit again lose their offsets, at the latest when their coordinator moves.".to_owned()),
+        losses.iter().any(|(topic, _)| *topic == OFFSETS_TOPIC).then(|| "A group coordinator cannot load its partition until the records are back or given up. If it has not read them before the loss, their groups then have older offsets or none.".to_owned()),
         Some("Restore what you need first, since an acknowledgement is final. See docs/operate/disks.md#lost-records.".to_owned()),
     ];
     let text = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
