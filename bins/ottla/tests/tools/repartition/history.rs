@@ -113,8 +113,11 @@ impl History {
 
     /// The committed records of each partition, with their offsets.
     fn read(&self) -> BTreeMap<TopicPartition, Vec<(i64, Row)>> {
+        // After an interrupted swap, only the command's own client id can read the topic.
+        let mut client = self.client();
+        client.client_id = ottla_types::extensions::client_ids::RESTORE.to_owned();
         block_on(async {
-            let (admin, name) = (self.admin(), self.topic.clone());
+            let (admin, name) = (Admin::new(client.clone()), self.topic.clone());
             let mut partitions = admin
                 .partitions_by_topic(std::slice::from_ref(&name))
                 .await
@@ -132,7 +135,7 @@ impl History {
                 fetch_max_wait: Duration::from_millis(10),
                 ..ConsumerConfig::default()
             };
-            let mut consumer = Consumer::new(self.client(), config);
+            let mut consumer = Consumer::new(client, config);
             consumer.assign(partitions.clone());
             let mut rows = BTreeMap::from_iter(partitions.into_iter().map(|it| (it, Vec::new())));
             ends.retain(|_, end| *end > 0);
