@@ -176,7 +176,7 @@ paths:
                 name: { type: string, minLength: 1, maxLength: 255, description: "By default a random one. `id` is an older spelling." }
                 format: { $ref: "#/components/schemas/Format" }
                 auto.offset.reset: { enum: [earliest, latest, none, smallest, largest], default: latest }
-                auto.commit.enable: { type: [boolean, string], default: true, description: "`enable.auto.commit` is another spelling." }
+                auto.commit.enable: { type: [boolean, string], default: true, description: "With `false`, a read first returns the records that are not committed yet. `enable.auto.commit` is another spelling." }
                 fetch.min.bytes: { type: integer, minimum: -1, description: The size of the keys and values for which a read waits. }
                 consumer.request.timeout.ms: { type: integer, minimum: -1, default: 1000, description: The default `timeout` of a read. }
                 isolation.level: { $ref: "#/components/schemas/Isolation" }
@@ -448,7 +448,7 @@ components:
     TopicName: { type: string, pattern: "^[A-Za-z0-9._-]{1,249}$", examples: [orders] }
     Index: { type: integer, format: int32, minimum: 0, examples: [0] }
     Format: { enum: [binary, json, avro, jsonschema, protobuf], default: binary }
-    Isolation: { enum: [read_uncommitted, read_committed], default: read_uncommitted }
+    Isolation: { enum: [read_uncommitted, read_committed], default: read_committed }
     Time: { description: "RFC 3339, or milliseconds since 1970", anyOf: [{ type: string, format: date-time }, { type: integer, minimum: 0 }] }
     Headers:
       type: array

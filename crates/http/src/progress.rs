@@ -4,7 +4,6 @@ use std::{
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
-    time::Duration,
 };
 
 use hyper::{
@@ -15,9 +14,6 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::receipt::{Delivery, Receipt};
-
-/// The time after a response within which a closed connection suggests that the response was lost. Pools close idle ones later.
-const ABANDON_TIME: Duration = Duration::from_secs(2);
 
 /// The state of a connection, with the time since which it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +42,6 @@ struct State {
     receiving: Option<Instant>,
     /// Since when the socket has accepted no bytes of a response.
     sending: Option<Instant>,
-    /// The number of requests so far.
-    requests: u64,
     /// The receipt of the last response, until its state is final.
     receipt: Option<Receipt>,
 }
@@ -58,7 +52,6 @@ impl Progress {
             phase: Phase::New(Instant::now()),
             receiving: None,
             sending: None,
-            requests: 0,
             receipt: None,
         })))
     }
@@ -72,9 +65,7 @@ impl Progress {
     /// Notes that the headers of a request have arrived.
     pub(crate) fn begin_request(&self, method: &Method) {
         self.end_receipt(Delivery::Followed);
-        let mut state = self.0.lock();
-        state.requests += 1;
-        state.phase = match *method {
+        self.0.lock().phase = match *method {
             Method::GET | Method::HEAD => Phase::Repeatable(Instant::now()),
             _ => Phase::Busy,
         };
@@ -100,12 +91,7 @@ impl Progress {
 
     /// Notes that the peer has closed the connection in good order.
     pub(crate) fn closed(&self) {
-        let is_early = matches!(self.phase(), Phase::Idle(since) if since.elapsed() < ABANDON_TIME);
-        let was_reused = self.0.lock().requests > 1;
-        self.end_receipt(match was_reused && is_early {
-            true => Delivery::Abandoned,
-            false => Delivery::Written,
-        });
+        self.end_receipt(Delivery::Written);
     }
 
     /// Gives a response that was completely written its final state.

@@ -11,8 +11,6 @@ pub enum Delivery {
     Written,
     /// The peer has sent another request on the connection.
     Followed,
-    /// Right after the response, the peer has closed a connection that it had kept open for earlier requests.
-    Abandoned,
     /// The peer has reset the connection, as TCP does when a socket is closed with unread bytes.
     Reset,
 }

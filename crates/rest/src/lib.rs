@@ -20,6 +20,7 @@
 //!   created it.
 //! - H2 A reader never gets past a record that it was not given. A record that cannot be decoded ends the response.
 //! - H3 An automatic commit covers only responses that were completely written. A response that was not is read again.
+//!   With explicit commits, each read first returns the records that no commit has covered.
 //! - H4 Bodies, instances, streams and buffered bytes are limited, and no login gets more than a quarter of a limit.
 
 mod backend;

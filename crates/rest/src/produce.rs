@@ -1,6 +1,6 @@
 //! Producing: the parts that both versions of the API share.
 
-mod new_topic;
+mod destination;
 mod schemas;
 mod splitter;
 pub(crate) mod stream;

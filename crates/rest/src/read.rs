@@ -34,8 +34,8 @@ const FETCH_BYTES: i32 = 1 << 20;
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum IsolationLevel {
-    #[default]
     ReadUncommitted,
+    #[default]
     ReadCommitted,
 }
 

@@ -28,8 +28,6 @@ RECORDS, BATCH, PARTITIONS, NODES = 100_000, 500, 3, 3
 # Each node is killed once, after these numbers of records.
 KILLS = (20_000, 45_000, 70_000)
 PATIENCE_S = 300
-# The commits after which the proxy repeats an uncommitted response, whatever its connection has shown.
-HABIT = 3
 # The partition, the offset and the value of each record that a reader has got.
 Seen = list[tuple[int, int, int]]
 
@@ -149,8 +147,8 @@ class Trial:
         return seen, sum(it.cuts for it in cutters)
 
     def _follow(self, client: Client, instance: str, seen: Seen) -> None:
-        """Reads and commits. After a cut it simply reads again, so the proxy has to notice the loss."""
-        commits = failures = 0
+        """Reads and commits. After a cut it simply reads again, and gets what it has not committed."""
+        failures = 0
         for _ in self._until_complete(seen):
             records = []
             try:
@@ -158,11 +156,10 @@ class Trial:
                 seen += records
                 if last := {partition: offset for partition, offset, _ in records}:
                     client.call("POST", f"{instance}/offsets", {"offsets": [{"topic": TOPIC, "partition": p, "offset": o} for p, o in last.items()]})
-                    commits += 1
                 failures = 0
             except Unanswered:
                 failures += 1
-                if records or commits < HABIT or failures > 3:
+                if failures > 3:
                     return
             except Refused as refusal:
                 if refusal.status != 404:

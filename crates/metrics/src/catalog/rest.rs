@@ -12,7 +12,7 @@ declare! {
     PRODUCED: Counter ["result"] = Ottla "ottla_rest_produced_records_total";
     /// Records in responses and events.
     CONSUMED: Counter [] = Ottla "ottla_rest_consumed_records_total";
-    /// Responses of consumer instances that were taken for lost, so that their records were read again.
+    /// Responses of consumer instances whose records were read again, because the response had failed or was not committed.
     REWINDS: Counter [] = Ottla "ottla_rest_rewinds_total";
     /// Use of a limited resource: `instances`, `streams`, `request_bytes` or `response_bytes`.
     USED: Gauge ["resource"] = Ottla "ottla_rest_resource_used";

@@ -5,7 +5,7 @@
 //! I1  a commit without offsets never passes a record in the feed or in the unconfirmed response
 //! I2  the consumer fetches only when the feed is empty, and only during a read
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, ops::Range, sync::Arc, time::Duration};
 
 use ottla_client::{
     ClientError, Consumer, ConsumerEvent, ErrorCode, Isolation, OffsetAndMetadata, Subscription,
@@ -17,10 +17,7 @@ use regex::Regex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
-use super::{
-    delivery::{Habit, Path, Unconfirmed, has_failed},
-    starts::Starts,
-};
+use super::{delivery::Unconfirmed, starts::Starts};
 use crate::{
     backend::CALL_TIMEOUT,
     error::{Refusal, Result, code, refusal},
@@ -73,7 +70,6 @@ pub(super) struct Reader {
     commits: Commits,
     feed: Feed,
     unconfirmed: Option<Unconfirmed>,
-    habit: Habit,
     /// The offsets of the last automatic commit, and whether it has failed.
     auto_committed: (Offsets, bool),
     commit_due: Instant,
@@ -102,7 +98,6 @@ impl Reader {
             commits,
             feed,
             unconfirmed: None,
-            habit: Habit::default(),
             auto_committed: Default::default(),
             commit_due: Instant::now(),
             paused_until: Instant::now(),
@@ -272,71 +267,57 @@ impl Reader {
             self.feed.forget(partition);
             self.auto_committed.0.remove(partition);
             if let Some(unconfirmed) = &mut self.unconfirmed {
-                unconfirmed.first_offsets.remove(partition);
+                unconfirmed.offsets.remove(partition);
             }
         }
     }
 
-    /// Decides about the last response before a read. Returns whether it was lost, so that its records are read again.
-    pub(super) async fn settle(&mut self, path: Path) -> bool {
+    /// Decides about the last response before a read. Returns whether any of its records are read again.
+    pub(super) async fn settle(&mut self) -> bool {
         let Some(unconfirmed) = &mut self.unconfirmed else {
             return false;
         };
-        let delivery = unconfirmed.delivery().await;
-        let is_lost = match self.commits {
-            Commits::Explicit if !unconfirmed.is_acknowledged => {
-                self.habit.suggests_loss(delivery, path)
-            }
-            _ => has_failed(delivery),
+        let is_repeated = match self.commits {
+            Commits::Explicit => !unconfirmed.offsets.is_empty(),
+            Commits::Automatic => unconfirmed.has_failed().await,
         };
-        match is_lost {
+        match is_repeated {
             true => self.take_back_response(),
             false => self.unconfirmed = None,
         }
-        is_lost
+        is_repeated
     }
 
     /// Counts the last response as received, unless it has failed, or is later than the request that `arrived` then.
     async fn confirm(&mut self, arrived: Instant) {
         if let Some(unconfirmed) = &mut self.unconfirmed
             && unconfirmed.created <= arrived
-            && !has_failed(unconfirmed.delivery().await)
+            && !unconfirmed.has_failed().await
         {
             self.unconfirmed = None;
-            self.habit.note_commit();
         }
     }
 
     /// Counts the records of the last response before `offsets` as received. The client may have lost the others.
     fn confirm_up_to(&mut self, offsets: &Offsets) {
-        let Some(mut unconfirmed) = self.unconfirmed.take() else {
-            return;
-        };
-        let (ends, was_acknowledged) = (self.positions(), unconfirmed.is_acknowledged);
-        for (partition, first) in &mut unconfirmed.first_offsets {
-            let (named, end) = (offsets.get(partition), ends.get(partition));
-            let covered = named
-                .zip(end)
-                .map(|(named, end)| named.offset.min(end.offset));
-            if let Some(covered) = covered.filter(|it| it > first) {
-                (*first, unconfirmed.is_acknowledged) = (covered, true);
-            }
+        if let Some(unconfirmed) = &mut self.unconfirmed {
+            unconfirmed.offsets.retain(|partition, rest| {
+                let named = offsets.get(partition);
+                rest.start = named.map_or(rest.start, |it| it.offset.max(rest.start));
+                !rest.is_empty()
+            });
         }
-        if unconfirmed.is_acknowledged && !was_acknowledged {
-            self.habit.note_commit();
-        }
-        self.unconfirmed = Some(unconfirmed);
     }
 
     /// Returns to the first records of the unconfirmed response.
     pub(super) fn take_back_response(&mut self) {
         if let Some(unconfirmed) = self.unconfirmed.take() {
-            self.rewind(&unconfirmed.first_offsets);
+            self.rewind(&unconfirmed.offsets);
         }
     }
 
-    fn rewind(&mut self, offsets: &BTreeMap<TopicPartition, i64>) {
-        for (partition, offset) in offsets {
+    fn rewind(&mut self, offsets: &BTreeMap<TopicPartition, Range<i64>>) {
+        for (partition, Range { start: offset, .. }) in offsets {
             self.feed.forget(partition);
             // A lower position is in a topic that was created again.
             if self
@@ -388,11 +369,9 @@ impl Reader {
         if page.is_empty() {
             return Ok(None);
         }
-        let ((receipt, reports), first_offsets) =
-            (Receipt::new(), std::mem::take(&mut page.first_offsets));
+        let (receipt, reports) = Receipt::new();
         self.unconfirmed = Some(Unconfirmed {
-            first_offsets,
-            is_acknowledged: false,
+            offsets: std::mem::take(&mut page.offsets),
             created: Instant::now(),
             reports,
         });
@@ -425,11 +404,11 @@ impl Reader {
     /// The offsets up to which the client has received the records (I1).
     fn positions(&self) -> Offsets {
         let mut positions = self.consumer.positions();
-        let unconfirmed = self.unconfirmed.iter().flat_map(|it| &it.first_offsets);
+        let unconfirmed = self.unconfirmed.iter().flat_map(|it| &it.offsets);
         for (partition, offset) in self
             .feed
             .first_offsets()
-            .chain(unconfirmed.map(|(key, it)| (key, *it)))
+            .chain(unconfirmed.map(|(key, it)| (key, it.start)))
         {
             if let Some(position) = positions.get_mut(partition).filter(|it| it.offset > offset) {
                 *position = OffsetAndMetadata::new(offset);

@@ -17,7 +17,6 @@ use tokio::time::Instant;
 
 use super::{
     Instance,
-    delivery::Path,
     reader::{Offsets, Source, Wait, mixed_sources},
 };
 use crate::{
@@ -179,14 +178,6 @@ async fn records(call: &Call<'_>, instance: &Arc<Instance>) -> Result<Response> 
     let parameters: ReadParameters = call.query()?;
     call.accept.check_format(instance.format)?;
     let mut page = Page::new(call, parameters.max_bytes, None)?;
-    let is_forwarded = ["forwarded", "x-forwarded-for", "via"]
-        .iter()
-        .any(|it| call.head.headers.contains_key(*it));
-    let path = if is_forwarded {
-        Path::Forwarded
-    } else {
-        Path::Direct
-    };
     // The server drops this request if its client goes away.
     let request = Arc::new(());
     let (watched, own, shared) = (
@@ -200,7 +191,7 @@ async fn records(call: &Call<'_>, instance: &Arc<Instance>) -> Result<Response> 
         is_abandoned: move || watched.strong_count() == 0 || own.is_closed.load(Relaxed),
     };
     let read = instance.run(async move |mut reader| {
-        shared.metrics.rewinds.add(reader.settle(path).await.into());
+        shared.metrics.rewinds.add(reader.settle().await.into());
         reader.renderer.has_headers = parameters.headers;
         let receipt = reader.read(&mut page, wait).await?;
         Ok((page, receipt))

@@ -114,7 +114,7 @@ impl Schemas {
             .map_err(|it| it.during(format_args!("The {} schema", selector.part.name())))?;
         let (selected, mut cached) = (Arc::new(selected), self.cached.lock());
         cached.retain(|_, (_, at)| at.elapsed() < MAX_AGE);
-        if cached.len() < MAX_CACHED && new == NewSchema::Register {
+        if cached.len() < MAX_CACHED && !selected.is_new() {
             cached.insert(key, (Arc::clone(&selected), Instant::now()));
         }
         Ok(selected)
@@ -123,7 +123,7 @@ impl Schemas {
 
 impl Selector<'_> {
     /// Whether the subject is the topic's own, which has the topic's name and ACLs.
-    pub(super) const fn has_usual_subject(&self) -> bool {
+    const fn has_usual_subject(&self) -> bool {
         self.subject.is_none() && matches!(self.strategy, None | Some(Strategy::TopicName))
     }
 
@@ -185,6 +185,9 @@ impl Selector<'_> {
                 {
                     (entry.id, subject)
                 } else {
+                    if !self.has_usual_subject() {
+                        check_register_right(client, &subject).await?;
+                    }
                     return Selected::unregistered(client, &subject, &definition).await;
                 }
             }
@@ -233,7 +236,21 @@ impl Selector<'_> {
     }
 }
 
+/// Tries to register a text that is no schema. A registry checks the right to write before it parses the text.
+async fn check_register_right(client: &RegistryClient, subject: &str) -> Result<()> {
+    let invalid = Definition::new(Format::Avro, "{", Vec::new());
+    match client.register(subject, &invalid, false).await {
+        Err(error) if error.status() == Some(403) => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
 impl Selected {
+    /// Whether the schema still has to be registered.
+    pub(super) const fn is_new(&self) -> bool {
+        matches!(self.encoder, Encoder::Unregistered(_))
+    }
+
     /// Fails if the mode or the earlier versions of `subject` keep the registry from accepting the schema.
     async fn unregistered(
         client: &RegistryClient,

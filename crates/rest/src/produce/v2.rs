@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{
     Data,
-    new_topic::PlannedTopic,
+    destination::Destination,
     schemas::{NewSchema, Selected, Selector, Source},
 };
 use crate::{
@@ -105,13 +105,19 @@ pub(crate) async fn produce(
         let of_records = request.records.0.iter().filter_map(|it| it.partition);
         partition.into_iter().chain(of_records.map(|it| it.0))
     };
-    // A schema is registered only for a topic that exists.
     let topic = match call.caller.topics.for_producer(name, named().max()).await? {
         Some(topic) => topic,
         None => Box::pin(job.create_topic()).await?,
     };
-    let (schemas, records) = job.encode(NewSchema::Register, &mut claim).await?;
+    let mut records_claim = call.request_claim()?;
+    let (mut schemas, mut records) = job.encode(NewSchema::Check, &mut records_claim).await?;
     named().try_for_each(|index| topic.partition(index).map(drop))?;
+    if schemas.iter().flatten().any(|it| it.is_new()) {
+        let destination = Box::pin(Destination::existing(&call.caller, &topic)).await?;
+        check_any(&destination, std::mem::take(&mut records))?;
+        records_claim = call.request_claim()?;
+        (schemas, records) = Box::pin(job.encode(NewSchema::Register, &mut records_claim)).await?;
+    }
     let deliveries = send(call, &topic, records).await;
     let (status, text) = report(call, deliveries, &schemas).await;
     Ok(response::with_status(
@@ -164,25 +170,29 @@ impl<'a> Job<'_, 'a> {
     /// Creates the missing topic, unless the request or all of its records would be refused.
     async fn create_topic(&self) -> Result<Arc<Topic>> {
         let caller = &self.call.caller;
-        if let Some(planned) = PlannedTopic::of(caller, self.name).await? {
+        if let Some(planned) = Destination::missing(caller, self.name).await? {
             let mut claim = self.call.request_claim()?;
             let (_, records) = self.encode(NewSchema::Check, &mut claim).await?;
             let mut named = records.iter().filter_map(|it| it.partition);
             named.try_for_each(|index| planned.check_partition(index))?;
-            let mut outcomes = records.iter().map(|record| {
-                planned.check_record(&ProduceRecord {
-                    key: record.key.as_deref(),
-                    value: record.value.as_deref(),
-                    ..ProduceRecord::default()
-                })
-            });
-            if let Some(Err(refusal)) = outcomes.next()
-                && outcomes.all(|it| it.is_err())
-            {
-                return Err(refusal.during("Record 0"));
-            }
+            check_any(&planned, records)?;
         }
         caller.topics.create(self.name).await
+    }
+}
+
+/// Fails if `destination` would refuse all `records`.
+fn check_any(destination: &Destination<'_>, records: Vec<Encoded<'_>>) -> Result<()> {
+    let mut outcomes = records.into_iter().map(|record| {
+        destination.check_record(&ProduceRecord {
+            key: record.key.as_deref(),
+            value: record.value.as_deref(),
+            ..ProduceRecord::default()
+        })
+    });
+    match outcomes.next() {
+        Some(Err(refusal)) if outcomes.all(|it| it.is_err()) => Err(refusal.during("Record 0")),
+        _ => Ok(()),
     }
 }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json, value::RawValue};
 
 use super::{
     Data,
-    new_topic::PlannedTopic,
+    destination::Destination,
     schemas::{NewSchema, Selected, Selector, Source, Strategy},
 };
 use crate::{
@@ -125,6 +125,11 @@ struct Encoded<'r> {
 }
 
 impl Encoded<'_> {
+    fn has_new_schema(&self) -> bool {
+        let mut schemas = self.parts.iter().flatten().flat_map(|it| &it.schema);
+        schemas.any(|it| it.is_new())
+    }
+
     fn headers(&self) -> Vec<Header<'_>> {
         let headers = self.headers.iter().map(|(name, value)| Header {
             key: name.as_bytes(),
@@ -188,7 +193,7 @@ pub(super) async fn open_topic(caller: &Caller, name: &str, records: &[Record<'_
     if caller.topics.for_producer(name, None).await?.is_some() {
         return Ok(());
     }
-    let planned = Box::pin(PlannedTopic::of(caller, name)).await?;
+    let planned = Box::pin(Destination::missing(caller, name)).await?;
     for record in records {
         // A refused record gets its error when it is sent.
         if Box::pin(record.check(caller, name, planned.as_ref()))
@@ -239,7 +244,12 @@ impl<'a> Record<'a> {
             None => Box::pin(self.create_topic(caller, name)).await?,
         };
         partition.map(|it| topic.partition(it)).transpose()?;
-        let encoded = self.encode(caller, name, NewSchema::Register).await?;
+        let mut encoded = self.encode(caller, name, NewSchema::Check).await?;
+        if encoded.has_new_schema() {
+            let destination = Box::pin(Destination::existing(caller, &topic)).await?;
+            self.check_encoded(&destination, &encoded)?;
+            encoded = Box::pin(self.encode(caller, name, NewSchema::Register)).await?;
+        }
         let (key, now) = (encoded.key.as_deref(), super::now_ms());
         let timestamp = self.timestamp.map_or(now, |it| it.0);
         let record = ProduceRecord {
@@ -260,7 +270,7 @@ impl<'a> Record<'a> {
 
     /// Creates the missing topic, unless the record would be refused.
     async fn create_topic(&self, caller: &Caller, name: &str) -> Result<Arc<Topic>> {
-        let planned = PlannedTopic::of(caller, name).await?;
+        let planned = Destination::missing(caller, name).await?;
         self.check(caller, name, planned.as_ref()).await?;
         caller.topics.create(name).await
     }
@@ -270,30 +280,24 @@ impl<'a> Record<'a> {
         &self,
         caller: &Caller,
         name: &str,
-        planned: Option<&PlannedTopic<'_>>,
+        planned: Option<&Destination<'_>>,
     ) -> Result<()> {
         let Some(planned) = planned else {
             return Ok(());
         };
         planned.check_partition(self.partition_id.map_or(0, |it| it.0))?;
         let encoded = self.encode(caller, name, NewSchema::Check).await?;
-        planned.check_record(&ProduceRecord {
+        self.check_encoded(planned, &encoded)
+    }
+
+    fn check_encoded(&self, destination: &Destination<'_>, encoded: &Encoded<'_>) -> Result<()> {
+        destination.check_record(&ProduceRecord {
             timestamp: self.timestamp.map(|it| it.0),
             key: encoded.key.as_deref(),
             value: encoded.value.as_deref(),
             headers: &encoded.headers(),
             ..ProduceRecord::default()
-        })?;
-        // Only a registration shows whether the caller may write to a subject with other ACLs than the topic.
-        for (part, field) in [(Part::Key, &self.key), (Part::Value, &self.value)] {
-            if let Some(field) = field
-                && let Some(selector) = field.selector(part, name)?
-                && !selector.has_usual_subject()
-            {
-                caller.schemas.select(selector, NewSchema::Register).await?;
-            }
-        }
-        Ok(())
+        })
     }
 
     async fn encode(&self, caller: &Caller, name: &str, new: NewSchema) -> Result<Encoded<'_>> {

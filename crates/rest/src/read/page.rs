@@ -1,6 +1,6 @@
 //! The array of records in one response.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use axum::response::Response;
 use ottla_client::TopicPartition;
@@ -33,8 +33,8 @@ pub(crate) struct Page {
     max_bytes: usize,
     /// Whether the next record does not fit, or cannot be read.
     pub(crate) is_full: bool,
-    /// The offset of the first record of each partition.
-    pub(crate) first_offsets: BTreeMap<TopicPartition, i64>,
+    /// The offsets of each partition, from its first record to its last.
+    pub(crate) offsets: BTreeMap<TopicPartition, Range<i64>>,
 }
 
 impl Page {
@@ -59,7 +59,7 @@ impl Page {
             bytes: 0,
             max_bytes: max_bytes.unwrap_or(usize::MAX),
             is_full: false,
-            first_offsets: BTreeMap::new(),
+            offsets: BTreeMap::new(),
         })
     }
 
@@ -67,11 +67,11 @@ impl Page {
         self.count == 0
     }
 
-    /// Removes all records, and returns their first offsets.
-    pub(crate) fn clear(&mut self) -> BTreeMap<TopicPartition, i64> {
+    /// Removes all records, and returns their offsets.
+    pub(crate) fn clear(&mut self) -> BTreeMap<TopicPartition, Range<i64>> {
         self.text.clear();
         (self.count, self.bytes, self.is_full) = (0, 0, false);
-        std::mem::take(&mut self.first_offsets)
+        std::mem::take(&mut self.offsets)
     }
 
     /// Moves records from `feed` to the page, until the feed is empty or the page is full.
@@ -121,8 +121,10 @@ impl Page {
         if self.text.len() / CLAIM_BYTES > steps {
             self.claim.resize(self.text.len())?;
         }
-        if !self.first_offsets.contains_key(partition) {
-            self.first_offsets.insert(partition.clone(), record.offset);
+        let end = record.offset.saturating_add(1);
+        match self.offsets.get_mut(partition) {
+            Some(offsets) => offsets.end = end,
+            None => _ = self.offsets.insert(partition.clone(), record.offset..end),
         }
         (self.count, self.bytes) = (self.count + 1, self.bytes + size);
         self.is_full = self.count >= self.max_count

@@ -2,6 +2,7 @@
 
 use std::io::Read as _;
 
+use ottla_client::{ClientConfig, ProduceRecord, Producer, ProducerConfig, TransactionConfig};
 use ottla_test_wait as wait;
 use serde_json::{Value, json};
 
@@ -54,10 +55,73 @@ fn no_reader_skips_a_record() {
     check_undecodable_record(&site);
     check_lost_response(&site, "explicit", r#","auto.commit.enable":"false""#);
     check_lost_response(&site.with("Connection: close"), "automatic", "");
-    check_partial_commit(&site);
+    check_explicit_commits(&site.with("X-Forwarded-For: 192.0.2.1"));
     check_rebalance(&site);
     check_latest(&site);
     check_recreated_topic(&server, &site);
+}
+
+#[test]
+fn aborted_records_are_returned_only_on_request() {
+    let (server, site) = start(&[
+        "transaction.state.log.replication.factor=1",
+        "transaction.state.log.min.isr=1",
+    ]);
+    run(
+        server.address(),
+        "topics --bootstrap-server {B} --create --topic t",
+    )
+    .ok();
+    wait::block_on(async {
+        let (client, id) = (
+            ClientConfig::new(server.address()).unwrap(),
+            TransactionConfig::new("id"),
+        );
+        let producer = Producer::transactional(client, ProducerConfig::default(), id).unwrap();
+        producer.init_transactions().await.unwrap();
+        for commits in [false, true] {
+            producer.begin_transaction().unwrap();
+            let record = ProduceRecord {
+                topic: "t",
+                ..ProduceRecord::default()
+            };
+            producer.send(&record).await.unwrap().wait().await.unwrap();
+            match commits {
+                true => producer.commit_transaction().await.unwrap(),
+                false => producer.abort_transaction().await.unwrap(),
+            }
+        }
+    });
+    for (group, parameter, setting, first) in [
+        ("default", "", "", 2),
+        (
+            "all",
+            "&isolation_level=read_uncommitted",
+            r#","isolation.level":"read_uncommitted""#,
+            0,
+        ),
+    ] {
+        let range = format!("GET /topics/t/partitions/0/records?offset=0&timeout=60000{parameter}");
+        let records = wait::retry(|| {
+            site.ok(&range, "")
+                .get(0)
+                .cloned()
+                .ok_or_else(|| "no record".to_owned())
+        });
+        assert_eq!(records["offset"], first);
+        let mut events = site.open(
+            &format!("GET /topics/t/events?from=earliest{parameter}"),
+            "",
+        );
+        let event = std::iter::from_fn(|| events.until("\n\n")).find(|it| it.contains("data: "));
+        assert!(event.unwrap().contains(&format!(r#""offset":{first}"#)));
+        let instance = create(&site, group, "a", setting);
+        site.ok(
+            &format!("POST {instance}/subscription"),
+            r#"{"topics":["t"]}"#,
+        );
+        assert_eq!(read(&site, &instance, "")[0], first);
+    }
 }
 
 fn check_ranges(site: &Site) {
@@ -225,18 +289,21 @@ fn offset_in(topic: &str, offset: i64) -> String {
     json!({"offsets": [{"topic": topic, "partition": 0, "offset": offset}]}).to_string()
 }
 
-fn check_partial_commit(site: &Site) {
+/// A load balancer may read a response completely and then drop it, so the proxy cannot tell these reads from lost ones.
+fn check_explicit_commits(site: &Site) {
     let instance = subscriber(site, "partial", "a", "earliest", "t");
-    wait::until(
-        "the uncommitted rest of a lost response is repeated",
-        || {
-            site.ok(&format!("POST {instance}/positions"), &offset_in("t", 0));
-            let request = format!("GET {instance}/records?timeout=60000&max_bytes=3");
-            site.send(&request, "").read_exact(&mut [0]).unwrap();
-            site.ok(&format!("POST {instance}/offsets"), &offset_in("t", 0));
-            read(site, &instance, "&max_bytes=1") == json!([1])
-        },
-    );
+    let commit = |body: &str| site.ok(&format!("POST {instance}/offsets"), body);
+    for _ in 0..10 {
+        assert_eq!(read(site, &instance, "&max_bytes=3"), json!([0, 1, 2]));
+    }
+    commit(&offset_in("t", 0));
+    assert_eq!(read(site, &instance, "&max_bytes=3"), json!([1, 2, 3]));
+    assert_eq!(read(site, &instance, "&max_bytes=1"), json!([1]));
+    commit("");
+    assert_eq!(committed(site, &instance), 2);
+    assert_eq!(read(site, &instance, "&max_bytes=2"), json!([2, 3]));
+    commit(&offset_in("t", 3));
+    assert_eq!(read(site, &instance, ""), json!([4]));
 }
 
 fn check_latest(site: &Site) {

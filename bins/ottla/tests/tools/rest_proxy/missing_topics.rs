@@ -1,4 +1,4 @@
-//! Requests for a topic that does not exist: a valid one creates it, and a refused one does not.
+//! Requests for a topic that does not exist: a valid one creates it, and a refused one does not. Neither does it register a schema.
 
 use serde_json::{Value, json};
 
@@ -34,7 +34,7 @@ fn only_a_request_that_writes_a_record_creates_its_topic() {
     refuse_version_2(&site);
     refuse_version_3(&site, &path("odrers"), &key);
 
-    let record = r#"{"records":[{"value":1},{"key":1,"partition":2}]}"#;
+    let record = r#"{"records":[{"value":1,"partition":1},{"key":1,"partition":2}]}"#;
     let written = site.format("json").ok("POST /topics/v2", record);
     assert_eq!(written["offsets"][1]["partition"], 2);
     let batch = json!({"entries": [{"id": "a", "partition_id": 3}, {"id": "b", "key": key}]});
@@ -48,6 +48,43 @@ fn only_a_request_that_writes_a_record_creates_its_topic() {
     let topics = topics.as_array().unwrap().iter().filter_map(Value::as_str);
     let topics = Vec::from_iter(topics.filter(|it| !it.starts_with('_')));
     assert_eq!(topics, ["batch", "orders", "stream", "v2"]);
+}
+
+#[test]
+fn only_a_request_that_writes_a_record_registers_its_schemas() {
+    let (_server, site) = start(&["message.max.bytes=1000", "log.cleanup.policy=compact"]);
+    let cluster = &site.ok("GET /v3/clusters", "")["data"][0]["cluster_id"];
+    let v3 = format!(
+        "POST /v3/clusters/{}/topics/t/records",
+        cluster.as_str().unwrap()
+    );
+    site.format("json")
+        .ok("POST /topics/t", r#"{"records":[{"key":1}]}"#);
+    let avro = |data: &Value| json!({"type": "AVRO", "schema": STRING, "data": data});
+    let (text, large) = (json!("a"), json!("x".repeat(1000)));
+    for (code, key, value, partition) in [
+        (42203, &text, &json!(1), 0),
+        (40402, &text, &text, 1),
+        (413, &text, &large, 0),
+        (422, &Value::Null, &text, 0),
+    ] {
+        let records = json!([{"key": key, "value": value, "partition": partition}]);
+        let body = json!({"key_schema": STRING, "value_schema": STRING, "records": records});
+        site.format("avro")
+            .fails(code, "POST /topics/t", &body.to_string());
+        let record = json!({"key": avro(key), "value": avro(value), "partition_id": partition});
+        site.fails(code, &v3, &record.to_string());
+    }
+    // These schemas are incompatible with that of the refused requests.
+    let number = json!({"type": "AVRO", "schema": r#""int""#, "data": 1});
+    let written = site.ok(&v3, &json!({"key": number, "value": number}).to_string());
+    assert_eq!(
+        [
+            &written["key"]["schema_version"],
+            &written["value"]["schema_version"]
+        ],
+        [1, 1]
+    );
 }
 
 fn refuse_version_2(site: &Site) {
