@@ -84,6 +84,7 @@ pub(crate) fn without_waits(text: &str) -> String {
         "new records",
         "a second sample",
         "a leader of",
+        "the coordinator of",
     ];
     let is_wait = |line: &str| {
         things

@@ -188,6 +188,24 @@ fn a_consumer_waits_for_a_missing_topic_and_then_reads_all_of_it() {
 }
 
 #[test]
+fn a_consumer_says_that_its_group_has_no_coordinator() {
+    let cluster = Cluster::up_with("--nodes 1", "offsets.topic.replication.factor=3");
+    produce(&cluster, "t --create-topic", "one\n").ok();
+    let tools = [
+        "consume t --group g",
+        "console-share-consumer --topic t --group g",
+    ];
+    for mut consumer in tools.map(|line| Running::start(&cluster, line)) {
+        let mut err = lines(&mut consumer.0.stderr).map(Result::unwrap);
+        let first = err.find(|it| it.starts_with("Waiting for")).unwrap();
+        assert!(
+            first.contains(r#"the coordinator of the group "g""#),
+            "{first}"
+        );
+    }
+}
+
+#[test]
 fn a_closed_terminal_ends_a_consumer_with_a_commit() {
     let cluster = Cluster::start(1);
     produce(&cluster, "t --create-topic", "one\n").ok();

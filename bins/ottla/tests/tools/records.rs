@@ -18,7 +18,10 @@ use ottla_records::Header;
 use ottla_test_wait::{self as wait, block_on};
 use ottla_types::SplitMix64;
 
-use crate::server::tool::{Ran, command, finish};
+use crate::{
+    daily::{Running, await_line, lines},
+    server::tool::{Ran, command, finish},
+};
 
 /// A node with the topics `t` and `copy`, of three partitions each, and `one`.
 struct Site(EmbeddedCluster);
@@ -176,7 +179,7 @@ fn generated_records_survive_consume_and_produce() {
 }
 
 #[test]
-fn the_end_is_found_behind_markers_and_before_an_open_transaction() {
+fn aborted_records_are_left_out_and_open_transactions_are_awaited() {
     let site = Site::start();
     assert_eq!(site.run("consume t --until-end").ok(), "");
     block_on(async {
@@ -198,25 +201,47 @@ fn the_end_is_found_behind_markers_and_before_an_open_transaction() {
                 _ => {}
             }
         }
-        assert_eq!(
-            site.run("consume --include t|one --until-end")
-                .ok()
-                .lines()
-                .count(),
-            3
-        );
-        assert_eq!(
-            site.run("consume t --until-end --partition 0 --offset 1")
-                .ok(),
-            "aborted\n"
-        );
-        for (option, count) in [("", 1), ("--isolation-level read_uncommitted", 0)] {
-            let ran = site.run(&format!("consume t --until-end --output json {option}"));
-            assert_eq!(ran.err.matches("aborted records").count(), count, "{ran:?}");
+        site.feed("produce t --partition 1", "behind\n").ok();
+        let all = "--isolation-level read_uncommitted";
+        let printed = site
+            .run(&format!("consume --include t|one --until-end {all}"))
+            .ok();
+        assert_eq!(printed.lines().count(), 4);
+        let aborted = "consume t --until-end --partition 0 --offset 1";
+        assert_eq!(site.run(aborted).ok(), "");
+        assert_eq!(site.run(&format!("{aborted} {all}")).ok(), "aborted\n");
+
+        let readers = [
+            ("consume t --until-end", "behind committed"),
+            (
+                "console-consumer --include t|one --until-end",
+                "behind committed",
+            ),
+            ("consume t --since 1h --until-end", "behind committed"),
+            ("consume t --last 1", "behind"),
+            (
+                "consume t --from-beginning --max-messages 2",
+                "behind committed",
+            ),
+        ];
+        let mut readers = readers.map(|(line, expected)| {
+            let mut command = site.command(line);
+            command.stdout(Stdio::piped()).stderr(Stdio::piped());
+            (Running(command.spawn().unwrap()), expected)
+        });
+        for (reader, _) in &mut readers {
+            await_line(
+                &mut lines(&mut reader.0.stderr),
+                "Waiting for an open transaction in t-1 at offset 0",
+            );
         }
-        let stable = site.run("consume t --until-end --isolation-level read_committed");
-        assert!(stable.err.contains("t-1 stops at offset 0"), "{stable:?}");
-        assert_eq!(stable.ok(), "committed\n");
+        producer.abort_transaction().await.unwrap();
+        for (mut reader, expected) in readers {
+            let mut printed = Vec::from_iter(lines(&mut reader.0.stdout).map(Result::unwrap));
+            printed.sort();
+            assert_eq!(printed.join(" "), expected);
+            assert!(reader.0.wait().unwrap().success());
+        }
     });
 }
 

@@ -52,7 +52,7 @@ fn follow(answer: &Value, finding: usize, step: usize) -> String {
 fn join(cluster: &Cluster, group: &str, topic: &str) -> Process {
     let line = format!(
         "console-consumer --bootstrap-server {{B}} --group {group} --topic {topic} \
-         --command-property enable.auto.commit=false"
+         --isolation-level read_uncommitted --command-property enable.auto.commit=false"
     );
     let mut member = Process::spawn(command(cluster.bootstrap(), &line).stdout(Stdio::piped()));
     let mut lines = BufReader::new(member.stdout.as_mut().unwrap()).lines();

@@ -2,7 +2,7 @@
 
 use std::{convert::Infallible, future::pending, time::Duration};
 
-use ottla_client::{Admin, ErrorCode};
+use ottla_client::{Admin, ErrorCode, Isolation, OffsetSpec, TopicPartition};
 use ottla_types::text::{Escaped, Quoted, abridged};
 use tokio::time::{sleep, timeout};
 
@@ -17,15 +17,24 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
 /// The most partitions in one response of a broker.
 pub(crate) const PAGE: i32 = 2000;
 
-/// Names the `cause` of each wait in which the count of `progress` stays the same.
+/// Like [`watch`], but silent under the names of Apache Kafka's tools.
 pub(crate) async fn explain(
     err: &Sink,
     progress: impl Fn() -> u64,
-    mut cause: impl AsyncFnMut() -> Option<String>,
+    cause: impl AsyncFnMut() -> Option<String>,
 ) -> Infallible {
     if !err.is_ottla() {
         pending::<()>().await;
     }
+    watch(err, progress, cause).await
+}
+
+/// Names the `cause` of each wait in which the count of `progress` stays the same.
+pub(crate) async fn watch(
+    err: &Sink,
+    progress: impl Fn() -> u64,
+    mut cause: impl AsyncFnMut() -> Option<String>,
+) -> Infallible {
     let (mut seen, mut quiet) = (progress(), 0);
     loop {
         sleep(Duration::from_secs(1)).await;
@@ -54,6 +63,28 @@ pub(crate) fn brokers(addresses: &str) -> String {
 /// The end of the sentence for a topic that does not exist.
 pub(crate) fn missing(topic: &str) -> String {
     format!("the topic {}, which does not exist.", Quoted(topic))
+}
+
+/// The end of the sentence for the open transactions in `partitions`, if the leaders show any.
+pub(crate) async fn open_transaction(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+) -> Option<String> {
+    if partitions.is_empty() {
+        return None;
+    }
+    let list = |isolation| admin.list_offsets(partitions, OffsetSpec::Latest, isolation);
+    // The ends come first, so that a record that arrives in between does not look like a transaction.
+    let ends = list(Isolation::ReadUncommitted).await.ok()?;
+    let stable = list(Isolation::ReadCommitted).await.ok()?;
+    let open = stable.iter().filter(|(id, it)| Some(*it) < ends.get(id));
+    let open = Vec::from_iter(open.map(|(id, offset)| format!("{id} at offset {offset}")));
+    (!open.is_empty()).then(|| {
+        format!(
+            "an open transaction in {}. `ottla transactions list` shows the open ones.",
+            abridged(open, 5)
+        )
+    })
 }
 
 /// The thing that keeps clients from using `topic`, or one `partition` of it, if its metadata shows one.

@@ -5,11 +5,11 @@ mod options;
 mod selected;
 mod settings;
 
-use std::{ffi::OsString, ops::ControlFlow, slice, time::Duration};
+use std::{convert::Infallible, ffi::OsString, ops::ControlFlow, slice, time::Duration};
 
 use ottla_client::{
-    Admin, AutoOffsetReset, Consumer, ConsumerConfig, Decompressor, ErrorCode, OffsetSpec,
-    PartitionBatches, Subscription, TopicPartition,
+    Admin, AutoOffsetReset, Consumer, ConsumerConfig, Decompressor, ErrorCode, Isolation,
+    OffsetSpec, PartitionBatches, Subscription, TopicPartition,
 };
 use tokio::time::{Instant, sleep};
 
@@ -20,7 +20,7 @@ use crate::{
     print::log::{Level, log},
     shared::{
         console::{
-            self, Ended,
+            self, Ended, Group,
             printer::{Printer, Total},
             unknown_error, until_signal,
         },
@@ -95,12 +95,10 @@ async fn consume(
     }
     start(&mut consumer, &settings.topics)?;
     let mut printer = Printer::new(formatter, settings.timeout, LOGGER, io);
-    printer.warns_of_transactions = io.err.is_ottla()
-        && parsed.values("output").contains(&"json")
-        && settings.properties.get("isolation.level").is_none();
     let admin = Admin::new(client.client.clone());
     let topic = settings.topics.name().map(str::to_owned);
     let idle = idle_text(parsed, &settings);
+    let (topics, config) = (settings.topics.clone(), client.config.clone());
     let reading = async {
         printer.read_limit(parsed).map_err(Ended::Failed)?;
         let awaits = io.err.is_ottla() && !until_end && !client.config.allow_auto_create;
@@ -123,7 +121,12 @@ async fn consume(
         };
         read(&source, &mut consumer, &mut printer, parsed, io).await
     };
-    let explaining = console::explain_waits(io, parsed, &admin, topic.as_deref(), idle);
+    let source = Source {
+        admin: &admin,
+        config: &config,
+        topics: &topics,
+    };
+    let explaining = explain_waits(source, idle, parsed, io);
     let mut ended = until_signal(async {
         tokio::select! {
             result = Box::pin(reading) => result.err().unwrap_or(Ended::Done),
@@ -172,6 +175,28 @@ fn idle_text(parsed: &Parsed, settings: &Settings) -> &'static str {
     }
 }
 
+async fn explain_waits(source: Source<'_>, idle: &str, parsed: &Parsed, io: &Io) -> Infallible {
+    let Source {
+        admin,
+        config,
+        topics,
+    } = source;
+    // A consumer of single partitions needs a coordinator only to commit.
+    let is_member = matches!(topics, Topics::Named(_) | Topics::Matching(_));
+    let reader = console::Reader {
+        topic: topics.name(),
+        group: (config.group_id.as_deref())
+            .filter(|_| is_member)
+            .map(Group::Consumer),
+        idle,
+    };
+    let committed = async || match config.isolation {
+        Isolation::ReadCommitted => ends::partitions(admin, topics, config.exclude_internal).await,
+        Isolation::ReadUncommitted => Ok(Vec::new()),
+    };
+    console::explain_waits(io, parsed, admin, reader, committed).await
+}
+
 /// Waits for as long as the brokers say that `topic` does not exist. Returns whether they did. The consumer reports other errors.
 async fn await_topic(admin: &Admin, topic: &str, err: &Sink) -> bool {
     let (names, mut was_missing) = ([topic.to_owned()], false);
@@ -216,7 +241,8 @@ async fn read(
     } = *source;
     let (mut limits, mut growth) = (None, None);
     if let Topics::Selected(selection) = topics {
-        let assigning = Box::pin(selection.assign(admin, config.isolation, consumer));
+        let assigning =
+            Box::pin(selection.assign(admin, config.isolation, has_end(parsed), consumer));
         let ends = printer.unless_idle(assigning).await.ok_or(Ended::Idle)?;
         limits = Some(ends.map_err(Ended::Stopped)?);
         growth = Some(Growth::new(admin, selection));
@@ -230,7 +256,7 @@ async fn read(
         consumer.seek(&partition, first.map_err(Ended::Stopped)?);
     }
     if has_end(parsed) {
-        let ends = Ends::look_up(admin.clone(), config, topics, limits, &io.err);
+        let ends = Ends::look_up(admin.clone(), config, topics, limits);
         print_until(ends, consumer, printer, parsed).await
     } else {
         print_all(growth, consumer, printer, parsed).await
@@ -368,7 +394,6 @@ fn print(
     parsed: &Parsed,
     decompressor: &mut Decompressor,
 ) -> Result<(), Ended> {
-    printer.check_transactions(batches);
     let partition = batches.partition();
     let (mut next, mut is_cut, mut result) = (batches.from(), false, Ok(()));
     let mut unwritten = batches.from();

@@ -4,7 +4,9 @@ mod options;
 
 use std::{ffi::OsString, ops::ControlFlow};
 
-use ottla_client::{AcknowledgeType, Admin, Decompressor, ShareConsumer, ShareRecords};
+use ottla_client::{
+    AcknowledgeType, Admin, ConfigResource, Decompressor, ShareConsumer, ShareRecords,
+};
 use ottla_config::Properties;
 
 use crate::{
@@ -17,12 +19,13 @@ use crate::{
     },
     shared::{
         console::{
-            Ended, close_until_signal, explain_waits,
+            Ended, Group, Reader, close_until_signal, explain_waits,
             printer::{Printer, Total},
             settings, unknown_error, until_signal,
         },
         formatter::{Formatter, is_outage},
         new_topic, runtime,
+        selection::Partitions,
     },
 };
 use options::USAGE;
@@ -82,8 +85,23 @@ async fn consume(
     support::check(Client::ShareConsumer, &properties, &io.err)?;
     let admin = Admin::new(settings.client.clone());
     let mut consumer = ShareConsumer::new(settings.client, settings.config);
-    consumer.subscribe(parsed.value("topic")?);
-    let explaining = explain_waits(io, parsed, &admin, parsed.value("topic")?, "new records.");
+    let (topic, group) = (
+        parsed.value("topic")?,
+        properties.get("group.id").unwrap_or_default(),
+    );
+    consumer.subscribe(topic);
+    let reader = Reader {
+        topic,
+        group: Some(Group::Share(group)),
+        idle: "new records.",
+    };
+    let committed = async || match topic {
+        Some(topic) if reads_committed(&admin, group).await => {
+            Partitions::default().look_up(&admin, topic).await
+        }
+        _ => Ok(Vec::new()),
+    };
+    let explaining = explain_waits(io, parsed, &admin, reader, committed);
     let ended = until_signal(async {
         tokio::select! {
             ended = print_all(&mut consumer, &mut printer, parsed) => ended,
@@ -100,6 +118,16 @@ async fn consume(
         ended
     });
     Ok(printer.finish(&closed.await, parsed, Total::Printed))
+}
+
+/// Whether the share group waits for open transactions. A user who may not read its settings is told about them anyway.
+async fn reads_committed(admin: &Admin, group: &str) -> bool {
+    let resource = [ConfigResource::new(ConfigResource::GROUP, group)];
+    let described = admin.describe_configs(&resource).await.unwrap_or_default();
+    let mut entries = described.into_iter().flat_map(|(_, entries)| entries);
+    !entries.any(|it| {
+        it.name == "share.isolation.level" && it.value.as_deref() == Some("read_uncommitted")
+    })
 }
 
 async fn print_all(

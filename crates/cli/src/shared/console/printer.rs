@@ -2,8 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use ottla_client::{ConsumedRecord, PartitionBatches, TopicPartition};
-use ottla_records::AnyBatch;
+use ottla_client::{ConsumedRecord, TopicPartition};
 use tokio::time::Instant;
 
 use super::{Ended, OUTPUT_CLOSED, unknown_error};
@@ -11,10 +10,7 @@ use crate::{
     args::options::Parsed,
     io::Io,
     java::exception::Exception,
-    print::{
-        log::{Level, log, log_exception},
-        report,
-    },
+    print::{log::log_exception, report},
     shared::formatter::{Formatter, is_outage},
 };
 
@@ -42,8 +38,6 @@ pub(crate) struct Printer<'a> {
     buffer: Vec<u8>,
     /// Whether the reader of the output has ended.
     is_closed: bool,
-    /// Whether [`Self::check_transactions`] still has to warn.
-    pub(crate) warns_of_transactions: bool,
     /// The timestamps of the records that are printed, if they are limited.
     pub(crate) times: Option<Range<i64>>,
 }
@@ -66,7 +60,6 @@ impl<'a> Printer<'a> {
             active_at: Instant::now(),
             buffer: Vec::with_capacity(BUFFER_BYTES),
             is_closed: false,
-            warns_of_transactions: false,
             times: None,
         }
     }
@@ -101,21 +94,6 @@ impl<'a> Printer<'a> {
         match self.timeout {
             Some(_) => tokio::time::timeout(self.patience(), work).await.ok(),
             None => Some(work.await),
-        }
-    }
-
-    /// Warns at the first transactional batch, since a copy of an aborted record would be an ordinary record.
-    pub(crate) fn check_transactions(&mut self, batches: &PartitionBatches) {
-        let is_transactional = |batch: AnyBatch<'_>| matches!(batch, AnyBatch::V2(it) if it.header().is_transactional());
-        if self.warns_of_transactions
-            && batches.batches().flatten().any(|it| is_transactional(it.0))
-        {
-            self.warns_of_transactions = false;
-            let text = format!(
-                "{} has transactions, and aborted records are printed like all others. To leave them out, use --isolation-level read_committed.",
-                batches.partition()
-            );
-            log(&self.io.err, Level::Warn, text, self.logger);
         }
     }
 

@@ -2,6 +2,8 @@
 //!
 //! A partition is finished when the consumer's position has reached its end. The records cannot show that, since the
 //! last offsets may belong to transaction markers, or to records that were aborted or compacted away.
+//!
+//! The ends are the high watermarks, so the tool waits for open transactions. Committed records may lie behind them.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +12,9 @@ use ottla_client::{
 };
 use ottla_types::text::Quoted;
 
-use super::{LOGGER, selected::Offsets, settings::Topics};
+use super::{selected::Offsets, settings::Topics};
 use crate::{
-    io::Sink,
     java::exception::Exception,
-    print::log::{Level, log},
     shared::{
         selection::{Partitions, unknown},
         subscription::pattern_subscription,
@@ -25,7 +25,6 @@ use crate::{
 /// The partitions that are not finished, with the end offsets that they had at the start.
 pub(super) struct Ends {
     admin: Admin,
-    isolation: Isolation,
     /// Whether a group assigns the partitions, so that other members may read some of them.
     is_member: bool,
     pending: BTreeMap<TopicPartition, i64>,
@@ -38,32 +37,20 @@ impl Ends {
         config: &ConsumerConfig,
         topics: &Topics,
         limits: Option<Offsets>,
-        err: &Sink,
     ) -> Result<Self, Exception> {
         let partitions = partitions(&admin, topics, config.exclude_internal).await?;
-        let list = |spec, isolation| admin.list_offsets(&partitions, spec, isolation);
-        let mut pending = list(OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
-        if config.isolation == Isolation::ReadCommitted {
-            let stable = list(OffsetSpec::Latest, Isolation::ReadCommitted).await?;
-            if let Some((partition, end)) = first_lower(&stable, &pending) {
-                let text = format!(
-                    "Reading {partition} stops at offset {end}, where a transaction is still open."
-                );
-                log(err, Level::Warn, text, LOGGER);
-            }
-            pending = stable;
-        }
+        let list = |spec| admin.list_offsets(&partitions, spec, Isolation::ReadUncommitted);
+        let mut pending = list(OffsetSpec::Latest).await?;
         for (partition, end) in &mut pending {
             let limit = limits
                 .as_ref()
                 .map(|it| it.get(partition).copied().unwrap_or(0));
             *end = limit.map_or(*end, |it| it.min(*end));
         }
-        let starts = list(OffsetSpec::Earliest, config.isolation).await?;
+        let starts = list(OffsetSpec::Earliest).await?;
         pending.retain(|partition, end| starts.get(partition).is_none_or(|start| *start < *end));
         Ok(Self {
             admin,
-            isolation: config.isolation,
             is_member: config.group_id.is_some() && !matches!(topics, Topics::Partition(..)),
             pending,
         })
@@ -90,7 +77,8 @@ impl Ends {
     /// can no longer be reached.
     pub(super) async fn review(&mut self, consumer: &Consumer) -> Result<(), Exception> {
         let partitions = Vec::from_iter(self.pending.keys().cloned());
-        let now = (self.admin).list_offsets(&partitions, OffsetSpec::Latest, self.isolation);
+        let now =
+            (self.admin).list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadUncommitted);
         if let Some((partition, end)) = first_lower(&now.await?, &self.pending) {
             return Err(Exception::kafka(format!(
                 "The end of {partition} has moved back to offset {end}. The partition was truncated, or its topic was created again."
@@ -117,7 +105,7 @@ fn first_lower(
 }
 
 /// The partitions of `topics`. Fails if there are none.
-async fn partitions(
+pub(super) async fn partitions(
     admin: &Admin,
     topics: &Topics,
     exclude_internal: bool,

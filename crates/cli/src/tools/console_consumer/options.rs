@@ -131,7 +131,7 @@ const OPTIONS: &[Opt] = &[
         "",
         "Set to read_committed in order to filter out transactional messages which are not committed. Set to read_uncommitted to read all messages.",
     )
-    .or("read_uncommitted"),
+    .or("read_committed"),
     text(
         "group",
         "consumer group id",

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::Range, time::Duration};
 use ottla_client::{Admin, Consumer, Isolation, OffsetSpec, TopicPartition};
 use ottla_operations::records::{self, Budget, Direction, Filter, Plan, Scan, Step, Topic};
 use ottla_types::Saturate;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     args::options::Parsed,
@@ -17,6 +17,8 @@ use crate::{
 /// The interval at which a consumer looks for new partitions, and the time limit of that lookup.
 const GROWTH_INTERVAL: Duration = Duration::from_secs(15);
 const GROWTH_PATIENCE: Duration = Duration::from_secs(1);
+/// The interval at which `--last` checks whether open transactions have ended.
+const TRANSACTION_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) type Offsets = BTreeMap<TopicPartition, i64>;
 
@@ -80,14 +82,21 @@ impl Selection {
     }
 
     /// Assigns the partitions to `consumer`, each at its first selected record. Returns the ends that they had before.
+    /// For a tool that `has_end`, they include open transactions.
     pub(super) async fn assign(
         &self,
         admin: &Admin,
         isolation: Isolation,
+        has_end: bool,
         consumer: &mut Consumer,
     ) -> Result<Offsets, Exception> {
         let partitions = self.partitions.look_up(admin, &self.topic).await?;
-        let list = |spec| admin.list_offsets(&partitions, spec, isolation);
+        let reach = if has_end {
+            Isolation::ReadUncommitted
+        } else {
+            isolation
+        };
+        let list = |spec| admin.list_offsets(&partitions, spec, reach);
         let (firsts, ends) = (
             list(OffsetSpec::Earliest).await?,
             list(OffsetSpec::Latest).await?,
@@ -130,8 +139,19 @@ impl Selection {
         count: usize,
     ) -> Result<Offsets, Exception> {
         let partitions = Vec::from_iter(ends.keys().cloned());
-        let stable = admin.list_offsets(&partitions, OffsetSpec::Latest, Isolation::ReadCommitted);
-        let stable = stable.await?;
+        let list = |isolation| admin.list_offsets(&partitions, OffsetSpec::Latest, isolation);
+        let stable = loop {
+            let (latest, stable) = (
+                list(Isolation::ReadUncommitted).await?,
+                list(Isolation::ReadCommitted).await?,
+            );
+            // A log that was truncated may never reach its former end.
+            let is_open = |(id, it)| Some(it) < ends.get(id).min(latest.get(id));
+            if isolation == Isolation::ReadUncommitted || !stable.iter().any(is_open) {
+                break stable;
+            }
+            sleep(TRANSACTION_INTERVAL).await;
+        };
         let ranges = ends.iter().map(|(partition, end)| {
             let start = starts.get(partition).copied().unwrap_or(0).min(*end);
             let stable = stable.get(partition).copied().unwrap_or(*end);

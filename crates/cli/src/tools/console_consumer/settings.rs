@@ -78,17 +78,9 @@ impl Settings {
         ];
         let starts_by_default =
             parsed.count(&starts) == 0 && properties.get("auto.offset.reset").is_none();
-        // If a selected start has been deleted meanwhile, the next records are the first ones. Aborted records are left out, as
-        // in a search.
-        for (key, value) in [
-            ("auto.offset.reset", "earliest"),
-            ("isolation.level", "read_committed"),
-        ] {
-            let has_option = key == "isolation.level" && parsed.has("isolation-level");
-            if matches!(topics, Topics::Selected(_)) && properties.get(key).is_none() && !has_option
-            {
-                properties.set(key, value);
-            }
+        // If a selected start has been deleted meanwhile, the next records are the first ones.
+        if matches!(topics, Topics::Selected(_)) && properties.get("auto.offset.reset").is_none() {
+            properties.set("auto.offset.reset", "earliest");
         }
         Ok(Self {
             topics,
@@ -152,10 +144,10 @@ fn offset(text: &str, err: &Sink) -> Result<Offset, i32> {
 
 fn with_defaults(mut properties: Properties, parsed: &Parsed, io: &Io) -> Result<Properties, i32> {
     set_reset(parsed, &mut properties, &io.err)?;
-    let isolation = parsed.value("isolation-level");
+    let (key, option) = ("isolation.level", "isolation-level");
+    let isolation = parsed.value(option);
     let isolation = isolation.map_err(|error| report::uncaught(io, &error.into()))?;
-    if let Some(level) = isolation.filter(|_| parsed.has("isolation-level")) {
-        let (key, option) = ("isolation.level", "isolation-level");
+    if let Some(level) = isolation.filter(|_| parsed.has(option) || properties.get(key).is_none()) {
         given::set_option(Owner::Client, &mut properties, key, option, level, &io.err)
             .map_err(|exception| report::uncaught(io, &exception))?;
     }
@@ -228,14 +220,13 @@ mod tests {
     #[test]
     fn a_property_overrides_the_default_of_an_option_but_not_its_value() {
         let (io, _) = Io::captured(b"");
-        let isolation = |option| {
-            let options = format!("--command-property isolation.level=read_committed {option}");
-            settings(&options, &io.err).expect("valid").config.isolation
-        };
+        let isolation = |options: &str| settings(options, &io.err).expect("valid").config.isolation;
+        let property = "--command-property isolation.level=read_uncommitted";
         assert_eq!(isolation(""), Isolation::ReadCommitted);
+        assert_eq!(isolation(property), Isolation::ReadUncommitted);
         assert_eq!(
-            isolation("--isolation-level read_uncommitted"),
-            Isolation::ReadUncommitted
+            isolation(&format!("{property} --isolation-level read_committed")),
+            Isolation::ReadCommitted
         );
     }
 }

@@ -57,7 +57,7 @@ pub(super) async fn file(context: Context) -> Result<Response> {
     };
     let records = selection::count(query, "count", DEFAULT_RECORDS, MAX_RECORDS)?;
     let slot = context.slots.long().await?;
-    let plan = selection.resolve_decoded(&context, Keep::Whole).await?.plan;
+    let plan = selection.plan_all(&context, Keep::Whole).await?;
     let budget = Budget::new(records, MAX_BYTES, MAX_TIME);
     let scan = Scan::new(context.topic.clone(), plan, budget)
         .start()

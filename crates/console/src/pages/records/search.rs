@@ -16,7 +16,7 @@ use super::{
     context::Context,
     export_format::json_line,
     row::Row,
-    selection::{Resolved, Selection},
+    selection::Selection,
     stream::{self, Sink},
 };
 use crate::{error::Result, format};
@@ -27,13 +27,7 @@ const MAX_TIME: Duration = Duration::from_secs(30);
 pub(super) async fn events(context: Context) -> Result<Response> {
     let selection = Selection::parse(&context.visit.query)?;
     let slot = context.slots.long().await?;
-    let Resolved { mut plan, bounds } = selection.resolve_decoded(&context, Keep::Preview).await?;
-    // A search that continues backward has reported the end of the log already.
-    if !selection.shows_aborted && selection.before.is_none() {
-        for (partition, bounds) in bounds {
-            plan.problems.add_open_transaction(partition, bounds);
-        }
-    }
+    let plan = selection.plan_all(&context, Keep::Preview).await?;
     let budget = Budget::new(selection.limit, MAX_BYTES, MAX_TIME);
     let scan = Scan::new(context.topic.clone(), plan, budget)
         .start()

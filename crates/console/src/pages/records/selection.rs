@@ -298,6 +298,18 @@ impl Selection {
         Ok(resolved)
     }
 
+    /// Like [`resolve_decoded`](Self::resolve_decoded), for a result that is incomplete if an open transaction hides records.
+    pub(super) async fn plan_all(&self, context: &Context, keep: Keep) -> Result<Plan> {
+        let Resolved { mut plan, bounds } = self.resolve_decoded(context, keep).await?;
+        // A read that continues backward has reported the end of the log already.
+        if !self.shows_aborted && self.before.is_none() {
+            for (partition, bounds) in bounds {
+                plan.problems.add_open_transaction(partition, bounds);
+            }
+        }
+        Ok(plan)
+    }
+
     /// Like [`resolve`](Self::resolve), for a use of the bytes alone. It selects the same records as a list.
     pub(super) async fn resolve_whole(&self, context: &Context) -> Result<Resolved> {
         match self.is_search() {
