@@ -137,9 +137,18 @@ fn a_topic_is_described_alike() {
 }
 
 #[test]
-fn a_group_is_described_alike() {
+fn a_group_is_described_alike_but_for_its_isolation_level() {
     let overrides = map(&[("consumer.session.timeout.ms", "50000")]);
-    check("GROUP g", &describe_group(&node(), &overrides, None));
+    let mut described = describe_group(&node(), &overrides, None);
+    let mut entries = described.iter_mut();
+    let level = entries
+        .find(|it| it.name == "share.isolation.level")
+        .expect("described");
+    for value in [&mut level.value, &mut level.synonyms[0].value] {
+        let own = value.replace("read_uncommitted".to_owned());
+        assert_eq!(own.as_deref(), Some("read_committed"));
+    }
+    check("GROUP g", &described);
 }
 
 #[test]

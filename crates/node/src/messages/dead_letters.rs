@@ -53,6 +53,8 @@ pub(crate) enum LetterFault {
     NoLeader(PartitionIndex),
     /// The records cannot be read from the source partition.
     Unreadable(ErrorCode),
+    /// The group reads only committed records, and the next one is behind an open transaction.
+    OpenTransaction,
     /// The records are still being read from the object store.
     Remote,
     /// The letters do not form a valid batch.
@@ -69,6 +71,7 @@ impl LetterFault {
         matches!(
             self,
             Self::Obsolete
+                | Self::OpenTransaction
                 | Self::Remote
                 | Self::NotCreatedYet(_)
                 | Self::NoLeader(_)
@@ -134,6 +137,7 @@ impl fmt::Display for LetterFault {
                 "Its partition {} has no leader. Start a broker that has a replica",
                 index.0
             ),
+            Self::OpenTransaction => write!(f, "The next record waits for an open transaction"),
             Self::Unreadable(code) => write!(
                 f,
                 "The records cannot be read ({code}). Check the disk, or move the leadership to another replica"

@@ -245,7 +245,7 @@ impl SharePartitions {
         if batch.missing_copies > 0 && take_turn(&mut totals.next_copy_warning, now) {
             warn!(
                 "{} dead letters of share group {group} for {source} have no copy of key and value. Their records \
-                 are deleted, damaged, or too large for max.message.bytes of the dead-letter topic.",
+                 are deleted, damaged, aborted, or too large for max.message.bytes of the dead-letter topic.",
                 batch.missing_copies
             );
         }

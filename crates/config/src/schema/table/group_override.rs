@@ -21,8 +21,8 @@ rows! {
         "Maximum number of records in flight per partition of the share group.";
     String "share.auto.offset.reset" = "latest", OffsetReset, Medium ClusterWide,
         "Start offset of the share group in a partition that it has not read yet: `earliest`, `latest`, or `by_duration:` with an ISO 8601 duration.";
-    String "share.isolation.level" = "read_uncommitted", OneOf(&["read_committed", "read_uncommitted"]), Medium ClusterWide,
-        "Whether the share group reads all records (`read_uncommitted`) or skips open and aborted transactions (`read_committed`).";
+    String "share.isolation.level" = "read_committed", OneOf(&["read_committed", "read_uncommitted"]), Medium ClusterWide,
+        "Whether the share group waits for open transactions and skips aborted ones (`read_committed`), or reads all records (`read_uncommitted`, Kafka's default).";
     Boolean "share.renew.acknowledge.enable" = "true", Unchecked, Medium ClusterWide,
         "Whether a member of the share group may renew the lock on a record.";
     Int "share.assignment.interval.ms" = "1000", AtLeast(0), Medium ClusterWide ["group.share.assignment.interval.ms"],

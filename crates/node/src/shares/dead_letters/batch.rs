@@ -94,13 +94,30 @@ impl BuildTask {
         })
     }
 
+    /// How to read the record of a letter. The group may have received it before it began to read only committed records, and
+    /// a copy of an aborted record would be an ordinary one.
+    fn bound_for(&self, offset: Offset) -> Result<ReadBound, LetterFault> {
+        let (partition, bound) = (&self.shared.partition, self.shared.bound());
+        // The high watermark of a new leader may still be below a record that was delivered.
+        if offset >= partition.high_watermark() {
+            Ok(ReadBound::LogEnd)
+        } else if offset < partition.visible_end(bound) {
+            Ok(bound)
+        } else {
+            Err(LetterFault::OpenTransaction)
+        }
+    }
+
     /// Adds letters with the keys and values of their records, one batch of the log at a time.
     fn copy_records(&self, now: Mono, writer: &mut Writer<'_>) -> Result<(), LetterFault> {
         let mut decompressor = Decompressor::with_limit(self.limit);
         let mut bytes_read = 0;
         while let Some(next) = writer.remaining.first().filter(|_| bytes_read < READ_BYTES) {
-            // The high watermark of a new leader may still be below a record that was delivered.
-            let (partition, range) = (&self.shared.partition, (next.offset, 1, ReadBound::LogEnd));
+            let bound = match self.bound_for(next.offset) {
+                Err(_) if writer.builder.records_count() > 0 => break,
+                bound => bound?,
+            };
+            let (partition, range) = (&self.shared.partition, (next.offset, 1, bound));
             let read = self.remote.read_shared(now, partition, range, None);
             let mut last = next.offset;
             match read {
@@ -111,7 +128,9 @@ impl BuildTask {
                     bytes_read += read.data.len();
                     if let Some((batch, _)) = read.batches.first() {
                         last = last.max(batch.last_offset);
-                        if let Err(error) = writer.add_records(&read.data, &mut decompressor) {
+                        if !batch.is_aborted
+                            && let Err(error) = writer.add_records(&read.data, &mut decompressor)
+                        {
                             debug!(
                                 "Offset {} of {} cannot be copied: {error}",
                                 next.offset,

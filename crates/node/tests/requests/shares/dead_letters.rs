@@ -10,7 +10,10 @@ use ottla_testkit::{Hold, TestNode, config};
 use ottla_types::ErrorCode;
 use tracing::{Dispatch, subscriber::DefaultGuard};
 
-use super::{ACCEPT, Member, OK, RELEASE, acquired, alter_start, node, offsets, produce};
+use super::{
+    ACCEPT, Member, OK, RELEASE, abort, acquired, alter_start, node, offsets, produce,
+    produce_in_transaction,
+};
 use crate::{health, lines::Lines};
 
 const REJECT: i8 = 3;
@@ -220,6 +223,24 @@ fn waiting_letters_stop_deliveries_at_the_limit_of_locks() {
     node.create_topic(TOPIC, 1, &[ENABLED]);
     node.advance(Duration::from_millis(1));
     assert_eq!(acquired(&mut node, token), [(100, 100, 1)]);
+}
+
+#[test]
+fn a_group_that_reads_committed_records_copies_no_aborted_one() {
+    let (_disk, mut node, mut member) = start(&["a"]);
+    let level = "share.isolation.level";
+    assert_eq!(node.configure(GROUP, COPY, "true"), OK);
+    assert_eq!(node.configure(GROUP, level, "read_uncommitted"), OK);
+    let mut producer = node.init_producer();
+    produce_in_transaction(&mut node, &mut producer, "aborted");
+    assert_eq!(member.fetch(&mut node, &[]), [(1, 1, 1)]);
+    assert_eq!(node.configure(GROUP, level, "read_committed"), OK);
+    node.create_topic(TOPIC, 1, &[ENABLED]);
+    reject(&mut node, &mut member, 0, 1);
+    assert_eq!(summaries(&mut node), ["0a"]);
+    abort(&mut node, producer);
+    node.advance(Duration::from_secs(10));
+    assert_eq!(summaries(&mut node), ["0a", "1"]);
 }
 
 #[test]
