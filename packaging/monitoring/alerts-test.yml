@@ -83,6 +83,22 @@ tests:
           - exp_labels: {severity: critical, job: ottla, link: dr, topic: t}
             exp_annotations: {summary: The source of the link dr has deleted records of t before they were copied.}
 
+  - name: a consumer that skips deleted records
+    interval: 1m
+    input_series:
+      - {series: 'ottla_consumer_skipped_offsets_total{job="ottla",instance="a"}', values: 0x4 100x30}
+      - {series: 'ottla_consumer_skipped_offsets_total{job="ottla",instance="a",topic="t"}', values: _x5 100x30}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OttlaConsumerSkippedRecords}
+      - eval_time: 6m
+        alertname: OttlaConsumerSkippedRecords
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ottla, instance: a}
+            exp_annotations:
+              summary: Records on a were deleted before a consumer had read them.
+              description: "Run: ottla health"
+      - {eval_time: 25m, alertname: OttlaConsumerSkippedRecords}
+
   - name: a group that stalls, stops and loses records, beside a short stop and a retired group
     interval: 1m
     input_series:

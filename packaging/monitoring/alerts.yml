@@ -264,6 +264,14 @@ groups:
           summary: "The group {{ $labels.consumergroup }} has stopped or stalled, and records are waiting."
           description: "Run: ottla why lag GROUP"
 
+      - alert: OttlaConsumerSkippedRecords
+        # The series of a topic appears only with its first skip, so the rule uses the broker's total.
+        expr: increase(ottla_consumer_skipped_offsets_total{job=~"ottla.*", topic=""}[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Records on {{ $labels.instance }} were deleted before a consumer had read them."
+          description: "Run: ottla health"
+
       - alert: OttlaGroupLosingRecords
         expr: max by (job, consumergroup) (ottla_group_status{job=~"ottla.*", status=~"EXPIRING|LOST"}) == 1
         for: 1m

@@ -47,6 +47,8 @@ pub(crate) struct Transfer {
     /// The version of the Produce or Fetch request; `None` for a ShareFetch.
     version: Option<i16>,
     bytes: usize,
+    /// Whether it is the kind of fetch with which Ottla's tools look records up. No consumer sends it.
+    is_lookup: bool,
 }
 
 impl Transfer {
@@ -55,6 +57,7 @@ impl Transfer {
             direction: Direction::Write,
             version: Some(version),
             bytes,
+            is_lookup: false,
         }
     }
 
@@ -63,7 +66,12 @@ impl Transfer {
             direction: Direction::Read,
             version,
             bytes,
+            is_lookup: false,
         }
+    }
+
+    pub(crate) const fn lookup(self, is_lookup: bool) -> Self {
+        Self { is_lookup, ..self }
     }
 
     pub(crate) const fn direction(self) -> Direction {
@@ -191,7 +199,9 @@ impl Clients {
         let activity = state.activity.get_or_insert_default();
         activity.note_version(direction, transfer.version);
         activity.note(now, &self.shared_topics, topic, direction, bytes.saturate());
-        state.role.is_none_or(|it| it.uses_topics(direction))
+        state
+            .role
+            .is_none_or(|it| it.uses_topics(transfer.is_lookup))
     }
 }
 
@@ -229,6 +239,17 @@ impl Client {
     pub(crate) fn set_role(&self, client_id: &str, role: Role) {
         let mut state = self.state.lock();
         (state.client_id, state.role) = (cut(client_id, MAX_ID_BYTES), Some(role));
+    }
+
+    /// Whether the client is a broker or one of Ottla's services.
+    pub(crate) fn is_internal(&self) -> bool {
+        self.state.lock().role.is_some_and(Role::is_internal)
+    }
+
+    /// Whether the connection is known to have fetched from `topic`.
+    pub(crate) fn has_read(&self, topic: TopicId) -> bool {
+        let state = self.state.lock();
+        state.activity.as_ref().is_some_and(|it| it.has_read(topic))
     }
 
     pub(crate) fn note_group(&self, id: &str) {

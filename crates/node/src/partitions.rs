@@ -82,7 +82,7 @@ pub(crate) use partition::{
     Acks, Append, BatchFormat, CommitWait, CopyError, Fetched, FirstBatch, FoundOffset,
     InternalRecords, Maintenance, OffsetQuery, ProduceRefusal, Produced, ProducerMarker, ReadBound,
     ReadOutcome, ReadRequest, RemoteState, RestoredBatches, SchemaOutcome, Schemas, SharedRead,
-    Truncation, first_batch,
+    Skipper, Truncation, first_batch,
 };
 pub use partition::{LeaderMetrics, MirrorPosition, Partition, ReplicaMetrics};
 pub(crate) use scrub::{Fetchings, RepairId};

@@ -43,7 +43,7 @@ use self::{
 use crate::{
     context::NodeContext,
     messages::{Message, ShareHandle, StateRequest, StateSender},
-    partitions::{Alarm, Output, Partition, ReadBound, SharedRead},
+    partitions::{Alarm, Output, Partition, ReadBound, SharedRead, Skipper},
     remote::RemoteLogs,
 };
 
@@ -655,7 +655,7 @@ impl SharePartitions {
         let Some(machine) = &mut state.machine else {
             return Ok(None);
         };
-        machine.log_start_moved(shared.partition.log().log_start_offset());
+        let skipped = pass_deleted(machine, shared.partition.log().log_start_offset());
         if queue.has_key_order {
             let place = TopicIdPartition {
                 topic_id: shared.key.topic_id,
@@ -669,6 +669,11 @@ impl SharePartitions {
             .filter(|_| queue.is_on())
             .unwrap_or_else(|| machine.end_offset());
         self.process(shared, &mut state, out);
+        drop(state);
+        if let Some((from, finished)) = skipped {
+            let group = Skipper::ShareGroup(Arc::clone(&shared.key.group));
+            shared.partition.note_skip(now.mono, group, from, finished);
+        }
         Ok(from.map(|from| NextRead {
             from,
             first_new,
@@ -749,6 +754,16 @@ impl SharePartitions {
         self.process(shared, &mut state, out);
         self.remove_unused(shared, &mut state);
     }
+}
+
+/// Moves a share partition past the records before `log_start`. If some were unfinished, returns the former start offset, and
+/// the number of the others.
+fn pass_deleted(machine: &mut SharePartition, log_start: Offset) -> Option<(Offset, i64)> {
+    let done = |it: &SharePartition| it.start_offset().0 + it.finished_count();
+    let (start, before) = (machine.start_offset(), done(machine));
+    machine.log_start_moved(log_start);
+    let missed = done(machine) - before;
+    (missed > 0).then(|| (start, log_start.0 - start.0 - missed))
 }
 
 /// Number of reads in which a fetch may find nothing before other requests have their turn.

@@ -17,6 +17,8 @@ pub struct ShareWaits {
     pub is_full: bool,
     /// The record that blocks the most others.
     pub blocker: Option<Blocker>,
+    /// Whether a new leader delivers nothing yet, because members may still work on records from its predecessor.
+    pub is_taking_over: bool,
 }
 
 /// An unfinished record for which later records with the same key wait.
@@ -65,6 +67,7 @@ impl ShareWaits {
             writer.i16(blocker.delivery_count);
             writer.block(blocker.member.as_bytes());
         }
+        writer.bool(self.is_taking_over);
         field(&writer.into_vec())
     }
 
@@ -80,7 +83,7 @@ impl ShareWaits {
             for_retry: reader.varlong()?,
             for_key: reader.varlong()?,
             is_full: reader.bool()?,
-            blocker: None,
+            ..Self::default()
         };
         if reader.bool()? {
             waits.blocker = Some(Blocker {
@@ -90,6 +93,8 @@ impl ShareWaits {
                 member: String::from_utf8_lossy(reader.block()?).into_owned(),
             });
         }
+        // Earlier releases end the field here.
+        waits.is_taking_over = reader.bool().unwrap_or(false);
         Ok(Some(waits))
     }
 }

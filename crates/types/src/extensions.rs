@@ -146,6 +146,9 @@ extensions! {
         TOPIC_USE: u32 = 0x4f68, "DescribeLogDirs: when clients have last written and read each topic. Needs Describe.";
         RESIGNATION: u32 = 0x4f69,
             "RemoveRaftVoter of no voter: the active controller of an epoch hands over, optionally to a given voter. The response has no field. Needs Alter.";
+        SKIPS: u32 = 0x4f70,
+            "ListOffsets: the recent fetches of deleted records. OffsetFetch: the largest recent step of a committed offset. Needs the usual rights of these requests.";
+        HIDDEN_PRODUCERS: u32 = 0x4f71, "ListTransactions by producer ids: whether ACLs hide the transactional id of one of them.";
         WRAPPED_RECORD: u32 = 0x6f74_746c, "`NoOpRecord`: carries a metadata record of Kafka 4.4 within a process. It is never stored or sent.";
     }
 

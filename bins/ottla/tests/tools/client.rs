@@ -2,10 +2,12 @@
 
 mod exactly_once;
 mod groups;
+mod hidden;
 #[path = "../../../../crates/client/examples/exactly_once/processor.rs"]
 #[expect(clippy::print_stderr, reason = "an example")]
 mod processor;
 mod share;
+mod skipping;
 mod transactions;
 mod waiting;
 

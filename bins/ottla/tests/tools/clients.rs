@@ -1,6 +1,10 @@
 //! `ottla clients`, and the last use of topics.
 
-use std::{fs, net::TcpStream, process::Stdio};
+use std::{
+    fs,
+    net::TcpStream,
+    process::{Command, Stdio},
+};
 
 use ottla_operations::topic_use::{Last, Uses};
 use ottla_test_wait as wait;
@@ -8,7 +12,11 @@ use serde_json::{Value, json};
 
 use crate::{
     replicas::{block_on, create, tool},
-    server::{cluster::Cluster, process::Process, tool::command},
+    server::{
+        cluster::Cluster,
+        process::Process,
+        tool::{command, finish},
+    },
 };
 
 /// Starts a consumer with these `options`.
@@ -124,6 +132,27 @@ fn a_connection_is_listed_from_its_start_to_its_end() {
 }
 
 #[test]
+fn a_consumer_with_the_id_of_the_console_uses_its_topic_and_is_gone_when_it_exits() {
+    let cluster = Cluster::start(1);
+    create(&cluster, "orders", &[&[1]]);
+    let properties = [
+        "client.id=ottla-console",
+        "fetch.max.wait.ms=3000000",
+        "request.timeout.ms=4000000",
+    ];
+    let properties = properties
+        .map(|it| format!("--command-property {it}"))
+        .join(" ");
+    let reader = consumer(&cluster, &format!("orders --partition 0 {properties}"));
+    only_client(&cluster, "--all --topic orders", |_| true);
+    await_states(&cluster, "orders", ["never", "known"]);
+    drop(reader);
+    wait::until("the consumer is gone", || {
+        tool(&cluster, "clients --output json --all --topic orders").json()["clients"] == json!([])
+    });
+}
+
+#[test]
 fn a_user_sees_clients_only_with_the_right_and_only_the_names_that_it_may_describe() {
     let cluster = Cluster::up("--secure --nodes 1");
     let admin = |line: &str| {
@@ -182,6 +211,33 @@ fn a_user_sees_clients_only_with_the_right_and_only_the_names_that_it_may_descri
         text.contains("reader") && !text.contains("payroll") && !text.contains("salaries"),
         "{text}"
     );
+}
+
+#[test]
+fn a_broker_that_starts_from_a_copy_of_its_directory_does_not_know_the_last_use() {
+    let cluster = Cluster::up("--nodes 2 --voters 1");
+    create(&cluster, "orders", &[&[2]]);
+    await_states(&cluster, "orders", ["never", "never"]);
+    let shell = |line: &str| {
+        let mut command = Command::new("sh");
+        finish(
+            command.args(["-c", line]).current_dir(cluster.directory()),
+            "",
+        )
+        .ok()
+    };
+    let data = "$(sed -n 's/^log.dirs=//p' node-2.properties)";
+    cluster.control("down");
+    shell(&format!("cp -a {data} copy"));
+    cluster.control("up");
+    await_states(&cluster, "orders", ["never", "never"]);
+    let reader = consumer(&cluster, "orders --partition 0");
+    await_states(&cluster, "orders", ["never", "known"]);
+    drop(reader);
+    cluster.control("down");
+    shell(&format!("mv {data} newer && mv copy {data}"));
+    cluster.control("up");
+    await_states(&cluster, "orders", ["unknown", "unknown"]);
 }
 
 #[test]

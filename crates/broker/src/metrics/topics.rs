@@ -29,7 +29,7 @@ static TRAFFIC: [Column<Traffic, u64>; 9] = [
     (&topics::FETCH_CONVERSIONS, |_| 0),
 ];
 
-static FAILURES: [Column<Traffic, u64>; 7] = [
+static FAILURES: [Column<Traffic, u64>; 8] = [
     (&topics::INVALID_CHECKSUMS, |it| it.invalid_checksums),
     (&topics::KEYLESS_BATCHES, |it| it.keyless_batches),
     (&topics::BYTES_REJECTED, |it| it.bytes_rejected),
@@ -41,6 +41,7 @@ static FAILURES: [Column<Traffic, u64>; 7] = [
     (&topics::SCHEMA_UNCHECKED_BATCHES, |it| {
         it.schema_unchecked_batches
     }),
+    (&topics::SKIPPED_OFFSETS, |it| it.skipped_offsets),
 ];
 
 /// Each rate has a key for its meters, since rates share their names, and its time constant in minutes.

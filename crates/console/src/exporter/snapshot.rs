@@ -118,7 +118,7 @@ impl Snapshot {
                 let next = match waiting {
                     Waiting::Record(offset) => offset,
                     Waiting::Nothing => position.end?,
-                    Waiting::Unsubscribed => i64::MAX,
+                    Waiting::Unsubscribed | Waiting::MaybeUnsubscribed => i64::MAX,
                     _ => return None,
                 };
                 Some((id, position.committed?..next)).filter(|it| !it.1.is_empty())

@@ -12,6 +12,8 @@ use super::{CommittedOffset, Offsets};
 const STEP_MS: i64 = 150_000;
 const MAX_SAMPLES: usize = 6;
 const VERSION: i64 = 0;
+/// The time after which any step replaces the largest one.
+const STRIDE_MS: i64 = 600_000;
 
 /// A commit that has changed the offset.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -20,11 +22,19 @@ struct Move {
     offset: i64,
 }
 
+/// The largest recent step from one commit to the next. A consumer that skips deleted records crosses them in one step.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Stride {
+    from: i64,
+    to: Move,
+}
+
 /// The moves since the last rewind. An offset that never moves allocates nothing.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct History {
     samples: Vec<Move>,
     last: Option<Move>,
+    stride: Option<Box<Stride>>,
 }
 
 impl History {
@@ -36,10 +46,29 @@ impl History {
         });
         match self.last.zip(next) {
             Some((last, next)) if next.offset == last.offset => return,
-            Some((last, next)) if next.offset > last.offset => self.sample(last),
-            _ => self.samples.clear(),
+            Some((last, next)) if next.offset > last.offset => {
+                self.sample(last);
+                self.note_step(last.offset, next);
+            }
+            _ => *self = Self::default(),
         }
         self.last = next;
+    }
+
+    fn note_step(&mut self, from: i64, to: Move) {
+        let step = Stride { from, to };
+        let stride = &mut **self.stride.get_or_insert_with(|| Box::new(step));
+        if to.offset.abs_diff(from) > stride.to.offset.abs_diff(stride.from)
+            || to.time.saturating_sub(stride.to.time) >= STRIDE_MS
+        {
+            *stride = step;
+        }
+    }
+
+    fn encode_stride(&self, now: WallMs) -> Option<Vec<u8>> {
+        let Stride { from, to } = **self.stride.as_ref()?;
+        let numbers = [now.0.saturating_sub(to.time).max(0), from, to.offset];
+        Some(numbers.into_iter().flat_map(i64::to_be_bytes).collect())
     }
 
     fn sample(&mut self, last: Move) {
@@ -89,6 +118,9 @@ impl Offsets {
                     partition
                         .unknown_tags
                         .push(tags::GROUP_STATUS, &entry.history.encode(now, committed));
+                    if let Some(stride) = entry.history.encode_stride(now) {
+                        partition.unknown_tags.push(tags::SKIPS, &stride);
+                    }
                 }
             }
         }

@@ -243,9 +243,26 @@ impl RegisteredController {
 pub struct Cluster {
     brokers: BTreeMap<BrokerId, Broker>,
     controllers: BTreeMap<BrokerId, RegisteredController>,
+    predecessors: Predecessors,
+}
+
+/// The epoch of each broker's previous process. Snapshots lack it, so it does not count when images are compared.
+#[derive(Clone, Debug, Default, Eq)]
+struct Predecessors(BTreeMap<BrokerId, BrokerEpoch>);
+
+impl PartialEq for Predecessors {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 impl Cluster {
+    /// The epoch under which a broker ran before its current process. `None` if the restart precedes the image's snapshot.
+    #[must_use]
+    pub fn previous_epoch(&self, id: BrokerId) -> Option<BrokerEpoch> {
+        self.predecessors.0.get(&id).copied()
+    }
+
     /// The registration of a broker.
     #[must_use]
     pub fn broker(&self, id: BrokerId) -> Option<&Broker> {
@@ -276,7 +293,11 @@ impl Cluster {
 
     pub(super) fn register(&mut self, record: &RegisterBrokerRecord<'_>) {
         let broker = Broker::from_record(record);
-        self.brokers.insert(broker.id, broker);
+        let (id, process) = (broker.id, broker.incarnation_id);
+        let replaced = self.brokers.insert(id, broker);
+        if let Some(previous) = replaced.filter(|it| it.incarnation_id != process) {
+            self.predecessors.0.insert(id, previous.epoch);
+        }
     }
 
     pub(super) fn unregister(

@@ -51,6 +51,9 @@ declare! {
     /// Batches that were refused with a retriable error, because their schemas could not be checked.
     SCHEMA_UNCHECKED_BATCHES: Counter ["topic"] = Ottla "ottla_schema_validation_unchecked_batches_total";
 
+    /// Offsets that retention or DeleteRecords had deleted when a consumer or a share group tried to read them.
+    SKIPPED_OFFSETS: Counter ["topic"] = Ottla "ottla_consumer_skipped_offsets_total";
+
     /// Bytes appended as a follower.
     REPLICATION_BYTES_IN: Counter [] =
         Jmx "kafka_server_brokertopicmetrics_replicationbytesin_total",

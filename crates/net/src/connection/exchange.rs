@@ -103,13 +103,21 @@ impl<S: Service> Connection<S> {
         self.stream.poll_read(cx, &mut buffer.limit(room))
     }
 
-    /// Whether all requests are answered, and no further one will come.
+    /// Whether the only request waits for records, and its peer has gone. It would keep the connection open for its whole wait.
+    fn is_wait_abandoned(&self) -> bool {
+        let is_fetch = |parked| self.service.may_delay_parked(parked);
+        self.intake == Intake::Buffered && self.queue.first_parked().is_some_and(is_fetch)
+    }
+
+    /// Whether all requests are answered or abandoned, and no further one will come.
     fn is_complete(&self) -> bool {
         let nothing_to_start = match self.intake {
             Intake::Open => false,
             Intake::Buffered => self.inbox.head() == Head::Partial,
             Intake::Closed => true,
         };
-        nothing_to_start && self.queue.is_empty() && self.answers.is_empty()
+        nothing_to_start
+            && (self.queue.is_empty() || self.is_wait_abandoned())
+            && self.answers.is_empty()
     }
 }

@@ -10,7 +10,7 @@ use ottla_protocol::messages::{
     ListTransactionsRequest, ListTransactionsResponse, list_transactions_response::TransactionState,
 };
 use ottla_transactions::{Listed, Reply as Answer, Request};
-use ottla_types::{ErrorCode, ProducerId};
+use ottla_types::{ErrorCode, ProducerId, extensions::tags};
 use regex::{Regex, RegexBuilder};
 
 use crate::request::{Call, Reply, answer_when_complete};
@@ -47,6 +47,8 @@ struct Filter {
     /// The pattern must match the whole transactional id.
     pattern: Option<Regex>,
     is_large: bool,
+    /// Whether the response says that ACLs hide a transaction. With a pattern, that would give the id away.
+    admits_hidden: bool,
 }
 
 impl Filter {
@@ -90,6 +92,9 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) 
     let states = request.state_filters.iter().map(ToString::to_string);
     let (states, unknown): (BTreeSet<_>, BTreeSet<_>) =
         states.partition(|state| STATES.contains(&&**state));
+    let admits_hidden = request.unknown_tags.get(tags::HIDDEN_PRODUCERS).is_some()
+        && !request.producer_id_filters.is_empty()
+        && pattern.is_none();
     let producers = request.producer_id_filters.into_iter().map(ProducerId);
     let filter = Filter {
         states: has_states.then_some(states),
@@ -97,6 +102,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: ListTransactionsRequest<'_>) 
         duration_ms: request.duration_filter,
         pattern,
         is_large,
+        admits_hidden,
     };
     let coordinators = &call.node.coordinators().transactions;
     let calls = coordinators.all().into_iter().map(|coordinator| {
@@ -125,6 +131,7 @@ fn respond(
         unknown_state_filters: unknown.into_iter().map(Cow::Owned).collect(),
         ..ListTransactionsResponse::default()
     };
+    let mut matches = 0;
     for answer in answers {
         match answer {
             Answer::Listed(listed) => {
@@ -139,6 +146,7 @@ fn respond(
                     }
                     shown.extend(filter.shows(call.now.wall.0, it).then_some(it));
                 }
+                matches += shown.len();
                 let visible = shown.into_iter().filter(|it| {
                     call.access()
                         .probing()
@@ -160,6 +168,8 @@ fn respond(
     }
     if !response.error_code.is_none() {
         response.transaction_states.clear();
+    } else if filter.admits_hidden && response.transaction_states.len() < matches {
+        response.unknown_tags.push(tags::HIDDEN_PRODUCERS, &[]);
     }
     call.respond(response)
 }

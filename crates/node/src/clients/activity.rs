@@ -112,6 +112,11 @@ impl Activity {
         self.topics.len()
     }
 
+    pub(super) fn has_read(&self, topic: TopicId) -> bool {
+        let found = self.topics.binary_search_by_key(&topic, |it| it.0);
+        found.is_ok_and(|at| self.topics[at].1[Direction::Read as usize].last > 0)
+    }
+
     pub(super) const fn note_version(&mut self, direction: Direction, version: Option<i16>) {
         if version.is_some() {
             self.versions[direction as usize] = version;

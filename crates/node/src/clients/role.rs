@@ -2,8 +2,6 @@
 
 use ottla_types::extensions::client_ids;
 
-use super::Direction;
-
 /// The kind of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -41,12 +39,13 @@ impl Role {
         )
     }
 
-    /// Whether the client's traffic is a use of its topics. The console writes only on a visitor's order.
-    pub(super) fn uses_topics(self, direction: Direction) -> bool {
+    /// Whether the client's traffic is a use of its topics. Any application can have a viewer's client id, so only a
+    /// viewer's lookups are exempt.
+    pub(super) const fn uses_topics(self, is_lookup: bool) -> bool {
         match self {
             Self::Application | Self::Registry => true,
             Self::Service => false,
-            Self::Viewer { .. } => direction == Direction::Write,
+            Self::Viewer { .. } => !is_lookup,
         }
     }
 }

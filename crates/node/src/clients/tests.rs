@@ -105,7 +105,10 @@ fn a_client_id_alone_hides_no_client() {
         "broker-1-fetcher-0",
     ] {
         assert!(Role::of(id, || true).is_internal() && !Role::of(id, || false).is_internal());
-        assert!(!Role::of(id, || true).uses_topics(Direction::Read));
+        assert!(!Role::of(id, || true).uses_topics(true));
+    }
+    for id in [client_ids::CONSOLE, client_ids::EXPORTER] {
+        assert!(Role::of(id, || true).uses_topics(false));
     }
     for id in [
         "ottla-link-a",

@@ -75,6 +75,8 @@ traffic! {
     follower_reads,
     /// Reads that failed for an unexpected reason.
     failed_reads,
+    /// Offsets that were deleted before a consumer or a share group had read them.
+    skipped_offsets,
     /// The bytes of records sent to consumers.
     bytes_out,
     /// The bytes of records sent to followers.

@@ -26,6 +26,7 @@ impl HealthSource for HostedPartitions {
         problems.extend(self.directories.inode_problems());
         self.dropped_writes.report(now, problems);
         let all = self.all_partitions();
+        problems.extend(all.iter().flat_map(|it| it.skip_notices(now)));
         let waits = all
             .iter()
             .filter_map(|it| Some((it, now.since(it.uncommitted_since()?))));

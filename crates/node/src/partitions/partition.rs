@@ -41,6 +41,7 @@ mod schema_check;
 mod set_aside;
 mod share_read;
 mod shared_ids;
+mod skips;
 mod stalls;
 mod stored_start;
 mod sync_turn;
@@ -89,6 +90,7 @@ pub(crate) use role::LeaderAndIsr;
 pub(crate) use schema_check::{SchemaOutcome, Schemas};
 pub(crate) use set_aside::SetAsideFiles;
 pub(crate) use share_read::SharedRead;
+pub(crate) use skips::Skipper;
 pub(crate) use stalls::{FollowerSample, WaitingWrites};
 pub(crate) use tiered::{Maintenance, RemoteState};
 use tracing::{debug, warn};
@@ -162,6 +164,7 @@ pub struct Partition {
     config: ArcSwap<TopicConfig>,
     append_lock: AppendLock,
     progress: Mutex<Progress>,
+    skips: skips::Skips,
     /// Copies of values in `progress`, for threads without the lock.
     high_watermark: AtomicI64,
     log_end: AtomicI64,
@@ -226,6 +229,7 @@ impl Partition {
             leader_epoch: AtomicI32::new(role.leader_epoch().0),
             leader: AtomicI32::new(leader_and_isr.leader.0),
             progress: Mutex::new(Progress::new(now.mono, role)),
+            skips: skips::Skips::default(),
             sync_turn: SyncTurn::default(),
             has_sync_shortage: AtomicBool::new(false),
             index_write_requested: AtomicBool::new(false),

@@ -6,6 +6,8 @@
 //! U1  a topic's record starts again when any of its replicas moves, since the broker that is left takes its record along
 //! U2  the records outlast only a clean shutdown, and a start within [`MAX_DOWNTIME_MS`]. Otherwise the stored times are
 //!     kept, but later ones may be missing
+//! U3  the records also start again if the metadata shows that the broker has run since that shutdown, so that the file is
+//!     from an older copy of the directory
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,6 +41,8 @@ struct State {
     topics: BTreeMap<TopicId, Record>,
     /// The stored topics that no image has had yet.
     stored: BTreeMap<TopicId, TopicUse>,
+    /// The epoch of the broker when it wrote the file at its shutdown.
+    stopped_in: Option<BrokerEpoch>,
 }
 
 #[derive(Debug)]
@@ -108,7 +112,16 @@ impl HostedPartitions {
         } else if !has_metadata(old)
             && let Some(file) = self.directories.take_stored_use()
         {
+            state.stopped_in = file.stopped_in;
             state.stored = resumed(file, self.directories.previous_epoch(), now);
+        }
+        let last_run = image.cluster().previous_epoch(own);
+        if state
+            .stopped_in
+            .take_if(|it| Some(*it) < last_run)
+            .is_some()
+        {
+            state.start_again(now);
         }
         for topic in &changes.removed {
             state.topics.remove(&topic.id);
@@ -201,6 +214,14 @@ impl HostedPartitions {
 }
 
 impl State {
+    /// Keeps the times, but no longer claims that they are the latest (U3).
+    fn start_again(&mut self, now: WallMs) {
+        let hosted = self.topics.values_mut().map(|it| &mut it.stored);
+        for topic in hosted.chain(self.stored.values_mut()) {
+            (topic.since, topic.is_since_creation) = (now, false);
+        }
+    }
+
     fn file(&mut self, time: WallMs, stopped_in: Option<BrokerEpoch>) -> StoredUse {
         let topics = self.topics.iter_mut().map(|(id, record)| {
             record.stored = record.current();

@@ -67,8 +67,13 @@ impl SharePartitions {
             topic_id: partition.topic_id(),
             partition: partition.index(),
         };
-        let waits = self.get(&key).and_then(|it| it.waits()).unwrap_or_default();
+        let shared = self.get(&key);
+        let waits = shared
+            .as_ref()
+            .and_then(|it| it.waits())
+            .unwrap_or_default();
         ShareWaits {
+            is_taking_over: shared.is_some_and(|it| it.state.lock().takeover.is_some()),
             for_retry: waits.for_retry,
             for_key: waits.for_key,
             is_full: waits.is_full,

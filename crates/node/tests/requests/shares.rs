@@ -415,8 +415,6 @@ fn acknowledgements_are_answered_when_no_records_are_wanted() {
 #[test]
 fn members_get_past_more_aborted_records_than_one_read_finds() {
     let (_disk, mut node) = node();
-    let isolation = "share.isolation.level";
-    assert_eq!(node.configure((32, "g"), isolation, "read_committed"), OK);
     let mut producer = node.init_producer();
     let value = "x".repeat(400_000);
     for _ in 0..5 {
@@ -428,6 +426,43 @@ fn members_get_past_more_aborted_records_than_one_read_finds() {
     let token = member.begin_fetch(&mut node, &[]);
     // The marker at 5 is no record, and clients pass over it.
     assert_eq!(acquired(&mut node, token), [(5, 6, 1)]);
+}
+
+/// A share partition from an earlier release is in this state too.
+#[test]
+fn a_record_that_was_delivered_as_uncommitted_is_not_delivered_again_after_its_abort() {
+    let (_disk, mut node) = node();
+    let level = "share.isolation.level";
+    assert_eq!(node.configure((32, "g"), level, "read_uncommitted"), OK);
+    let mut producer = node.init_producer();
+    produce_in_transaction(&mut node, &mut producer, "released");
+    produce(&mut node, &["accepted"]);
+    let mut member = Member::join(&mut node, "first");
+    assert_eq!(member.fetch(&mut node, &[]), [(0, 1, 1)]);
+    assert_eq!(node.configure((32, "g"), level, "read_committed"), OK);
+    assert_eq!(
+        member.fetch(&mut node, &[(0, 0, RELEASE), (1, 1, ACCEPT)]),
+        []
+    );
+    abort(&mut node, producer);
+    produce(&mut node, &["a"]);
+    assert_eq!(member.fetch(&mut node, &[]), [(2, 3, 1)]);
+}
+
+#[test]
+fn only_unfinished_records_that_were_deleted_count_as_skipped() {
+    let (_disk, mut node) = node();
+    produce(&mut node, &["a", "b"]);
+    assert_eq!(node.delete_records("orders", 1), OK);
+    let mut member = Member::join(&mut node, "first");
+    assert_eq!(member.fetch(&mut node, &[]), [(1, 1, 1)]);
+    assert_eq!(member.acknowledge(&mut node, &[(1, 1, ACCEPT)]), [OK]);
+    produce(&mut node, &["c", "d", "e"]);
+    assert_eq!(node.delete_records("orders", 5), OK);
+    for _ in 0..2 {
+        assert_eq!(member.fetch(&mut node, &[]), []);
+        assert_eq!(node.node().metrics(node.now()).traffic.skipped_offsets, 3);
+    }
 }
 
 /// The state is stored after the last session of the group has ended, and the member still learns that it is.

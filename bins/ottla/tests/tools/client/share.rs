@@ -9,6 +9,7 @@ use ottla_client::{
 };
 
 use super::{POLL, create, produce, record, with_broker};
+use crate::server::tool::run;
 
 /// Creates the topic and share group `name`. Each of `transactions` is followed by a marker.
 async fn fill(client: &ClientConfig, name: &str, transactions: &[&[&str]]) {
@@ -93,6 +94,39 @@ fn each_acknowledgement_type_has_its_effect() {
         let [closed] = consumer.close().await.try_into().unwrap();
         closed.result.unwrap();
     });
+}
+
+#[test]
+fn the_tool_counts_no_marker_as_lag() {
+    let server = super::server();
+    super::block_on(async {
+        let client = super::client(server.address());
+        fill(&client, "jobs", &[&["a"]]).await;
+        let (admin, before_marker) = (
+            Admin::new(client),
+            [(TopicPartition::new("jobs", 0), 1)].into(),
+        );
+        let altered = admin
+            .alter_share_group_offsets("jobs", &before_marker)
+            .await;
+        altered.unwrap().into_values().for_each(Result::unwrap);
+    });
+    let tool = |line: &str| {
+        run(
+            server.address(),
+            &format!("{line} --bootstrap-server {{B}}"),
+        )
+        .ok()
+    };
+    ottla_test_wait::until("the marker is written", || {
+        tool("get-offsets --topic jobs") == "jobs:0:2\n"
+    });
+    let table = tool("share-groups --describe --group jobs");
+    let row = table.lines().find(|it| it.starts_with("jobs")).unwrap();
+    assert_eq!(
+        Vec::from_iter(row.split_whitespace()),
+        ["jobs", "jobs", "0", "1", "0"]
+    );
 }
 
 #[test]

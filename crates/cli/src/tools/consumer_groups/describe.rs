@@ -96,7 +96,7 @@ fn explain_gaps(session: &Session<'_>, lag: &GroupLag) {
         }
     };
     remark(
-        |it| it.is_unknown() && it.error.is_none(),
+        |it| it.is_unknown() && it.error.is_none() && it.waiting == Waiting::Unknown,
         "The lag is unknown in",
         ": there are records, but the group has not committed an offset.",
     );
@@ -109,6 +109,11 @@ fn explain_gaps(session: &Session<'_>, lag: &GroupLag) {
         |it| it.waiting == Waiting::Unsubscribed,
         "The group no longer reads",
         ".",
+    );
+    remark(
+        |it| it.waiting == Waiting::MaybeUnsubscribed,
+        "The group may no longer read",
+        ": it ignored the records there while it last ran.",
     );
 }
 

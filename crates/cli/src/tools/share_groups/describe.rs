@@ -2,7 +2,7 @@
 
 use ottla_client::{
     TopicPartition,
-    admin::groups::{GroupDescription, GroupKind, GroupState, ShareOffset},
+    admin::groups::{GroupDescription, GroupKind, GroupResults, GroupState, ShareOffset},
 };
 
 use crate::{
@@ -30,7 +30,7 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         groups.iter().for_each(|group| state(session, group));
     } else {
         let ids: Vec<_> = groups.into_iter().map(|group| group.id).collect();
-        let results = session.admin.share_group_offsets(&ids).await.into_iter();
+        let results = positions(session, &ids).await.into_iter();
         let results = results.map(|(id, result)| (id.clone(), result.map(|it| (id, it))));
         let groups = all_found(session, results.collect());
         for (id, partitions) in groups.map_err(|error| in_runtime(&executed(error)))? {
@@ -38,6 +38,29 @@ pub(super) async fn describe(session: &Session<'_>) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+/// The offsets of each group. Under the name of Apache Kafka's tool, the lags are the coordinator's, which count markers.
+async fn positions(
+    session: &Session<'_>,
+    ids: &[String],
+) -> GroupResults<Vec<(TopicPartition, ShareOffset)>> {
+    let mut groups = session.admin.share_group_offsets(ids).await;
+    if session.io.err.is_ottla() {
+        let mut lags = session.lags(KIND, ids).await;
+        for (id, offsets) in &mut groups {
+            match (lags.remove(id), offsets.as_mut()) {
+                (Some(Ok(lag)), Ok(offsets)) => {
+                    for (partition, offset) in offsets {
+                        offset.lag = lag.partitions.get(partition).and_then(|it| it.lag);
+                    }
+                }
+                (Some(Err(error)), Ok(_)) => *offsets = Err(error),
+                _ => {}
+            }
+        }
+    }
+    groups
 }
 
 fn remark(session: &Session<'_>, group: &GroupDescription) {

@@ -55,14 +55,16 @@ impl PartitionLag {
     /// Whether records may be waiting that [`lag`](Self::lag) does not count.
     #[must_use]
     pub fn is_unknown(&self) -> bool {
-        self.lag.is_none() && self.end != Some(0) && self.waiting == Waiting::Unknown
+        self.lag.is_none()
+            && self.end != Some(0)
+            && matches!(self.waiting, Waiting::Unknown | Waiting::MaybeUnsubscribed)
     }
 
     pub(super) fn correct(&mut self, waiting: Waiting) {
         self.waiting = waiting;
         self.lag = match waiting {
             Waiting::Nothing => self.lag.map(|_| 0),
-            Waiting::Unsubscribed => None,
+            Waiting::Unsubscribed | Waiting::MaybeUnsubscribed => None,
             Waiting::Record(offset) => self.end.map(|end| end.saturating_sub(offset).max(0)),
             Waiting::Unknown => self.lag,
         };

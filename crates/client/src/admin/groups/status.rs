@@ -12,7 +12,8 @@ mod waiting;
 
 use std::{collections::BTreeMap, fmt};
 
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, Saturate, TopicPartition};
+use tokio::time::Instant;
 
 use super::{GroupLag, GroupListing};
 use crate::Admin;
@@ -133,8 +134,14 @@ impl Admin {
     /// verdicts are in the order of `lags`.
     pub async fn judge_groups(&self, lags: &[GroupLag]) -> Vec<GroupVerdict> {
         // The commits are read after the log starts, since Kafka Streams deletes records as soon as it has committed them.
-        let logs = Box::pin(self.log_facts(lags)).await;
+        let start = Instant::now();
+        let mut logs = Box::pin(self.log_facts(lags)).await;
         let commits = Box::pin(self.commit_facts(lags)).await;
+        // The ages of skips are compared with those of commits, which were measured later. Both are rounded down.
+        let delay: i64 = start.elapsed().as_millis().saturate();
+        for skip in logs.values_mut().flatten().flat_map(|it| &mut it.skips) {
+            skip.age = skip.age.saturating_add(delay + 2);
+        }
         let judge = |lag: &GroupLag| match commits.get(&lag.group.id) {
             Some(Ok(commits)) => rules::judge(lag, commits, &logs),
             Some(Err(error)) => GroupVerdict::new(GroupStatus::Unknown, error),

@@ -11,7 +11,7 @@ use ottla_protocol::{
         ListTransactionsRequest, ListTransactionsResponse,
     },
 };
-use ottla_types::{ErrorCode, TopicPartition};
+use ottla_types::{ErrorCode, TopicPartition, extensions::tags};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::{
@@ -125,6 +125,15 @@ impl Admin {
         &self,
         filter: &TransactionFilter,
     ) -> Result<Vec<TransactionListing>, ClientError> {
+        Ok(self.list_visible_transactions(filter).await?.0)
+    }
+
+    /// Like [`list_transactions`](Self::list_transactions). Also returns whether a broker has said that ACLs hide the id of
+    /// one of the filter's producers, which Apache Kafka never does.
+    pub(super) async fn list_visible_transactions(
+        &self,
+        filter: &TransactionFilter,
+    ) -> Result<(Vec<TransactionListing>, bool), ClientError> {
         let cluster = self.cluster();
         let brokers = self.retry("listTransactions(api=METADATA)", async |connection| {
             let topics = Topics::Named(&[]);
@@ -137,13 +146,16 @@ impl Admin {
         let metadata = brokers.await?;
         let longer_than = filter.longer_than.map(|it| it.as_millis().try_into());
         let pattern = filter.id_pattern.clone().filter(|it| !it.is_empty());
-        let request = &ListTransactionsRequest {
+        let mut request = ListTransactionsRequest {
             producer_id_filters: filter.producer_ids.clone(),
             duration_filter: longer_than.map_or(-1, |ms| ms.unwrap_or(i64::MAX)),
             transactional_id_pattern: pattern.map(Into::into),
             ..ListTransactionsRequest::default()
         };
-        let mut calls = Vec::new();
+        if !filter.producer_ids.is_empty() {
+            request.unknown_tags.push(tags::HIDDEN_PRODUCERS, &[]);
+        }
+        let (request, mut calls) = (&request, Vec::new());
         for &broker in metadata.brokers.keys() {
             let call = "listTransactions(api=LIST_TRANSACTIONS)";
             calls.push(
@@ -152,10 +164,19 @@ impl Admin {
                 }),
             );
         }
-        Ok(try_join_all(calls).await?.concat())
+        let answers = try_join_all(calls).await?;
+        let has_hidden = answers.iter().any(|it| it.1);
+        Ok((
+            answers.into_iter().flat_map(|it| it.0).collect(),
+            has_hidden,
+        ))
     }
 
-    fn listings(&self, broker: i32, reply: &Reply) -> Result<Vec<TransactionListing>, ClientError> {
+    fn listings(
+        &self,
+        broker: i32,
+        reply: &Reply,
+    ) -> Result<(Vec<TransactionListing>, bool), ClientError> {
         let response = reply.decode(ListTransactionsResponse::decode)?;
         let code = response.error_code;
         if !code.is_none() && !code.is_retriable() {
@@ -176,7 +197,8 @@ impl Admin {
             producer_id: it.producer_id,
             state: TransactionState::parse(&it.transaction_state),
         });
-        Ok(listings.collect())
+        let has_hidden = response.unknown_tags.get(tags::HIDDEN_PRODUCERS).is_some();
+        Ok((listings.collect(), has_hidden))
     }
 
     /// The coordinator's state of the transactional id `id`.

@@ -92,6 +92,11 @@ fn failed(step: String) -> impl FnOnce(ClientError) -> SearchError {
     |cause| SearchError { step, cause }
 }
 
+fn hidden_ids() -> ClientError {
+    let text = "An open transaction is idle, but this user may not describe all transactional ids.";
+    ClientError::api_with(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, Some(text))
+}
+
 impl Admin {
     /// The hanging transactions in the scope of `search`, ordered by partition.
     ///
@@ -146,7 +151,7 @@ impl Admin {
         metadata.check_transaction_coordinators()
     }
 
-    /// Fails if the ACLs hide transactional ids, which `ListTransactions` omits silently.
+    /// Fails unless an ACL allows all transactional ids. Apache Kafka's `ListTransactions` omits hidden ones silently.
     ///
     /// Any broker is asked, since it authorizes the id first. `FindCoordinator` could create the coordinators' topic.
     async fn check_ids_visible(&self) -> Result<(), ClientError> {
@@ -161,8 +166,7 @@ impl Admin {
         let response = reply.decode(DescribeTransactionsResponse::decode)?;
         let refusal = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
         if (response.transaction_states.iter()).any(|it| it.error_code == refusal) {
-            let text = "An open transaction is idle, but this user may not describe all transactional ids.";
-            return Err(ClientError::api_with(refusal, Some(text)));
+            return Err(hidden_ids());
         }
         Ok(())
     }
@@ -226,7 +230,8 @@ impl Admin {
         Ok(partitions)
     }
 
-    /// The partitions in which coordinators will end the transactions of `producers`, by producer id.
+    /// The partitions in which coordinators will end the transactions of `producers`, by producer id. Fails if the id of
+    /// one of them is hidden.
     async fn coordinated_partitions(
         &self,
         producers: BTreeSet<i64>,
@@ -236,9 +241,12 @@ impl Admin {
             producer_ids: producers.into_iter().collect(),
             ..TransactionFilter::default()
         };
-        let listings = self.list_transactions(&filter).await;
+        let listings = self.list_visible_transactions(&filter).await;
         let step = format!("Failed to list transactions for {count} producers");
-        let listings = listings.map_err(failed(step))?;
+        let (listings, has_hidden) = listings.map_err(failed(step))?;
+        if has_hidden {
+            return Err(failed(CONFIRMATION.to_owned())(hidden_ids()));
+        }
         let mut calls = Vec::new();
         for listing in &listings {
             calls.push(self.describe_transaction(&listing.transactional_id));

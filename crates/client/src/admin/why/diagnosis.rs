@@ -213,6 +213,10 @@ causes! {
     KeyBlocked = "key-blocked",
     /// Released records of a share group wait for their retry.
     RetryBackoff = "retry-backoff",
+    /// A new leader waits for the members of a share group with key order.
+    LeaderChange = "leader-change",
+    /// The group has committed past records that were deleted before it committed them.
+    RecordsSkipped = "records-skipped",
 }
 
 impl Cause {

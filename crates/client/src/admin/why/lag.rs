@@ -55,6 +55,8 @@ struct Facts {
     earlier: Option<(GroupLag, Duration)>,
     /// The partitions in which records were deleted before the group committed them.
     lost: BTreeSet<TopicPartition>,
+    /// The partitions whose new leader has waited for a share group's members, at the start or the end of the watch.
+    taken_over: BTreeSet<TopicPartition>,
     log_starts: BTreeMap<TopicPartition, i64>,
     /// The first offsets on the leaders' disks. Earlier records are only in the object store.
     local_starts: BTreeMap<TopicPartition, i64>,
@@ -115,20 +117,27 @@ async fn watch(
     if now.is_mirror() {
         return Ok(mirror::explain(&now).completed(admin, Skipped::default()));
     }
+    let (mut skipped, mut earlier_waits) = (Skipped::default(), queue::Waits::new());
     let is_behind = now.partitions.values().any(|it| it.lag != Some(0));
     if is_behind && !now.group.members.is_empty() && !interval.is_zero() {
         let start = Instant::now();
+        earlier_waits = queue::waits(admin, &now, &mut skipped).await;
         sleep(interval).await;
         let later = sample(admin, absent, now.group.kind, group).await?;
         earlier = Some((std::mem::replace(&mut now, later), start.elapsed()));
     }
-    let mut skipped = Skipped::default();
     let verdict = (admin.correct_lags(std::slice::from_mut(&mut now)).await).pop();
     let mut facts = gather(admin, now, earlier, &mut skipped).await;
     let lost = verdict.iter().flat_map(|it| &it.partitions);
     facts.lost = (lost.filter(|it| *it.1 == GroupStatus::Lost))
         .map(|it| it.0.clone())
         .collect();
+    let waits = queue::waits(admin, &facts.now, &mut skipped).await;
+    let paused = earlier_waits
+        .iter()
+        .chain(&waits)
+        .filter(|it| it.1.is_taking_over);
+    facts.taken_over = paused.map(|it| it.0.clone()).collect();
     if facts.now.group.kind == GroupKind::Share {
         gather_share_topics(admin, &mut facts, &mut skipped).await;
     }
@@ -141,7 +150,7 @@ async fn watch(
         facts.add_health(health);
     }
     let mut diagnosis = explain::explain(&facts);
-    queue::add_waits(admin, &facts.now, &mut diagnosis, &mut skipped).await;
+    queue::add_waits(&facts.now, &waits, &mut diagnosis);
     let mut diagnosis = diagnosis.completed(admin, skipped);
     if let Some(it) = verdict.as_ref().filter(|it| it.status.needs_attention()) {
         diagnosis.summary = format!(
@@ -305,6 +314,7 @@ impl Facts {
             now,
             earlier,
             lost: BTreeSet::new(),
+            taken_over: BTreeSet::new(),
             log_starts: BTreeMap::new(),
             local_starts: BTreeMap::new(),
             store_troubles: BTreeMap::new(),

@@ -42,27 +42,38 @@ pub(super) fn add(
     asked: &ListOffsetsPartition<'_>,
     mut answer: ListOffsetsPartitionResponse<'static>,
 ) -> ListOffsetsPartitionResponse<'static> {
-    let Some(offsets) = asked
-        .unknown_tags
-        .get(tags::GROUP_STATUS)
-        .filter(|_| answer.error_code.is_none())
-    else {
+    let question = |tag| asked.unknown_tags.get(tag);
+    if !answer.error_code.is_none() {
         return answer;
-    };
-    let mut flags = Vec::new();
-    match describe(call, partition, offsets, &mut flags) {
-        Ok(numbers) => {
-            let bytes = Vec::from_iter(numbers.into_iter().flat_map(i64::to_be_bytes));
-            answer.unknown_tags.push(tags::GROUP_STATUS, &bytes);
-            answer.unknown_tags.push(tags::NEXT_RECORDS, &flags);
-            if let Some(groups) = asked.unknown_tags.get(tags::SHARE_PROGRESS) {
-                let times = share_progress(call, partition, groups);
-                answer.unknown_tags.push(tags::SHARE_PROGRESS, &times);
-            }
-            answer
-        }
-        Err(code) => super::refused(asked.partition_index, code),
     }
+    if let Some(offsets) = question(tags::GROUP_STATUS) {
+        let mut flags = Vec::new();
+        let numbers = match describe(call, partition, offsets, &mut flags) {
+            Ok(numbers) => numbers,
+            Err(code) => return super::refused(asked.partition_index, code),
+        };
+        let bytes = Vec::from_iter(numbers.into_iter().flat_map(i64::to_be_bytes));
+        answer.unknown_tags.push(tags::GROUP_STATUS, &bytes);
+        answer.unknown_tags.push(tags::NEXT_RECORDS, &flags);
+        if let Some(groups) = question(tags::SHARE_PROGRESS) {
+            let times = share_progress(call, partition, groups);
+            answer.unknown_tags.push(tags::SHARE_PROGRESS, &times);
+        }
+    }
+    if question(tags::SKIPS).is_some() {
+        answer
+            .unknown_tags
+            .push(tags::SKIPS, &skips(call.now.mono, partition));
+    }
+    answer
+}
+
+/// The age, the first offset and the end of each recent skip.
+fn skips(now: Mono, partition: &Partition) -> Vec<u8> {
+    let skips = partition.recent_skips(now).into_iter();
+    let numbers =
+        skips.flat_map(|(at, it)| [now.since(at).as_millis().saturate(), it.start.0, it.end.0]);
+    numbers.flat_map(i64::to_be_bytes).collect()
 }
 
 /// For each of the share groups, the milliseconds since it last finished a record here.

@@ -2,6 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ottla_protocol::{
+    messages as m,
+    share_waits::{self, ShareWaits},
+};
 use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_testkit::{Sequence, TestNode, config};
 use ottla_types::ErrorCode;
@@ -73,12 +77,39 @@ fn a_new_leader_waits_for_a_silent_member_only_until_its_lock_has_lapsed() {
     let mut node = TestNode::start(Arc::new(disk), config(&[])).expect("a start");
     let mut other = Member::join(&mut node, "other");
     assert_eq!(other.fetch(&mut node, &[]), []);
+    assert!(is_taking_over(&mut node));
     // A consumer that runs only briefly does not start the wait again.
     other.close(&mut node);
     node.advance(Duration::from_secs(28));
     assert_eq!(other.fetch(&mut node, &[]), []);
     node.advance(Duration::from_secs(2));
     assert_eq!(other.fetch(&mut node, &[]), [(0, 0, 1)]);
+    assert!(!is_taking_over(&mut node));
+}
+
+/// Asks the leader as `ottla why lag` does.
+fn is_taking_over(node: &mut TestNode) -> bool {
+    let topic = m::list_offsets_request::ListOffsetsTopic {
+        name: "orders".into(),
+        partitions: vec![m::list_offsets_request::ListOffsetsPartition {
+            timestamp: -2,
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let request = m::ListOffsetsRequest {
+        replica_id: -1,
+        topics: vec![topic],
+        unknown_tags: share_waits::ask("g"),
+        ..Default::default()
+    };
+    let response = node.ask(8, &request);
+    let response = response.read(m::ListOffsetsResponse::decode);
+    let waits = ShareWaits::from_tags(&response.topics[0].partitions[0].unknown_tags);
+    waits
+        .expect("a valid field")
+        .expect("a field")
+        .is_taking_over
 }
 
 #[test]

@@ -36,6 +36,28 @@ pub(super) struct Moves {
     pub(super) earlier: Vec<Sample>,
     /// The commit that has set the current offset.
     pub(super) last: Sample,
+    /// The largest recent step from one commit to the next, with the age of the later one.
+    pub(super) stride: Option<Span>,
+}
+
+/// A range of offsets, and the age of the event that concerns it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Span {
+    pub(super) age: i64,
+    pub(super) from: i64,
+    pub(super) to: i64,
+}
+
+impl Span {
+    /// Reads a `SKIPS` field.
+    pub(super) fn decode_all(bytes: &[u8]) -> Vec<Self> {
+        let (numbers, _) = bytes.as_chunks::<8>();
+        let spans = numbers.as_chunks::<3>().0.iter();
+        let spans = spans.map(|it| it.map(i64::from_be_bytes));
+        spans
+            .map(|[age, from, to]| Self { age, from, to })
+            .collect()
+    }
 }
 
 /// A leader's facts about a partition.
@@ -49,6 +71,8 @@ pub(super) struct LogFacts {
     pub(super) deleted: BTreeMap<i64, Deleted>,
     /// The time since each share group last finished a record.
     pub(super) standstills: BTreeMap<String, i64>,
+    /// The offsets that readers have recently found deleted.
+    pub(super) skips: Vec<Span>,
 }
 
 /// Whether a record that a group would have received was deleted before the group committed it.
@@ -81,6 +105,17 @@ impl LogFacts {
             facts.deleted.insert(offset, deleted);
         }
         facts
+    }
+
+    /// The number of deleted offsets that a group has crossed with `stride`. The group still stood before them when a reader
+    /// found them deleted.
+    pub(super) fn skipped_by(&self, stride: Span) -> Option<i64> {
+        let is_crossed =
+            |it: &&Span| it.age >= stride.age && (stride.from..stride.to).contains(&it.from);
+        let crossed = self.skips.iter().filter(is_crossed);
+        crossed
+            .map(|it| it.to.min(stride.to).saturating_sub(it.from))
+            .max()
     }
 
     pub(super) fn is_certain(&self, asked: i64) -> bool {
@@ -140,6 +175,7 @@ impl Moves {
             silence,
             last: earlier.pop()?,
             earlier,
+            stride: None,
         })
     }
 

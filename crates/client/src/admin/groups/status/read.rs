@@ -16,12 +16,12 @@ use ottla_protocol::{
 };
 use ottla_types::{
     TopicPartition,
-    extensions::tags::{GROUP_STATUS, NEXT_RECORDS, SHARE_PROGRESS},
+    extensions::tags::{GROUP_STATUS, NEXT_RECORDS, SHARE_PROGRESS, SKIPS},
 };
 use ottla_wire::{UnknownTags, Writer};
 
 use super::{
-    facts::{Arrivals, Commits, LogFacts, Moves},
+    facts::{Arrivals, Commits, LogFacts, Moves, Span},
     rules::highest_start,
     waiting::asked_offset,
 };
@@ -64,7 +64,9 @@ struct Question {
 impl Question {
     fn add_to(&self, tags: &mut UnknownTags<'_>) -> Result<(), ClientError> {
         let bytes = Vec::from_iter(self.offsets.iter().flat_map(|it| it.to_be_bytes()));
-        tags.push(GROUP_STATUS, &bytes);
+        if !bytes.is_empty() {
+            tags.push(GROUP_STATUS, &bytes);
+        }
         if !self.share_groups.is_empty() {
             let mut writer = Writer::new();
             for group in &self.share_groups {
@@ -72,6 +74,7 @@ impl Question {
             }
             tags.push(SHARE_PROGRESS, &writer.into_vec());
         }
+        tags.push(SKIPS, &[]);
         Ok(())
     }
 
@@ -83,18 +86,22 @@ impl Question {
         let times = times.iter().map(|it| i64::from_be_bytes(*it));
         let standstills = self.share_groups.iter().cloned().zip(times);
         facts.standstills = standstills.filter(|it| it.1 >= 0).collect();
+        facts.skips = Span::decode_all(tags.get(SKIPS).unwrap_or_default());
         facts
     }
 }
 
 impl Admin {
-    /// Asks about the partitions in which a group may be behind.
+    /// Asks about the partitions in which a group may be behind, or may have skipped records.
     pub(super) async fn log_facts(&self, lags: &[GroupLag]) -> PartitionResults<LogFacts> {
         let mut questions = Questions::new();
         for lag in lags {
             for (id, position) in &lag.partitions {
-                if position.end > Some(0) && position.lag != Some(0) {
-                    let question = questions.entry(id.clone()).or_default();
+                if position.end <= Some(0) {
+                    continue;
+                }
+                let question = questions.entry(id.clone()).or_default();
+                if position.lag != Some(0) {
                     question.offsets.insert(asked_offset(position));
                     question.offsets.extend(highest_start(position));
                     if lag.group.kind == GroupKind::Share {
@@ -214,6 +221,8 @@ fn commits_of(group: &OffsetFetchResponseGroup<'_>) -> Result<Commits, ClientErr
         for it in &topic.partitions {
             ClientError::check(it.error_code, None)?;
             let moves = it.unknown_tags.get(GROUP_STATUS).and_then(Moves::decode);
+            let stride = Span::decode_all(it.unknown_tags.get(SKIPS).unwrap_or_default()).pop();
+            let moves = moves.map(|moves| Moves { stride, ..moves });
             commits.offsets.insert(
                 TopicPartition::new(Arc::clone(&name), it.partition_index),
                 (it.committed_offset, moves),

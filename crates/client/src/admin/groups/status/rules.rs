@@ -62,6 +62,8 @@ enum State {
     Expiring(std::cmp::Reverse<i64>),
     /// The number of offsets below the log start.
     Lost(i64),
+    /// The number of deleted offsets that the group has committed past.
+    Skipped(i64),
 }
 
 impl State {
@@ -77,7 +79,7 @@ impl State {
             Self::Stalled(_) | Self::NeverCommitted(_) => GroupStatus::Stall,
             Self::Stopped(_) => GroupStatus::Stop,
             Self::Expiring(_) => GroupStatus::Expiring,
-            Self::Lost(_) => GroupStatus::Lost,
+            Self::Lost(_) | Self::Skipped(_) => GroupStatus::Lost,
             _ => GroupStatus::Unknown,
         }
     }
@@ -101,7 +103,7 @@ impl State {
             }
             Self::MaybeMovedOn => {
                 format!(
-                    "The group is restarting or rebalancing, and may no longer read {}.",
+                    "The group has ignored {} for a while, and may no longer read it.",
                     id.topic
                 )
             }
@@ -157,6 +159,10 @@ impl State {
                 "Up to {} of {id} were deleted before the group committed them.",
                 counted(*count, "record")
             ),
+            Self::Skipped(count) => format!(
+                "The group has skipped up to {} of {id}, which were deleted before it committed them.",
+                counted(*count, "record")
+            ),
         }
     }
 
@@ -192,10 +198,16 @@ pub(super) fn judge(
     let has_members = !group.members.is_empty();
     let is_active = has_members || group_silence.is_some_and(|it| it < WINDOW);
     let is_deserted = !has_members && !group.protocol_type.is_empty();
-    let (active_topics, subscribed) = (recently_committed(commits), subscribed_topics(group));
+    let (active_topics, subscribed) = (committed_within(commits, WINDOW), subscribed_topics(group));
     // Between two assignments, a topic that the group has ignored for a while may be one that it has left.
     let is_between_assignments =
         subscribed.is_none() && !group.protocol_type.is_empty() && !active_topics.is_empty();
+    let ignored = match group_silence {
+        Some(silence) if is_deserted && !commits.is_batch_job => {
+            ignored_topics(lag, commits, logs, silence)
+        }
+        _ => BTreeSet::new(),
+    };
     let (mut partitions, mut all_waiting, mut worst) = (BTreeMap::new(), BTreeMap::new(), None);
     for (id, position) in &lag.partitions {
         let (commit, log) = (commits.offsets.get(id), logs.get(id));
@@ -223,13 +235,21 @@ pub(super) fn judge(
             is_deserted,
             is_batch_job: commits.is_batch_job,
         };
-        all_waiting.insert(id.clone(), case.waiting);
+        let is_ignored = ignored.contains(&*id.topic) && case.waiting != Waiting::Nothing;
+        let waiting = if is_ignored {
+            Waiting::MaybeUnsubscribed
+        } else {
+            case.waiting
+        };
+        all_waiting.insert(id.clone(), waiting);
         let mut state = case.proven_state(log);
         let is_read = active_topics.contains(&*id.topic);
         if state == State::Retired && is_read {
             // One of several consumers that assign their own partitions has stopped.
             state = State::Stopped(silence);
-        } else if is_between_assignments && !is_read && state.status().needs_attention() {
+        } else if (is_ignored || is_between_assignments && !is_read)
+            && state.status().needs_attention()
+        {
             state = State::MaybeMovedOn;
         }
         if state.status() != GroupStatus::Ok {
@@ -240,6 +260,16 @@ pub(super) fn judge(
         }
         worst = worst.max(Some((state, id)));
     }
+    GroupVerdict {
+        partitions,
+        waiting: all_waiting,
+        has_hidden_topics: commits.has_hidden_topics,
+        ..verdict(worst, commits)
+    }
+}
+
+/// The status and the reason of a group whose `worst` partition has that state.
+fn verdict(worst: Option<(State, &TopicPartition)>, commits: &Commits) -> GroupVerdict {
     let mut verdict = worst.map_or_else(
         || {
             GroupVerdict::new(
@@ -255,21 +285,37 @@ pub(super) fn judge(
             "The group reads topics that you may not describe.",
         );
     }
-    GroupVerdict {
-        partitions,
-        waiting: all_waiting,
-        has_hidden_topics: commits.has_hidden_topics,
-        ..verdict
-    }
+    verdict
 }
 
-/// The topics in which the group has committed within the window.
-fn recently_committed(commits: &Commits) -> BTreeSet<&str> {
+/// The topics in which the group has committed within the last `span`.
+fn committed_within(commits: &Commits, span: i64) -> BTreeSet<&str> {
     let recent = commits
         .offsets
         .iter()
-        .filter(|(_, (_, moves))| moves.as_ref().is_some_and(|it| it.silence < WINDOW));
+        .filter(|(_, (_, moves))| moves.as_ref().is_some_and(|it| it.silence < span));
     recent.map(|(id, _)| &*id.topic).collect()
+}
+
+/// The topics in which records waited without a commit for the last ten minutes before the group's last commit, which is
+/// `silence` old. A coordinator does not know the subscription of a group without members.
+fn ignored_topics<'a>(
+    lag: &'a GroupLag,
+    commits: &Commits,
+    logs: &PartitionResults<LogFacts>,
+    silence: i64,
+) -> BTreeSet<&'a str> {
+    let span = silence.saturating_add(WINDOW);
+    let wait = |id, position: &PartitionLag| {
+        let arrivals = logs.get(id)?.as_ref().ok()?.arrivals.as_ref()?;
+        Some(arrivals.wait((*arrivals.unread.get(&position.committed?)?)?))
+    };
+    let waiting = (lag.partitions.iter()).filter(|(id, it)| wait(id, it) >= Some(span));
+    let mut topics = BTreeSet::from_iter(waiting.map(|(id, _)| &*id.topic));
+    for topic in committed_within(commits, span) {
+        topics.remove(topic);
+    }
+    topics
 }
 
 /// The highest offset that a share group's first unfinished record can have, if that is above its start offset.
@@ -320,6 +366,15 @@ impl Case<'_> {
         let position = self.position;
         if self.waiting == Waiting::Unsubscribed {
             return State::MovedOn;
+        }
+        if let Some(stride) = self
+            .moves
+            .and_then(|it| it.stride)
+            .filter(|it| it.age < WINDOW)
+            && let Some(Ok(log)) = log
+            && let Some(count) = log.skipped_by(stride)
+        {
+            return State::Skipped(count);
         }
         let Some(end) = position.end else {
             return State::failed(position.error.as_ref());

@@ -29,6 +29,8 @@ struct Scene {
     finished: i64,
     /// The topic of another partition in which the group has just committed.
     also_reads: Option<&'static str>,
+    /// The age of that commit.
+    other_silence: i64,
     /// Whether the members are assigned only that topic.
     has_moved_on: bool,
     state: GroupState,
@@ -53,6 +55,7 @@ const fn running(commits: &'static [(i64, i64)]) -> Scene {
         is_batch_job: false,
         finished: 0,
         also_reads: None,
+        other_silence: 0,
         has_moved_on: false,
         state: GroupState::Stable,
         has_commit: true,
@@ -146,7 +149,10 @@ impl Scene {
         commits.offsets.extend(self.also_reads.map(|topic| {
             (
                 TopicPartition::new(topic, 1),
-                (0, Moves::decode(&bytes(&[0; 4]))),
+                (
+                    0,
+                    Moves::decode(&bytes(&[0, self.other_silence * 1000, 0, 0])),
+                ),
             )
         }));
         let flags = [committed, committed + self.finished].map(|it| (it, self.flags));
@@ -166,6 +172,16 @@ impl Scene {
         );
         assert_eq!(verdict.status, expected, "{}", verdict.reason);
     }
+}
+
+#[test]
+fn a_topic_that_a_stopped_group_had_ignored_may_not_be_waiting() {
+    let ran_until = |commits, silence| {
+        stopped(commits).with(|it| (it.also_reads, it.other_silence) = (Some("other"), silence))
+    };
+    ran_until(&[(7200, 0)], 3600).is(Unknown);
+    ran_until(&[(3900, 0)], 3600).is(Stop);
+    ran_until(&[(3600, 9000)], 3600).is(Stop);
 }
 
 #[test]

@@ -13,6 +13,8 @@ pub enum Waiting {
     Nothing,
     /// The group is running, and no longer reads the topic.
     Unsubscribed,
+    /// The group has no members. It ignored the topic's records while it last ran, so it may no longer read the topic.
+    MaybeUnsubscribed,
     /// The record at this offset is the first one that the group has yet to commit.
     Record(i64),
     /// The facts do not suffice. For example, a group without a commit begins where its `auto.offset.reset` says.

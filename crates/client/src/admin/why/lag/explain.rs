@@ -139,8 +139,14 @@ impl Facts {
         let unread = position.end.zip(start).map(|(end, start)| end - start);
         Some(if position.waiting == Waiting::Unsubscribed {
             return (position.committed < position.end).then_some(Cause::Unassigned);
+        } else if position.waiting == Waiting::MaybeUnsubscribed {
+            Cause::Unassigned
         } else if committed.is_some() && self.lost.contains(partition.id) {
-            Cause::OffsetOutOfRange
+            // The log start is not looked up for a group that stands at the end.
+            match committed < start {
+                true => Cause::OffsetOutOfRange,
+                false => Cause::RecordsSkipped,
+            }
         } else if position.waiting == Waiting::Nothing
             || position.lag.or(unread).is_none_or(|lag| lag == 0)
         {
@@ -153,6 +159,8 @@ impl Facts {
             Cause::Rebalancing
         } else if partition.member.is_none() {
             Cause::Unassigned
+        } else if self.taken_over.contains(partition.id) {
+            Cause::LeaderChange
         } else if self.blocker(partition).is_some() {
             Cause::OpenTransaction
         } else if position.waiting == Waiting::Unknown
@@ -280,9 +288,21 @@ impl Facts {
                 &self.reset("--to-earliest"),
                 &[group, &scope],
             ),
-            Cause::Unassigned => about(format!(
-                "No member is assigned {names}. The group has offsets there, but no longer subscribes."
+            Cause::RecordsSkipped => about(format!(
+                "The group has continued after records of {names} that retention or DeleteRecords had deleted. Speed up \
+                 its consumers, or keep the records longer."
             ))
+            .step("Show the retention", "configs --describe --all --topic {}", &[topic]),
+            Cause::LeaderChange => about(format!(
+                "The leader of {names} has changed. To keep key order, a new leader delivers nothing until each member has \
+                 fetched from it or left the group, for at most share.record.lock.duration.ms. No action is needed."
+            )),
+            Cause::Unassigned => about(match worst.position.waiting {
+                Waiting::MaybeUnsubscribed => format!(
+                    "The group ignored the records in {names} while it last ran. It has offsets there, but may no longer subscribe."
+                ),
+                _ => format!("No member is assigned {names}. The group has offsets there, but no longer subscribes."),
+            })
             .step(
                 "Remove the offsets, if that is intended",
                 &self.command(match self.now.group.kind {

@@ -22,15 +22,13 @@ use crate::{
     },
 };
 
-/// Asks the leaders of the partitions with lag which records wait, and adds that to the diagnosis.
-pub(super) async fn add_waits(
-    admin: &Admin,
-    lag: &GroupLag,
-    diagnosis: &mut Diagnosis,
-    skipped: &mut Skipped,
-) {
+/// The waiting records in each partition.
+pub(super) type Waits = Vec<(TopicPartition, ShareWaits)>;
+
+/// Asks the leaders of the partitions with lag which records wait.
+pub(super) async fn waits(admin: &Admin, lag: &GroupLag, skipped: &mut Skipped) -> Waits {
     if lag.group.kind != GroupKind::Share || lag.group.members.is_empty() {
-        return;
+        return Waits::new();
     }
     let behind = lag
         .partitions
@@ -40,13 +38,14 @@ pub(super) async fn add_waits(
         .map(|(id, _)| (id.clone(), OffsetQuery::Earliest))
         .collect();
     let ask = |leader, batch| ask_leader(leader, batch, &lag.group.id);
-    let mut waits = Vec::new();
-    for (id, answer) in admin.ask_partition_leaders(LIST_OFFSETS, behind, ask).await {
-        waits.push((
-            id,
-            skipped.note("Waiting records", answer).unwrap_or_default(),
-        ));
-    }
+    let answers = admin.ask_partition_leaders(LIST_OFFSETS, behind, ask).await;
+    let waits = answers.into_iter();
+    let waits = waits.map(|(id, it)| (id, skipped.note("Waiting records", it).unwrap_or_default()));
+    waits.collect()
+}
+
+/// Adds the causes that `waits` show to the diagnosis.
+pub(super) fn add_waits(lag: &GroupLag, waits: &Waits, diagnosis: &mut Diagnosis) {
     let findings = &mut diagnosis.findings;
     if !waits.is_empty() && waits.iter().all(|(_, it)| it.for_retry > 0) {
         // The consumers have nothing to do.
@@ -54,7 +53,7 @@ pub(super) async fn add_waits(
     }
     findings.splice(
         ..0,
-        blocked_key(lag, &waits).into_iter().chain(retries(&waits)),
+        blocked_key(lag, waits).into_iter().chain(retries(waits)),
     );
 }
 

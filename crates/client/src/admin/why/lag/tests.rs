@@ -65,6 +65,15 @@ fn check(facts: &Facts, causes: &[Cause], words: &str) {
 }
 
 #[test]
+fn the_pause_after_a_change_of_leader_is_not_the_fault_of_the_workers() {
+    let mut facts = watched(&[(5, 9)], &[(5, 9)]);
+    facts.now.group.kind = GroupKind::Share;
+    check(&facts, &[Cause::Stalled], "Read its log");
+    facts.taken_over.insert(id(0));
+    check(&facts, &[Cause::LeaderChange], "No action is needed");
+}
+
+#[test]
 fn rates_tell_a_slow_group_from_one_that_recovers() {
     check(&watched(&[(5, 5)], &[(9, 9)]), &[], "has no lag");
     check(
