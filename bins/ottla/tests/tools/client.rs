@@ -1,6 +1,7 @@
 //! The client's share consumer, group protocols and transactions.
 
 mod exactly_once;
+mod export;
 mod groups;
 mod hidden;
 #[path = "../../../../crates/client/examples/exactly_once/processor.rs"]
