@@ -192,7 +192,11 @@ impl Connection {
             _ = self.stopping.changed() => return Ok(()),
         }
         self.peer.subject = stream.peer_subject();
-        self.answer(stream).await
+        let revoked = tls.revocation_of(&stream);
+        tokio::select! {
+            ended = self.answer(stream) => ended,
+            reason = revoked => Err(reason.into()),
+        }
     }
 
     async fn answer(mut self, stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {

@@ -98,7 +98,7 @@ pub(crate) enum End {
     Idle,
     /// The deadline that the service has set has passed.
     Deadline,
-    /// The broker has more connections than its limit, or those without a login hold too much memory.
+    /// The broker has more connections than its limit, those without a login hold too much memory, or the peer has lost its access.
     Evicted,
     /// The peer does not read its answers, and other connections need their memory.
     TooSlow,
@@ -110,7 +110,7 @@ impl End {
             Self::Complete => "all responses were sent",
             Self::Idle => "it was idle",
             Self::Deadline => "its deadline has passed",
-            Self::Evicted => "the broker has too many connections",
+            Self::Evicted => "the broker has closed it",
             Self::TooSlow => "it does not read its responses",
         }
     }

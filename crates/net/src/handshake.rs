@@ -20,6 +20,7 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
     sync::oneshot,
+    task::JoinSet,
     time::timeout,
 };
 
@@ -128,6 +129,30 @@ impl Handshakes {
             ),
         }
         None
+    }
+
+    /// Adds a task to `watcher` that closes the connection when the client's certificate is revoked.
+    pub(crate) fn close_if_revoked(
+        &self,
+        stream: &TlsStream,
+        peer: &Peer,
+        registration: &Registration,
+        watcher: &mut JoinSet<()>,
+    ) {
+        if stream.peer_certificates().next().is_none() {
+            return;
+        }
+        let revoked = self.options.context.revocation_of(stream);
+        let (peer, mailbox) = (peer.clone(), Arc::clone(registration.mailbox()));
+        watcher.spawn(async move {
+            let reason = revoked.await;
+            tracing::info!(
+                "Closing the connection from {} on listener {}: {reason}.",
+                peer.peer,
+                peer.listener
+            );
+            mailbox.evict();
+        });
     }
 
     async fn run(

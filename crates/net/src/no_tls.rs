@@ -6,7 +6,7 @@ use std::{
 };
 
 use bytes::BufMut;
-use tokio::net::TcpStream;
+use tokio::{net::TcpStream, task::JoinSet};
 
 use crate::{service::Peer, wakers::Registration};
 
@@ -22,6 +22,16 @@ impl Handshakes {
         _: &Registration,
         _: impl FnOnce(),
     ) -> Option<TlsStream> {
+        match *self {}
+    }
+
+    pub(crate) fn close_if_revoked(
+        &self,
+        _: &TlsStream,
+        _: &Peer,
+        _: &Registration,
+        _: &mut JoinSet<()>,
+    ) {
         match *self {}
     }
 }

@@ -273,6 +273,8 @@ impl<S: Service> Server<S> {
         };
         let shared = Arc::clone(&self.shared);
         async move {
+            // Dropped with the connection, which ends the task in it.
+            let mut watcher = JoinSet::new();
             let stream = match tls {
                 None => Transport::Plain(accepted.stream),
                 // Boxed, so that the task of a connection does not keep the size of a handshake.
@@ -284,7 +286,10 @@ impl<S: Service> Server<S> {
                     let took = stream.is_some().then(|| shared.service.now().since(began));
                     shared.service.handshake_ended(&peer, took);
                     match stream {
-                        Some(stream) => Transport::tls(stream),
+                        Some(stream) => {
+                            tls.close_if_revoked(&stream, &peer, &registration, &mut watcher);
+                            Transport::tls(stream)
+                        }
                         None => return,
                     }
                 }

@@ -35,11 +35,21 @@ impl Wakers {
     /// Resumes the request of this token. Does nothing if the request was answered or its connection has
     /// ended.
     pub fn wake(&self, token: RequestToken) {
-        let id = token.0 >> SEQUENCE_BITS;
-        let mailbox = self.registry.shard(id).lock().get(&id).cloned();
-        if let Some(mailbox) = mailbox {
+        if let Some(mailbox) = self.mailbox(token.0 >> SEQUENCE_BITS) {
             mailbox.post(token);
         }
+    }
+
+    /// Closes the connection with this [`Peer::id`](crate::Peer::id), even if requests wait or answers are unsent. Does
+    /// nothing if it has ended.
+    pub fn close(&self, id: u64) {
+        if let Some(mailbox) = self.mailbox(id) {
+            mailbox.evict();
+        }
+    }
+
+    fn mailbox(&self, id: u64) -> Option<Arc<Mailbox>> {
+        self.registry.shard(id).lock().get(&id).cloned()
     }
 
     /// Adds a connection.

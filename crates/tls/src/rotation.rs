@@ -4,35 +4,76 @@ use std::{net::Ipv4Addr, sync::Arc};
 
 use parking_lot::RwLock;
 use rustls::{ClientConnection, Connection, ServerConnection, pki_types::UnixTime};
+use tokio::sync::watch;
 
 use crate::{
-    ConfigError, Context, TlsError,
+    ConfigError, Context, TlsError, TlsStream,
     certificate::list,
     keys::Key,
+    revocation::RevocationLists,
     settings::{CRL_LOCATION, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION},
     verifier::{Verifier, seconds},
 };
 
 /// A [`Context`] that can be replaced. Open connections keep the one with which they began. Clones share it.
 #[derive(Clone, Debug)]
-pub struct SharedContext(Arc<RwLock<Arc<Context>>>);
+pub struct SharedContext {
+    context: Arc<RwLock<Arc<Context>>>,
+    /// The revocation lists at the last call of [`Self::reload_revocations`].
+    lists: watch::Sender<Option<Arc<RevocationLists>>>,
+}
 
 impl SharedContext {
     /// Shares a context.
     #[must_use]
     pub fn new(context: Context) -> Self {
-        Self(Arc::new(RwLock::new(Arc::new(context))))
+        Self {
+            context: Arc::new(RwLock::new(Arc::new(context))),
+            lists: watch::Sender::new(None),
+        }
     }
 
     /// The context for a new connection.
     #[must_use]
     pub fn current(&self) -> Arc<Context> {
-        Arc::clone(&self.0.read())
+        Arc::clone(&self.context.read())
     }
 
     /// Uses `context` from now on.
     pub fn replace(&self, context: Context) {
-        *self.0.write() = Arc::new(context);
+        *self.context.write() = Arc::new(context);
+    }
+
+    /// Reads the revocation lists again if their file has changed, and applies them to the futures of
+    /// [`Self::revocation_of`]. Call it regularly.
+    pub fn reload_revocations(&self) {
+        let context = self.current();
+        let lists = context.verifier.revocation.as_ref().map(|it| it.current());
+        self.lists.send_if_modified(|known| {
+            let is_new = known.as_ref().map(Arc::as_ptr) != lists.as_ref().map(Arc::as_ptr);
+            *known = lists;
+            is_new
+        });
+    }
+
+    /// Completes when the peer's certificate or one of its issuers is revoked. The handshake of `stream` must have ended.
+    ///
+    /// A list that expires or is missing revokes nothing, although it makes handshakes fail.
+    pub fn revocation_of(
+        &self,
+        stream: &TlsStream,
+    ) -> impl Future<Output = TlsError> + Send + use<> {
+        let (shared, (role, chain)) = (self.clone(), stream.peer_chain());
+        async move {
+            let mut changes = shared.lists.subscribe();
+            loop {
+                if let Some(refusal) = shared.current().verifier.revocation_of(&chain, role) {
+                    return refusal;
+                }
+                // `shared` has a sender, so this cannot fail.
+                drop(changes.changed().await);
+            }
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use std::{
 };
 
 use bytes::{Buf, BufMut, Bytes};
+use rustls::pki_types::CertificateDer;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
@@ -25,7 +26,7 @@ use self::{
     scratch::{BATCH, Scratch},
     session::{Message, Work},
 };
-use crate::{Certificate, TlsError};
+use crate::{Certificate, TlsError, trust::Role};
 
 /// The size of the largest record, rounded up.
 const RECORD: usize = 19 << 10;
@@ -100,6 +101,21 @@ impl TlsStream {
     pub fn peer_certificates(&self) -> impl Iterator<Item = Certificate> {
         let chain = self.session.peer_certificates().unwrap_or_default();
         chain.iter().filter_map(|der| Certificate::parse(der))
+    }
+
+    /// The side of the peer, and the certificates that it has sent.
+    pub(crate) fn peer_chain(&self) -> (Role, Vec<CertificateDer<'static>>) {
+        let role = match *self.session {
+            Session::Client(_) => Role::Server,
+            Session::Server(_) => Role::Client,
+        };
+        (
+            role,
+            self.session
+                .peer_certificates()
+                .unwrap_or_default()
+                .to_vec(),
+        )
     }
 
     /// Bytes of memory that the stream's own buffers hold.

@@ -153,22 +153,50 @@ impl Trust {
                 status.map_err(|reason| path.blame(index, &reason))?;
             }
         }
-        let mut trusted = path.map_or(peer.own, |it| it.anchor);
-        for _ in 0..MAX_CHAIN {
-            let mut issuers = self.issuers_of(trusted).chain(&peer.intermediates);
-            let is_issuer = |it: &&Certificate| {
-                it.subject_name == trusted.issuer_name && trusted.signed.is_signed_by(it)
-            };
-            let issuer = (!trusted.is_self_issued()).then(|| issuers.find(is_issuer));
-            let Some(issuer) = issuer.flatten() else {
-                break;
-            };
-            if let Some(reason) = lists.revocation_of(trusted, issuer) {
-                return Err(format!("{trusted} is in {}, but {reason}", self.origin));
+        let trusted = path.map_or(peer.own, |it| it.anchor);
+        match self.first_revoked(lists, trusted, &peer.intermediates) {
+            Some((trusted, reason)) => {
+                Err(format!("{trusted} is in {}, but {reason}", self.origin))
             }
-            trusted = issuer;
+            None => Ok(()),
         }
-        Ok(())
+    }
+
+    /// The first among `certificate` and its issuers that a list names, with the predicate `was revoked on DATE`.
+    fn first_revoked<'a>(
+        &'a self,
+        lists: &RevocationLists,
+        mut certificate: &'a Certificate,
+        intermediates: &'a [Certificate],
+    ) -> Option<(&'a Certificate, String)> {
+        for _ in 0..MAX_CHAIN {
+            if certificate.is_self_issued() {
+                break;
+            }
+            let mut issuers = self.issuers_of(certificate).chain(intermediates);
+            let issuer = issuers.find(|it| {
+                it.subject_name == certificate.issuer_name && certificate.signed.is_signed_by(it)
+            })?;
+            if let Some(reason) = lists.revocation_of(certificate, issuer) {
+                return Some((certificate, reason));
+            }
+            certificate = issuer;
+        }
+        None
+    }
+
+    /// The reason of a refusal, but only if a list names a certificate of the chain or one of their issuers.
+    pub(crate) fn revocation_of(&self, claim: &Claim<'_>) -> Option<String> {
+        let lists = claim.revoked?;
+        let intermediates = claim
+            .intermediates
+            .iter()
+            .filter_map(|it| Certificate::parse(it));
+        let intermediates = Vec::from_iter(intermediates);
+        // Each certificate is a start, since the peer may have sent some that are not on its path.
+        let mut chain = [claim.own].into_iter().chain(&intermediates);
+        chain.find_map(|it| self.first_revoked(lists, it, &intermediates))?;
+        self.verify(claim).err()
     }
 }
 

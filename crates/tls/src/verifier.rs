@@ -82,14 +82,30 @@ impl Verifier {
         };
         let trust = self.trust.as_deref().unwrap_or_else(|| &SYSTEM);
         trust.verify(&claim).map_err(|reason| {
-            let whose = if role == Role::Server {
-                "server"
-            } else {
-                "client"
-            };
-            let text = format!("the {whose}'s certificate {own} is refused: {reason}");
-            CertificateError::Other(OtherError(Arc::new(TlsError(text)))).into()
+            CertificateError::Other(OtherError(Arc::new(refusal(&claim, &reason)))).into()
         })
+    }
+
+    /// The refusal of a chain that was accepted before, if it is revoked now.
+    pub(crate) fn revocation_of(
+        &self,
+        chain: &[CertificateDer<'_>],
+        role: Role,
+    ) -> Option<TlsError> {
+        let lists = self.revocation.as_ref()?.current();
+        let (own, intermediates) = chain.split_first()?;
+        let claim = Claim {
+            own: &Certificate::parse(own)?,
+            intermediates,
+            role,
+            host: None,
+            revoked: Some(&lists),
+            now: seconds(UnixTime::now()),
+        };
+        let trust = self.trust.as_deref().unwrap_or_else(|| &SYSTEM);
+        trust
+            .revocation_of(&claim)
+            .map(|reason| refusal(&claim, &reason))
     }
 
     // The signatures are verified with the bare public key, since webpki does not parse certificates of version 1.
@@ -125,6 +141,17 @@ impl Verifier {
         let key = parse(certificate)?.public_key;
         verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
     }
+}
+
+fn refusal(claim: &Claim<'_>, reason: &str) -> TlsError {
+    let whose = match claim.role {
+        Role::Server => "server",
+        Role::Client => "client",
+    };
+    TlsError(format!(
+        "the {whose}'s certificate {} is refused: {reason}",
+        claim.own
+    ))
 }
 
 fn parse(der: &[u8]) -> Result<Certificate, Error> {

@@ -87,6 +87,8 @@ impl Tls {
 
     pub(crate) const fn reload(&self, _: &BrokerConfig, _is_starting: bool) {}
 
+    pub(crate) const fn reload_revocations(&self) {}
+
     pub(crate) async fn watch_expiry(self: Arc<Self>) {}
 }
 
@@ -103,6 +105,10 @@ impl ConfigCheck for Tls {
 impl SharedContext {
     pub(crate) const fn current(&self) -> &Self {
         self
+    }
+
+    pub(crate) fn revocation_of(&self, _: &TcpStream) -> std::future::Pending<io::Error> {
+        match *self {}
     }
 
     pub(crate) async fn connect(&self, _host: &str, _: TcpStream) -> io::Result<TcpStream> {

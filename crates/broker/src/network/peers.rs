@@ -293,7 +293,11 @@ impl Connection {
         let stream = timeout(self.options.timeout, handshake)
             .await
             .map_err(|_| Failure::Silent)??;
-        self.transfer(tokio::io::split(stream), frames).await
+        let revoked = tls.revocation_of(&stream);
+        tokio::select! {
+            ended = self.transfer(tokio::io::split(stream), frames) => ended,
+            reason = revoked => Err(io::Error::from(reason).into()),
+        }
     }
 
     async fn transfer(

@@ -199,6 +199,13 @@ impl Tls {
         }
     }
 
+    /// Applies changed revocation lists to the open connections.
+    pub(crate) fn reload_revocations(&self) {
+        for listener in self.all().values() {
+            listener.context.reload_revocations();
+        }
+    }
+
     /// Repeats the warnings about certificates and revocation lists that expire soon, for ever. Lists may last only
     /// hours, so a new warning about one is logged within a minute.
     pub(crate) async fn watch_expiry(self: Arc<Self>) {
