@@ -27,6 +27,8 @@ use crate::{
 
 /// How long a stop waits for the tasks of the listeners, which finish the requests of their connections.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often open connections are checked for expired tokens, removed users and revoked certificates.
+const ACCESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The tasks that serve the listeners.
 #[derive(Debug)]
@@ -106,9 +108,11 @@ impl Servers {
         if controllers { of_controllers } else { brokers }
     }
 
-    /// Serves the listeners of a controller.
+    /// Serves the listeners of a controller. Every node calls this before [`Self::serve_clients`].
     pub(crate) fn serve_controllers(&mut self, listeners: Vec<Listener>, runtime: &Runtime) {
         let [_, (running, stop)] = &mut self.running;
+        let checks = check_access(self.dispatch.clone(), stop.subscribe());
+        running.spawn_on(self.dispatch.failed.catch_task(checks), runtime.handle());
         for listener in listeners {
             let mut stop = stop.subscribe();
             let stopped = async move { drop(stop.wait_for(|stop| *stop).await) };
@@ -152,6 +156,17 @@ impl Servers {
                 );
             }
         });
+    }
+}
+
+/// Closes the connections that have lost their access, until `stop` is set.
+async fn check_access(dispatch: Dispatch, mut stop: watch::Receiver<bool>) {
+    while tokio::time::timeout(ACCESS_CHECK_INTERVAL, stop.wait_for(|it| *it))
+        .await
+        .is_err()
+    {
+        dispatch.enforce_grants();
+        dispatch.tls.reload_revocations();
     }
 }
 

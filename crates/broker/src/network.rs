@@ -1,6 +1,7 @@
 //! The parts of a node's connections that need none of its threads: sockets, TLS, SASL, memory bounds, and
 //! connections to other nodes.
 
+pub(crate) mod grants;
 pub(crate) mod memory;
 #[cfg_attr(not(feature = "tls"), path = "network/no_opa.rs")]
 pub(crate) mod opa;

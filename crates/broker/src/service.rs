@@ -117,6 +117,9 @@ impl NodeService {
                     connection.session.metrics.logged_in(self.clock.mono());
                     connection.set_login_bytes(None);
                     connection.set_close_at(None);
+                    if let Some(grant) = connection.session.node.grant() {
+                        self.dispatch.sasl.grants.insert(connection.peer(), grant);
+                    }
                 }
                 self.limit_frames(connection);
                 frame.map_or(NetReply::NoReply, NetReply::Ready)
@@ -463,6 +466,7 @@ impl Service for NodeService {
     }
 
     fn closed(&self, connection: &mut ConnectionContext<Client>, parked: Vec<Waiting>) {
+        self.dispatch.sasl.grants.remove(connection.peer());
         let mut out = Vec::new();
         self.node
             .connection_closed(connection.session.node.facts(), &mut out);

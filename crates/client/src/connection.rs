@@ -12,7 +12,7 @@ mod versions;
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicI32, Ordering},
     },
     time::Duration,
@@ -117,6 +117,7 @@ pub struct Connection {
     versions: BTreeMap<i16, ApiVersionRange>,
     last_correlation: AtomicI32,
     certificates: transport::Certificates,
+    salt: Arc<OnceLock<Vec<u8>>>,
 }
 
 impl Connection {
@@ -204,6 +205,7 @@ impl Connection {
             versions: BTreeMap::new(),
             last_correlation: AtomicI32::new(0),
             certificates,
+            salt: Arc::default(),
         };
         connection.versions = connection.ask_versions().await?;
         if let Some(client) = &security.sasl {
@@ -223,6 +225,7 @@ impl Connection {
             authenticate_version: self.version_of(ApiKey::SASL_AUTHENTICATE)?,
             request_timeout: self.request_timeout,
             renew_at: None,
+            salt: Arc::clone(&self.salt),
         };
         let (sender, logged_in) = oneshot::channel();
         self.queue(Outgoing::LogIn(Box::new(login), sender))?;
@@ -248,8 +251,16 @@ impl Connection {
     }
 
     /// Waits until the connection has ended. The future does not keep it open.
-    pub(crate) fn ended(&self) -> impl Future<Output = ()> + use<> {
+    #[doc(hidden)]
+    pub fn ended(&self) -> impl Future<Output = ()> + use<> {
         Arc::clone(&self.shared).ended()
+    }
+
+    /// The salt of the SCRAM credential with which the connection has logged in.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn scram_salt(&self) -> Option<&[u8]> {
+        self.salt.get().map(Vec::as_slice)
     }
 
     /// Closes the socket, and fails all requests that wait for a response.

@@ -27,6 +27,8 @@ pub mod receipt;
 mod server;
 #[cfg(test)]
 mod tests;
+#[doc(hidden)]
+pub mod withdrawal;
 
 use std::{
     net::{IpAddr, SocketAddr},

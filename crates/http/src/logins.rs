@@ -11,9 +11,11 @@ use tokio::{
     time::{Instant, timeout},
 };
 
+use crate::withdrawal::{Withdrawal, is_refusal};
+
 /// The time within which a login succeeds or fails.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// The time for which a login is reused. A changed password or a deleted user is noticed after it.
+/// The time for which a login is reused. A changed password is noticed after it.
 const SESSION_AGE: Duration = Duration::from_secs(30);
 /// The number of sessions, each of which has a connection to a broker.
 const MAX_SESSIONS: usize = 128;
@@ -41,6 +43,8 @@ pub struct Session {
     pub admin: Admin,
     /// The credentials that the cluster has accepted.
     pub credentials: Credentials,
+    /// The deletion of the user. Whatever outlasts a request must end with it.
+    pub withdrawal: Withdrawal,
 }
 
 /// The content of an Authorization header.
@@ -119,7 +123,10 @@ impl Logins {
 
     fn cell(&self, key: [u8; 32]) -> Arc<OnceCell<Arc<Session>>> {
         let (mut sessions, now) = (self.sessions.lock(), Instant::now());
-        sessions.retain(|_, (start, _)| now.duration_since(*start) < SESSION_AGE);
+        sessions.retain(|_, (start, cell)| {
+            now.duration_since(*start) < SESSION_AGE
+                && !cell.get().is_some_and(|it| it.withdrawal.has_happened())
+        });
         if sessions.len() >= MAX_SESSIONS && !sessions.contains_key(&key) {
             // Logins that have not succeeded give way first, so that wrong passwords do not end sessions.
             let oldest = sessions
@@ -143,10 +150,18 @@ impl Logins {
         for connector in connectors {
             let admin = Admin::new(connector);
             match admin.cluster().any(Instant::now() + TIMEOUT, "login").await {
-                Ok(_) => return Ok(Arc::new(Session { admin, credentials })),
-                Err(error)
-                    if error.is_authentication_failure()
-                        && !matches!(error, ClientError::Tls(_)) => {}
+                Ok(connection) => {
+                    let withdrawal = match credentials {
+                        Credentials::None => Withdrawal::default(),
+                        _ => Withdrawal::watch(admin.cluster().connector().clone(), connection),
+                    };
+                    return Ok(Arc::new(Session {
+                        admin,
+                        credentials,
+                        withdrawal,
+                    }));
+                }
+                Err(error) if is_refusal(&error) => {}
                 Err(error) => return Err(LoginError::Unavailable(error)),
             }
         }

@@ -152,6 +152,12 @@ impl Image {
         self.position = at;
     }
 
+    /// Keeps [`ScramCredentials::created_at`] when this image, which is from a snapshot, replaces `earlier`. A user whose
+    /// credentials have all changed counts as new, since the skipped records may have deleted it.
+    pub fn continue_from(&mut self, earlier: &Self) {
+        Arc::make_mut(&mut self.scram).continue_from(&earlier.scram);
+    }
+
     /// Applies one record, which may be a [wrapped](LaterMetadataRecord::wrap) one.
     ///
     /// # Errors
@@ -238,8 +244,10 @@ impl Image {
             R::ProducerIdsRecord(r) => self.producer_ids.apply(r)?,
             R::AccessControlEntryRecord(r) => Arc::make_mut(&mut self.acls).add(r),
             R::RemoveAccessControlEntryRecord(r) => Arc::make_mut(&mut self.acls).remove(r)?,
-            R::UserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).put(r),
-            R::RemoveUserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).remove(r)?,
+            R::UserScramCredentialRecord(r) => Arc::make_mut(&mut self.scram).put(self.position, r),
+            R::RemoveUserScramCredentialRecord(r) => {
+                Arc::make_mut(&mut self.scram).remove(self.position, r)?
+            }
             R::DelegationTokenRecord(r) => Arc::make_mut(&mut self.delegation_tokens).put(r),
             R::RemoveDelegationTokenRecord(r) => {
                 Arc::make_mut(&mut self.delegation_tokens).remove(r);

@@ -74,5 +74,5 @@ pub use publish::Publication;
 pub use remote::BucketUse;
 pub use remote::{RemoteCounts, RemoteStore, TieredPartition, TieringStatus};
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};
-pub use session::{LoginReply, Session};
+pub use session::{Grant, LoginReply, Session};
 pub use topics::{OFFSETS_TOPIC, is_internal_topic};

@@ -1,6 +1,7 @@
 //! [`Session`]: the state of one connection.
 
 mod accounts;
+mod grant;
 mod librdkafka;
 mod login;
 mod quotas;
@@ -10,6 +11,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+pub use grant::Grant;
 pub use login::LoginReply;
 use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
@@ -93,6 +95,12 @@ impl Session {
     #[must_use]
     pub fn is_logging_in(&self) -> bool {
         self.login.as_ref().is_some_and(|it| !it.is_open())
+    }
+
+    /// The account of the last SASL login, if the cluster can take it away.
+    #[must_use]
+    pub fn grant(&self) -> Option<&Grant> {
+        self.login.as_ref()?.grant.as_ref()
     }
 
     /// Whether the last frame was refused because the SASL session had expired.

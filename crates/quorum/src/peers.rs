@@ -275,7 +275,8 @@ self.log.log().log_end_offset()));
         self.lower_end_mark(now, (snapshot.epoch, snapshot.end_offset))?;
         self.log
             .forget_removals_from(self.committed.position().offset.plus(1));
-        let image = self.log.install_snapshot(now, stored(snapshot))?;
+        let mut image = self.log.install_snapshot(now, stored(snapshot))?;
+        image.continue_from(&self.committed);
         self.replayed = None;
         self.committed = image.clone();
         self.unpublished = Some(image);

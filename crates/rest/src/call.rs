@@ -10,7 +10,7 @@ use axum::{
     extract::Query,
     http::{HeaderValue, header, request::Parts},
 };
-use ottla_http::Peer;
+use ottla_http::{Peer, logins::LoginError, withdrawal::Withdrawal};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
@@ -66,6 +66,7 @@ impl Call<'_> {
         Pass {
             peer: self.peer.clone(),
             authorization: self.head.headers.get(header::AUTHORIZATION).cloned(),
+            withdrawal: self.caller.withdrawal.clone(),
             checked: Instant::now(),
         }
     }
@@ -121,16 +122,20 @@ impl Call<'_> {
     }
 }
 
-/// The login of a stream. Brokers keep the connections of a deleted user, so the proxy has to notice that itself.
+/// The login of a stream. Brokers keep connections open after a change of the password, so the proxy has to notice that itself.
 pub(crate) struct Pass {
     peer: Peer,
     authorization: Option<HeaderValue>,
+    withdrawal: Withdrawal,
     checked: Instant,
 }
 
 impl Pass {
-    /// Fails if a new request would be refused for good. Checks at most once in [`LOGIN_INTERVAL`].
+    /// Fails if the user was deleted, or if a new request would be refused for good, which is checked at most once in [`LOGIN_INTERVAL`].
     pub(crate) async fn renew(&mut self, shared: &Shared) -> Result<()> {
+        if self.withdrawal.has_happened() {
+            return Err(LoginError::Refused.into());
+        }
         if self.checked.elapsed() < LOGIN_INTERVAL {
             return Ok(());
         }

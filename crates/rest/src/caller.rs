@@ -8,7 +8,10 @@ use std::{
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ottla_client::{Admin, Connector, Producer, ProducerConfig};
-use ottla_http::logins::{Credentials, Logins, Session};
+use ottla_http::{
+    logins::{Credentials, Logins, Session},
+    withdrawal::Withdrawal,
+};
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep};
@@ -41,6 +44,7 @@ pub(crate) struct Caller {
     pub(crate) topics: Topics,
     pub(crate) schemas: Schemas,
     pub(crate) fetchers: Fetchers,
+    pub(crate) withdrawal: Withdrawal,
     /// The source of the connections' settings.
     logins: Weak<Logins>,
 }
@@ -69,6 +73,7 @@ impl Caller {
             topics: Topics::new(admin.clone()),
             schemas: Schemas::new(shared.backend.registry(session)),
             fetchers: Fetchers::default(),
+            withdrawal: session.withdrawal.clone(),
             logins: Arc::downgrade(logins),
             admin,
         }
@@ -106,6 +111,7 @@ impl Callers {
         let mut callers = shared.callers.0.lock();
         if let Some((caller, used)) = callers.get_mut(&key)
             && caller.logins.as_ptr() == Arc::as_ptr(logins)
+            && !caller.withdrawal.has_happened()
         {
             *used = now;
             return Arc::clone(caller);

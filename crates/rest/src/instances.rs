@@ -20,6 +20,7 @@ use std::{
 use axum::response::Response;
 use futures_util::future::join_all;
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerConfig};
+use ottla_http::withdrawal::Withdrawal;
 use ottla_types::text::Quoted;
 use parking_lot::Mutex;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -105,6 +106,7 @@ pub(crate) struct Instance {
     timeout: Duration,
     reader: Arc<tokio::sync::Mutex<Reader>>,
     used: Mutex<Instant>,
+    withdrawal: Withdrawal,
     is_closed: AtomicBool,
 }
 
@@ -209,6 +211,7 @@ impl Settings {
             timeout: read::timeout(timeout_ms, read::DEFAULT_TIMEOUT),
             reader: Arc::new(reader.into()),
             used: Mutex::new(Instant::now()),
+            withdrawal: call.caller.withdrawal.clone(),
             is_closed: AtomicBool::new(false),
         })
     }
@@ -224,6 +227,7 @@ impl Instances {
         let instances = self.0.lock();
         let (instance, _) = instances
             .get(&(caller.identity, group, name))
+            .filter(|(it, _)| !it.withdrawal.has_happened())
             .ok_or_else(not_found)?;
         *instance.used.lock() = Instant::now();
         Ok(Arc::clone(instance))
@@ -289,10 +293,16 @@ async fn attend(shared: Weak<Shared>, instance: Weak<Instance>) {
         if instance.is_closed.load(Relaxed) {
             return;
         }
-        if instance.used.lock().elapsed() >= IDLE_TIMEOUT {
+        let is_idle = instance.used.lock().elapsed() >= IDLE_TIMEOUT;
+        if is_idle || instance.withdrawal.has_happened() {
+            let reason = if is_idle {
+                "it is idle"
+            } else {
+                "its login is no longer valid"
+            };
             let (_, group, name) = &instance.key;
             info!(
-                "The consumer instance {} of group {} ends, since it is idle.",
+                "The consumer instance {} of group {} ends, since {reason}.",
                 Quoted(name),
                 Quoted(group)
             );

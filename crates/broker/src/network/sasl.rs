@@ -11,7 +11,7 @@ use ottla_security::{
 use parking_lot::RwLock;
 use tracing::warn;
 
-use super::peers::PeerLogin;
+use super::{grants::Grants, peers::PeerLogin};
 use crate::error::StartError;
 
 const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
@@ -22,6 +22,7 @@ pub(crate) struct Sasl {
     /// connection without one needs no login.
     servers: RwLock<BTreeMap<String, Current>>,
     host: Arc<dyn Host>,
+    pub(crate) grants: Grants,
     pub(crate) to_brokers: Option<Arc<PeerLogin>>,
     pub(crate) to_controllers: Option<Arc<PeerLogin>>,
     /// How long a client may take for its first login.
@@ -111,6 +112,7 @@ impl Sasl {
         Self {
             servers: RwLock::new(servers),
             host,
+            grants: Grants::default(),
             to_brokers: to_brokers.map(shared),
             to_controllers: to_controllers.map(shared),
             timeout: settings.timeout,

@@ -55,6 +55,12 @@ impl AsRef<Failure> for Dispatch {
 }
 
 impl Dispatch {
+    /// Closes the connections of deleted users, and of delegation tokens that have expired or were removed.
+    pub(crate) fn enforce_grants(&self) {
+        let (sasl, now) = (&self.sasl, self.clock.now().wall);
+        sasl.grants.enforce(&self.node, sasl, &self.wakers, now);
+    }
+
     pub(crate) fn carry_out(&self, outputs: Vec<Output>) {
         for output in outputs {
             match output {

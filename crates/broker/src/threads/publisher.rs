@@ -5,7 +5,7 @@
 //! on. So a client that has its response finds the change on this node. The logs of a large topic
 //! take seconds. Only the reply that creates the topic waits that long, and a change of leaders
 //! does not wait at all. If a disk is full, the thread tries again periodically to create the logs.
-//! It also applies changed limits of connections and TLS settings.
+//! It also applies changed limits of connections and TLS settings, and closes the connections of deleted users.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -289,7 +289,11 @@ impl PublisherThread {
         match message {
             PublisherMessage::Quorum(QuorumOutput::Publish(image)) => {
                 let offset = image.position().offset;
+                let changes_accounts = !has_same_accounts(&self.node.image(), &image);
                 self.publish(image, received_at, out);
+                if changes_accounts {
+                    self.dispatch.enforce_grants();
+                }
                 self.apply_connection_limits();
                 self.update_listeners();
                 self.published.store(offset.0, Ordering::Release);
@@ -329,6 +333,12 @@ impl PublisherThread {
             }
         }
     }
+}
+
+/// Whether two images share their users and delegation tokens, which they do until a record changes these.
+fn has_same_accounts(old: &Image, new: &Image) -> bool {
+    std::ptr::eq(old.scram(), new.scram())
+        && std::ptr::eq(old.delegation_tokens(), new.delegation_tokens())
 }
 
 /// Whether a partition of `old` has another leader in `new`.

@@ -1,6 +1,9 @@
 //! SASL authentication of a connection, and its renewal (KIP-368).
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use ottla_protocol::{
     Request, encode_request,
@@ -43,6 +46,8 @@ pub(super) struct Login {
     pub(super) request_timeout: Duration,
     /// When the session has to be renewed, if it expires.
     pub(super) renew_at: Option<Instant>,
+    /// Receives the SCRAM salt of the first login.
+    pub(super) salt: Arc<OnceLock<Vec<u8>>>,
 }
 
 impl Login {
@@ -58,6 +63,9 @@ impl Login {
         loop {
             let token;
             (exchange, token) = self.step(exchange, challenge).await?;
+            if let Some(salt) = exchange.scram_salt() {
+                self.salt.get_or_init(|| salt.to_vec());
+            }
             let Some(token) = token else {
                 return Ok(());
             };

@@ -1,8 +1,11 @@
 //! The credentials of the login form, and their verification by a broker.
 
+use std::sync::Arc;
+
 use axum::http::StatusCode;
-use ottla_client::{Admin, Connector, sasl::Mechanism};
+use ottla_client::{Admin, Connection, Connector, sasl::Mechanism};
 use ottla_security::sasl::unverified_token_user;
+use tokio::time::Instant;
 
 use crate::{
     error::{Error, Result},
@@ -68,11 +71,11 @@ impl Credentials {
     }
 
     /// Logs in to a broker. The error does not say whether the user exists.
-    pub(super) async fn verify(&self) -> Result<()> {
-        let result = Admin::new(self.connector.clone())
-            .describe_cluster(false)
-            .await;
-        result.map(drop).map_err(|error| match Error::from(error) {
+    pub(super) async fn verify(&self) -> Result<Arc<Connection>> {
+        let admin = Admin::new(self.connector.clone());
+        let deadline = Instant::now() + self.connector.config.api_timeout;
+        let result = admin.cluster().any(deadline, "login").await;
+        result.map_err(|error| match Error::from(error) {
             error if error.status == StatusCode::UNAUTHORIZED => Error::new(
                 error.status,
                 "The cluster did not accept these credentials.",

@@ -9,7 +9,7 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
 };
 use ottla_client::sasl::Mechanism;
-use ottla_http::Peer;
+use ottla_http::{Peer, withdrawal::Withdrawal};
 use ottla_types::text::Quoted;
 use tokio::time::Instant;
 
@@ -88,7 +88,7 @@ impl Door {
             let from = address
                 .map(|it| format!(" address={it}"))
                 .unwrap_or_default();
-            verified.inspect_err(|error| {
+            let connection = verified.inspect_err(|error| {
                 let user = Quoted(&user);
                 // The name comes last, since it can imitate other fields.
                 tracing::warn!("Console: a login failed: {error}{from} user={user}");
@@ -98,8 +98,9 @@ impl Door {
             tracing::info!("Console: logged in user={principal}{from}");
             self.attempts.succeed(address, &user);
             previous.inspect(|it| it.session.end());
+            let withdrawal = Withdrawal::watch(credentials.connector.clone(), connection);
             self.sessions
-                .begin(credentials, settings.certificates.clone())
+                .begin(credentials, withdrawal, settings.certificates.clone())
         };
         match attempt.await {
             Ok(login) => Ok(cookie.redirect(&login.token, local_url(form.text("next")))),

@@ -6,6 +6,7 @@ use std::{
 };
 
 use axum::http::StatusCode;
+use ottla_http::withdrawal::Withdrawal;
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, sleep};
@@ -22,7 +23,7 @@ const MAX_SESSIONS: usize = 200;
 const MAX_PER_USER: usize = 10;
 const MAX_IDLE: Duration = Duration::from_secs(3600);
 const MAX_AGE: Duration = Duration::from_secs(12 * 3600);
-/// How often credentials are verified again. A broker keeps connections open after their credentials are revoked.
+/// How often credentials are verified again. A broker keeps connections open after a change of the password.
 const VERIFY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A session, with the means to find it and to end it.
@@ -49,15 +50,19 @@ impl Login {
 
     /// Logs in on a new connection, and ends the session if the credentials are refused.
     pub(super) async fn verify(&self) -> Result<()> {
-        let result = self.credentials.verify().await;
+        let result = self.credentials.verify().await.map(drop);
         if result
             .as_ref()
             .is_err_and(|it| it.status == StatusCode::UNAUTHORIZED)
         {
-            tracing::info!(user = %self.session.logged_user(), "Console: the credentials of a session are no longer valid");
-            self.session.end();
+            self.end_as_invalid();
         }
         result
+    }
+
+    fn end_as_invalid(&self) {
+        tracing::info!(user = %self.session.logged_user(), "Console: the credentials of a session are no longer valid");
+        self.session.end();
     }
 }
 
@@ -69,6 +74,7 @@ impl Sessions {
     pub(super) fn begin(
         self: &Arc<Self>,
         credentials: Credentials,
+        withdrawal: Withdrawal,
         certificates: Option<Certificates>,
     ) -> Result<Arc<Login>> {
         let now = Instant::now();
@@ -101,7 +107,11 @@ impl Sessions {
             return Err(Error::new(StatusCode::TOO_MANY_REQUESTS, message));
         }
         logins.push(Arc::clone(&login));
-        tokio::spawn(supervise(Arc::downgrade(self), Arc::clone(&login)));
+        tokio::spawn(supervise(
+            Arc::downgrade(self),
+            Arc::clone(&login),
+            withdrawal,
+        ));
         Ok(login)
     }
 
@@ -115,7 +125,7 @@ impl Sessions {
 }
 
 /// Ends `login` when it expires or its credentials are revoked, and then forgets the credentials.
-async fn supervise(sessions: Weak<Sessions>, login: Arc<Login>) {
+async fn supervise(sessions: Weak<Sessions>, login: Arc<Login>, withdrawal: Withdrawal) {
     let checks = async {
         loop {
             sleep(VERIFY_INTERVAL).await;
@@ -129,6 +139,7 @@ async fn supervise(sessions: Weak<Sessions>, login: Arc<Login>) {
     };
     tokio::select! {
         () = checks => login.session.end(),
+        () = withdrawal.happened() => login.end_as_invalid(),
         () = login.session.ended() => {}
     }
     if let Some(sessions) = sessions.upgrade() {
@@ -149,6 +160,7 @@ mod tests {
                 connector: ClientConfig::new("127.0.0.1:1")?.into(),
                 user: Some(user.to_owned()),
             },
+            Withdrawal::default(),
             None,
         )
     }
@@ -191,7 +203,7 @@ mod tests {
             let mut credentials = Credentials::read(&template, &[Mechanism::OAuthBearer], &form)?;
             credentials.name_token_user(&form, "sub");
             assert_eq!(credentials.display_name(), "alice");
-            sessions.begin(credentials, None)?;
+            sessions.begin(credentials, Withdrawal::default(), None)?;
         }
         let others = (0..MAX_SESSIONS).filter(|it| begin(&sessions, &it.to_string()).is_ok());
         assert_eq!(others.count(), MAX_SESSIONS - MAX_PER_USER - 1);

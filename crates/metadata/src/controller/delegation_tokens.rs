@@ -50,6 +50,13 @@ impl Command for CreateDelegationToken {
         if self.renewers.iter().any(|it| it.principal_type() != "User") {
             return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
         }
+        // The requester's broker may not know of the deletion yet.
+        let users = controller.image.scram();
+        if self.requester.principal_type() == "User"
+            && users.was_just_deleted(self.requester.name(), draft.moment.now.wall)
+        {
+            return Err(ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+        }
         let now = draft.moment.now.wall.0;
         let max_timestamp =
             now.saturating_add(controller.limited(self.max_lifetime_ms, MAX_LIFETIME));
@@ -183,7 +190,7 @@ fn has_expired(token: &DelegationToken, now: i64) -> bool {
     token.expiration_timestamp.min(token.max_timestamp) < now
 }
 
-fn removal(id: &str) -> VersionedRecord {
+pub(super) fn removal(id: &str) -> VersionedRecord {
     let record = RemoveDelegationTokenRecord {
         token_id: id.to_owned().into(),
         ..RemoveDelegationTokenRecord::default()

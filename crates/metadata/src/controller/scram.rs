@@ -1,8 +1,8 @@
-//! Changes of SCRAM credentials.
+//! Changes of SCRAM credentials. A user's delegation tokens are removed with its last credential.
 //!
 //! Spec: KIP-554, KIP-900.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::{
     messages::{
@@ -11,10 +11,13 @@ use ottla_protocol::{
     },
     metadata::{MetadataRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord},
 };
-use ottla_security::sasl::scram::{Credential, Hash, ITERATIONS};
+use ottla_security::{
+    Principal,
+    sasl::scram::{Credential, Hash, ITERATIONS},
+};
 use ottla_types::ErrorCode;
 
-use super::{Command, Controller, Draft};
+use super::{Command, Controller, Draft, delegation_tokens::removal};
 use crate::{Image, Refusal, VersionedRecord};
 
 impl Command for AlterUserScramCredentialsRequest<'_> {
@@ -41,6 +44,16 @@ impl Command for AlterUserScramCredentialsRequest<'_> {
             };
             by_user.entry(user).and_modify(repeat).or_insert(change);
         }
+        let is_last = |user: &str| image.scram().mechanisms_of(user).count() == 1;
+        let deleted = by_user.iter().filter(|(user, change)| {
+            matches!(
+                change,
+                Ok(MetadataRecord::RemoveUserScramCredentialRecord(_))
+            ) && is_last(user)
+        });
+        let deleted = deleted
+            .map(|(user, _)| Principal::user(user).to_string())
+            .collect();
         let outcomes = by_user.into_iter().map(|(user, change)| {
             let outcome = change.map(|record| draft.push(VersionedRecord::new(record, 0)));
             (user.to_owned(), outcome)
@@ -50,8 +63,22 @@ impl Command for AlterUserScramCredentialsRequest<'_> {
             outcomes
                 .iter_mut()
                 .for_each(|it| it.1 = Err(refusal.clone()));
+        } else {
+            remove_tokens(image, &deleted, draft);
         }
         outcomes
+    }
+}
+
+/// Removes the tokens that `deleted` principals own or have requested. A requester knows the token's HMAC.
+fn remove_tokens(image: &Image, deleted: &BTreeSet<String>, draft: &mut Draft) {
+    let tokens = image.delegation_tokens().iter();
+    let tokens =
+        tokens.filter(|(_, it)| deleted.contains(&it.owner) || deleted.contains(&it.requester));
+    // Many tokens must not prevent the deletion. They go first, so that a deletion which is cut short can be repeated.
+    draft.records.splice(..0, tokens.map(|(id, _)| removal(id)));
+    if draft.is_excessive() {
+        draft.allow_splitting();
     }
 }
 

@@ -13,9 +13,9 @@ use ottla_protocol::metadata::{
     UserScramCredentialRecord,
 };
 use ottla_security::acl::{Acl, AclIndex, AclOperation, PatternType, Permission, ResourceType};
-use ottla_types::{Uuid, shared_map::SharedMap};
+use ottla_types::{Offset, Uuid, WallMs, shared_map::SharedMap};
 
-use crate::{ReplayFault, VersionedRecord};
+use crate::{Position, ReplayFault, VersionedRecord};
 
 /// One access control entry, in Kafka's numbers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -157,15 +157,37 @@ impl fmt::Debug for ScramCredential {
 }
 
 /// All SCRAM credentials, by mechanism (1 SHA-256, 2 SHA-512) and user.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+///
+/// A user exists from its first credential until its last one is removed.
+#[derive(Clone, Debug, Default)]
 pub struct ScramCredentials {
     mechanisms: BTreeMap<i8, BTreeMap<String, ScramCredential>>,
     /// The users, by the kind of their credentials.
     kinds: BTreeMap<CredentialKind, BTreeSet<String>>,
+    /// The offset from which each user is known to exist.
+    created: SharedMap<String, Offset>,
+    /// The time of each deletion of a user, for [`DELETION_MEMORY_MS`].
+    deleted: BTreeMap<String, WallMs>,
 }
+
+/// How long the deletion of a user is remembered. The requests that it has sent before arrive within this time.
+const DELETION_MEMORY_MS: i64 = 60_000;
+
+/// Ignores when users were created and deleted, which snapshots do not store.
+impl PartialEq for ScramCredentials {
+    fn eq(&self, other: &Self) -> bool {
+        self.mechanisms == other.mechanisms
+    }
+}
+
+impl Eq for ScramCredentials {}
 
 /// The mechanism, the iteration count, the salt's length, and whether the salt has only digits and lower-case letters.
 type CredentialKind = (i8, i32, usize, bool);
+
+fn is_recent(deletion: WallMs, now: WallMs) -> bool {
+    now.0.saturating_sub(deletion.0) < DELETION_MEMORY_MS
+}
 
 fn kind_of(mechanism: i8, credential: &ScramCredential) -> CredentialKind {
     let salt = &credential.salt;
@@ -180,6 +202,35 @@ impl ScramCredentials {
     #[must_use]
     pub fn of(&self, mechanism: i8, user: &str) -> Option<&ScramCredential> {
         self.mechanisms.get(&mechanism)?.get(user)
+    }
+
+    /// The offset from which `user` is known to exist. It stays when a password changes, and differs if the user is
+    /// deleted and created again. The values of different nodes cannot be compared.
+    #[must_use]
+    pub fn created_at(&self, user: &str) -> Option<Offset> {
+        self.created.get(user).copied()
+    }
+
+    /// The mechanisms for which `user` has a credential.
+    pub(crate) fn mechanisms_of(&self, user: &str) -> impl Iterator<Item = i8> {
+        let own = self.mechanisms.iter();
+        own.filter_map(move |(mechanism, users)| users.contains_key(user).then_some(*mechanism))
+    }
+
+    /// Whether `user` was deleted a moment ago, and has not been created again.
+    pub(crate) fn was_just_deleted(&self, user: &str, now: WallMs) -> bool {
+        self.deleted.get(user).is_some_and(|at| is_recent(*at, now))
+    }
+
+    /// Takes the times of creation from `earlier`, for the users that still have one of their credentials.
+    pub(super) fn continue_from(&mut self, earlier: &Self) {
+        for (mechanism, user, credential) in earlier.iter() {
+            if self.of(mechanism, user) == Some(credential)
+                && let Some(offset) = earlier.created_at(user)
+            {
+                self.created.insert(user.to_owned(), offset);
+            }
+        }
     }
 
     /// Every credential: mechanism, user, credential.
@@ -210,7 +261,11 @@ impl ScramCredentials {
         }
     }
 
-    pub(super) fn put(&mut self, record: &UserScramCredentialRecord<'_>) {
+    pub(super) fn put(&mut self, at: Position, record: &UserScramCredentialRecord<'_>) {
+        if self.created_at(&record.name).is_none() {
+            self.created.insert(record.name.to_string(), at.offset);
+            self.deleted.remove(&*record.name);
+        }
         let credential = ScramCredential {
             salt: record.salt.to_vec(),
             stored_key: record.stored_key.to_vec(),
@@ -229,6 +284,7 @@ impl ScramCredentials {
 
     pub(super) fn remove(
         &mut self,
+        at: Position,
         record: &RemoveUserScramCredentialRecord<'_>,
     ) -> Result<(), ReplayFault> {
         let unknown = || ReplayFault::UnknownScramCredential {
@@ -243,6 +299,11 @@ impl ScramCredentials {
         users.remove(&*record.name).ok_or_else(unknown)?;
         if users.is_empty() {
             self.mechanisms.remove(&record.mechanism);
+        }
+        if self.mechanisms_of(&record.name).next().is_none() {
+            self.created.remove(&*record.name);
+            self.deleted.retain(|_, it| is_recent(*it, at.timestamp));
+            self.deleted.insert(record.name.to_string(), at.timestamp);
         }
         Ok(())
     }

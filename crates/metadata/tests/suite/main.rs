@@ -11,3 +11,4 @@ mod reassignments;
 #[path = "../support/mod.rs"]
 mod support;
 mod system_topics;
+mod users;

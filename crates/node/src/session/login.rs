@@ -29,7 +29,7 @@ use ottla_types::{
     text::{Escaped, Quoted},
 };
 
-use super::accounts::ImageAccounts;
+use super::{Grant, accounts::ImageAccounts};
 use crate::{admission::ConnectionFacts, node::Node, request::Reply};
 
 /// The least time between two re-authentications.
@@ -56,6 +56,7 @@ pub(super) struct Login {
     state: State,
     /// The result of the last login, which a re-authentication has to repeat.
     granted: Option<(Mechanism, Identity)>,
+    pub(super) grant: Option<Grant>,
     renewed_at: Option<Mono>,
     /// The number of ApiVersions requests that were answered.
     greetings: u8,
@@ -107,6 +108,7 @@ impl Login {
             server,
             state: State::New,
             granted: None,
+            grant: None,
             renewed_at: None,
             greetings: 0,
         }
@@ -318,6 +320,7 @@ impl Login {
         self.state = State::Open {
             ends_at: lifetime.map(|lifetime| now.mono + lifetime),
         };
+        self.grant = Grant::of(&identity, step.delegation_token, &image, &self.server);
         self.granted = Some((exchange.mechanism(), identity));
         Ok((step.token, lifetime))
     }

@@ -241,6 +241,16 @@ enum State {
 }
 
 impl ClientExchange {
+    /// The salt of the user's SCRAM credential, between the client's proof and the server's answer to it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn scram_salt(&self) -> Option<&[u8]> {
+        match &self.state {
+            State::ScramProved(proved) => Some(&proved.salt),
+            _ => None,
+        }
+    }
+
     /// Takes the server's last token, which is empty at first. Returns the next token to send, or `None` once the
     /// client is authenticated.
     pub fn step(&mut self, challenge: &[u8]) -> Result<Option<Vec<u8>>, LoginError> {

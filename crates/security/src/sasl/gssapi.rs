@@ -121,6 +121,7 @@ impl Acceptor {
             token: None,
             identity: Some(Identity::new(Principal::user(&user), authentication)),
             expires: None,
+            delegation_token: None,
         })
     }
 }

@@ -36,6 +36,10 @@ impl Users {
         Ok(Self(users.collect()))
     }
 
+    pub(super) fn contains(&self, user: &str) -> bool {
+        self.0.contains_key(user)
+    }
+
     /// Checks a client's message against the passwords.
     pub(super) fn verify(&self, message: &[u8]) -> Result<Step, Rejection> {
         verify(message, |name, password| {

@@ -136,6 +136,13 @@ impl Server {
         })
     }
 
+    /// Whether the JAAS entry for PLAIN has a password for `user`.
+    #[must_use]
+    pub fn has_plain_user(&self, user: &str) -> bool {
+        let mut verifiers = self.enabled.iter().map(|it| &it.verifier);
+        verifiers.any(|it| matches!(it, Verifier::Plain(users) if users.contains(user)))
+    }
+
     /// The largest frame that a client may send before it is authenticated.
     #[must_use]
     pub const fn request_max_bytes(&self) -> usize {

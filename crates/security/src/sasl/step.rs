@@ -53,6 +53,8 @@ pub struct Step {
     pub identity: Option<Identity>,
     /// The time at which the client's credential expires.
     pub expires: Option<WallMs>,
+    /// The id of the delegation token with which the client has logged in.
+    pub delegation_token: Option<String>,
 }
 
 impl Step {
@@ -61,6 +63,7 @@ impl Step {
             token: Some(token),
             identity: None,
             expires: None,
+            delegation_token: None,
         }
     }
 
@@ -73,6 +76,7 @@ impl Step {
             token: Some(token),
             identity: Some(identity),
             expires,
+            delegation_token: None,
         }
     }
 }

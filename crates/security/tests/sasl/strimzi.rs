@@ -274,6 +274,9 @@ fn a_plain_password_is_a_client_secret_or_the_users_own_token() {
     let tokens_only = server(&world, KEYS).unwrap();
     assert_eq!(plain(&tokens_only, "alice", &token).unwrap(), "alice");
     assert_eq!(plain(&tokens_only, "bob", &token), None);
+    let mut exchange = tokens_only.exchange(Mechanism::Plain).unwrap();
+    let step = exchange.step(format!("\0alice\0{token}").as_bytes(), world.now(), &*world);
+    assert!(step.unwrap().expires > Some(world.now()));
 
     let options = format!("{KEYS} oauth.token.endpoint.uri='https://token' oauth.scope='a b'");
     let with_grant = server(&world, &options).unwrap();

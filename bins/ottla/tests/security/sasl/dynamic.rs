@@ -73,12 +73,16 @@ fn a_listener_is_added_reconfigured_kept_and_removed() {
         alice.call(12, &request).unwrap()["brokers"][0]["port"] == address.port()
     });
 
-    assert!(set(&server, &users("user_bob=pencil")).0);
+    let mut idle = log_in(new, "alice").unwrap();
+    assert!(set(&server, &users("user_alice=crayon user_bob=pencil")).0);
     server.wait_for("Listener NEW has applied its dynamic SASL settings");
     assert!(log_in(new, "alice").is_none() && log_in(new, "bob").is_some());
     assert!(alice.is_served());
     assert_eq!(alice.handshake("PLAIN", 1), Some(0));
     assert_eq!(alice.token(b"\0alice\0pencil").unwrap().0, 58);
+    assert!(idle.is_served());
+    assert!(set(&server, &users("user_bob=pencil")).0);
+    assert!(idle.is_closed());
     let (_, described) = configs(&server, "--describe");
     assert!(
         described.contains(JAAS) && !described.contains("pencil"),

@@ -34,7 +34,7 @@ impl Peer {
         Self(stream)
     }
 
-    pub(super) fn after_handshake(address: &str, mechanism: &str, version: i16) -> Self {
+    pub(crate) fn after_handshake(address: &str, mechanism: &str, version: i16) -> Self {
         let mut peer = Self::open(address);
         assert_eq!(peer.handshake(mechanism, version), Some(0));
         peer
@@ -92,7 +92,7 @@ impl Peer {
     }
 
     /// Whether a Metadata request is answered.
-    pub(super) fn is_served(&mut self) -> bool {
+    pub(crate) fn is_served(&mut self) -> bool {
         self.call(12, &MetadataRequest::default()).is_some()
     }
 
@@ -103,7 +103,7 @@ impl Peer {
     }
 
     /// The error code of the response, and its message or token.
-    pub(super) fn token(&mut self, token: &[u8]) -> Option<(i16, String)> {
+    pub(crate) fn token(&mut self, token: &[u8]) -> Option<(i16, String)> {
         self.send_token(token);
         let frame = self.receive()?;
         let mut body = parse_response(ApiKey::SASL_AUTHENTICATE, 2, &frame)

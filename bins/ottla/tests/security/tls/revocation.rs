@@ -2,13 +2,14 @@
 
 use std::fs;
 
-use ottla_client::{Admin, AlterConfig, ConfigResource};
+use ottla_client::{Admin, AlterConfig, Cluster, ConfigResource};
+use ottla_protocol::messages::MetadataRequest;
 
 use super::{Pki, block_on, connector, plain, tls_address};
 use crate::{manual::block, server::Server, shell::succeed};
 
 #[test]
-fn a_revoked_client_is_refused_without_a_restart() {
+fn a_revoked_client_is_disconnected_and_refused_without_a_restart() {
     if crate::shell::skip_without_openssl_3() {
         return;
     }
@@ -35,7 +36,19 @@ fn a_revoked_client_is_refused_without_a_restart() {
     let is_admitted = |name| is_admitted(&pki, &address, name);
     assert!(is_admitted("alice"));
 
-    succeed(directory, revoke);
+    block_on(async {
+        let open = async |name: &str| {
+            let settings = pki.client(Some(directory.join(format!("{name}.pem"))));
+            Cluster::new(connector(&address, &settings))
+                .node(-1)
+                .await
+                .unwrap()
+        };
+        let (alice, bob) = (open("alice").await, open("bob").await);
+        succeed(directory, revoke);
+        alice.ended().await;
+        bob.call(&MetadataRequest::default()).await.unwrap();
+    });
     assert!(!is_admitted("alice") && is_admitted("bob"));
     server.wait_for("Reloaded 1 revocation list with 1 certificate");
     server.wait_for("certificate \"CN=alice\" is refused: it was revoked on");

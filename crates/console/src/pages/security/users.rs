@@ -265,8 +265,8 @@ pub(super) async fn delete(visit: Visit, form: Fields) -> Result<Response> {
         None => change.unchecked(lockout::unknown_users(&visit)),
     };
     change = change.destructive(
-        "The user's password is no longer accepted. Delegation tokens that the user owns still log in as the user: expire them \
-         with ottla delegation-tokens. Open connections last until they authenticate again. The user's ACLs and quotas stay.",
+        "The user's password is no longer accepted. Ottla also closes the user's connections and removes its delegation tokens, \
+         which Apache Kafka does not. The user's ACLs and quotas stay.",
     );
     if visit.session.user.as_deref() == Some(name) {
         change = change.warning("You are logged in as this user.");

@@ -26,6 +26,7 @@ pub(crate) struct Started {
 /// A client that has sent its proof.
 pub(crate) struct Proved {
     server_signature: Vec<u8>,
+    pub(crate) salt: Vec<u8>,
 }
 
 impl Started {
@@ -77,7 +78,13 @@ impl Started {
         let proof = STANDARD.encode(xor(&hash.client_key(&salted), &signature));
         let server_signature = hash.hmac(&keys.server_key, signed.as_bytes());
         let message = format!("{last},p={proof}").into_bytes();
-        Ok((Proved { server_signature }, message))
+        Ok((
+            Proved {
+                server_signature,
+                salt,
+            },
+            message,
+        ))
     }
 }
 

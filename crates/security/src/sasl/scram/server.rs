@@ -118,7 +118,10 @@ impl Verifier {
         };
         let signature = STANDARD.encode(hash.hmac(&keys.server_key, signed.as_bytes()));
         let message = format!("v={signature}").into_bytes();
-        Ok(Step::success(message, identity, expires))
+        Ok(Step {
+            delegation_token: state.is_token.then(|| state.user.clone()),
+            ..Step::success(message, identity, expires)
+        })
     }
 
     /// The keys, identity and expiry of the name in the first message.

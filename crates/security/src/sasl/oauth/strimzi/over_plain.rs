@@ -68,22 +68,33 @@ impl OverPlain {
         all
     }
 
-    /// Checks a client's message. As in Apache Kafka, the session does not end with the token.
+    /// Checks a client's message. The session ends when the token expires.
     pub(crate) fn verify(&self, message: &[u8], now: WallMs) -> Result<Step, Rejection> {
-        plain::verify(message, |user, password| {
+        let mut expires = None;
+        let step = plain::verify(message, |user, password| {
             let _turn = self.validator.take_turn()?;
             let password = Secret::new(String::from_utf8_lossy(password));
-            self.principal(user, password.expose(), now)
-                .map_err(|cause| {
-                    plain::refusal(format_args!(
-                        "the token of {} is refused, since {cause}",
-                        quoted(user)
-                    ))
-                })
-        })
+            let (principal, end) =
+                self.principal(user, password.expose(), now)
+                    .map_err(|cause| {
+                        plain::refusal(format_args!(
+                            "the token of {} is refused, since {cause}",
+                            quoted(user)
+                        ))
+                    })?;
+            expires = Some(end);
+            Ok(principal)
+        })?;
+        Ok(Step { expires, ..step })
     }
 
-    fn principal(&self, user: &str, password: &str, now: WallMs) -> Result<Principal, String> {
+    /// The principal of a login, and the expiry of its token.
+    fn principal(
+        &self,
+        user: &str,
+        password: &str,
+        now: WallMs,
+    ) -> Result<(Principal, WallMs), String> {
         let (token, is_own) = match (password.strip_prefix(TOKEN_PREFIX), &self.grant) {
             (None, Some((endpoint, form))) => {
                 let response = endpoint.ask(
@@ -102,14 +113,12 @@ impl OverPlain {
         if token.is_empty() || !token.bytes().all(|it| it.is_ascii_graphic()) {
             return Err("it is not a bearer token".to_owned());
         }
-        let subject = self.validator.validate(token, now)?.subject;
+        let valid = self.validator.validate(token, now)?;
+        let subject = valid.subject;
         if is_own && subject != user {
             return Err(format!("it belongs to {}", quoted(&subject)));
         }
-        Ok(Principal::user(if self.has_builder {
-            &subject
-        } else {
-            user
-        }))
+        let name = if self.has_builder { &subject } else { user };
+        Ok((Principal::user(name), valid.expires))
     }
 }
