@@ -5,7 +5,7 @@
 //!
 //! A1  visitors of the console, the registry and the proxy get neither the node's key nor its login, and only those are
 //!     admitted whom a Kafka listener would admit
-//! A2  the ports of a JMX exporter agent and of Strimzi's reporter serve only the node's own metrics, and are closed if they are turned off
+//! A2  the ports of a JMX exporter agent and of Strimzi's reporter serve only those of the node's own metrics that their filters admit, and are closed if they are turned off
 //! A3  the default address never keeps a node from starting
 
 mod agent;
@@ -19,6 +19,7 @@ mod exposure;
 mod health;
 mod identity;
 mod in_sync;
+mod jmx;
 #[cfg_attr(not(feature = "schemas"), path = "admin/no_registry.rs")]
 mod registry;
 #[cfg_attr(not(feature = "rest"), path = "admin/no_rest.rs")]
@@ -177,12 +178,13 @@ impl AdminListener {
         let metrics = has_metrics
             .then(|| routes::Metrics::new(&shared).map(Arc::new))
             .transpose()?;
-        if let (Some((socket, address)), Some(metrics)) = (agent, &metrics) {
+        if let (Some(((socket, address), samples)), Some(metrics)) = (agent, &metrics) {
             info!(
                 "Serving metrics at {}/metrics, in place of the JMX exporter agent.",
                 url(address, false)
             );
-            sites.push((socket, routes::for_agent(metrics), options(None)));
+            let router = routes::for_agent(metrics).layer(Extension(samples));
+            sites.push((socket, router, options(None)));
         }
         if let (Some(((socket, address), allowlist)), Some(metrics)) = (reporter, &metrics) {
             info!(
@@ -231,7 +233,7 @@ impl AdminListener {
         });
         let agent = sockets::bind_agent(config, defaults, probe);
         let admin = sockets::bind_admin(config, defaults, probe);
-        let [has_agent, has_admin] = [&agent, &admin].map(|it| !matches!(it, Ok(None)));
+        let (has_agent, has_admin) = (!matches!(agent, Ok(None)), !matches!(admin, Ok(None)));
         let styles = (has_agent || has_admin).then(|| routes::styles(config).err());
         let console = sasl.filter(|_| has_admin);
         let console = console.and_then(|sasl| console::check(config, sasl).err());

@@ -30,5 +30,5 @@ pub use histogram::Histogram;
 pub use meters::Meters;
 pub use metric::{Kind, Metric, Name, Section};
 pub use quantiles::{Distribution, SlidingWindow};
-pub use scrape::{CONTENT_TYPE, Scrape, Series, Value};
+pub use scrape::{CONTENT_TYPE, Filter, Scrape, Series, Value};
 pub use style::{Selection, Style, UnknownStyle};

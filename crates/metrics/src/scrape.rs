@@ -1,6 +1,6 @@
 //! The writer of the Prometheus text format, version 0.0.4.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt::Debug, panic::RefUnwindSafe, sync::Arc};
 
 use crate::{Distribution, Histogram, Metric, Name, Selection, quantiles::QUANTILES};
 
@@ -52,12 +52,19 @@ impl Value {
     }
 }
 
+/// A choice among the samples of a [`Scrape`].
+pub trait Filter: Debug + RefUnwindSafe + Send + Sync {
+    /// Whether a sample is written under `name`. `labels` are the values of the declared labels.
+    fn admits(&self, metric: &Metric, name: &Name, labels: &[&str]) -> bool;
+}
+
 /// The response to one scrape, while it is being written.
 ///
 /// Samples may be added in any order. A metric without samples does not appear.
 #[derive(Debug)]
 pub struct Scrape {
     selection: Selection,
+    filter: Option<Arc<dyn Filter>>,
     /// The index in `families` of each name. The format requires the lines of a name to be adjacent.
     by_name: BTreeMap<&'static str, usize>,
     families: Vec<String>,
@@ -71,10 +78,18 @@ impl Scrape {
     pub const fn new(selection: Selection) -> Self {
         Self {
             selection,
+            filter: None,
             by_name: BTreeMap::new(),
             families: Vec::new(),
             tail: String::new(),
         }
+    }
+
+    /// Leaves out the samples that `filter` does not admit.
+    #[must_use]
+    pub fn with_filter(mut self, filter: Option<Arc<dyn Filter>>) -> Self {
+        self.filter = filter;
+        self
     }
 
     /// The names and series that the scrape contains.
@@ -111,6 +126,7 @@ impl Scrape {
         Series {
             metric,
             names: names.collect(),
+            filter: self.filter.as_deref(),
             families: &mut self.families,
             tail: &mut self.tail,
         }
@@ -138,6 +154,7 @@ fn selected(selection: Selection, metric: &Metric) -> impl Iterator<Item = &'sta
 pub struct Series<'a> {
     metric: &'static Metric,
     names: Vec<(&'static Name, usize)>,
+    filter: Option<&'a dyn Filter>,
     families: &'a mut Vec<String>,
     tail: &'a mut String,
 }
@@ -173,10 +190,23 @@ impl Series<'_> {
 
     fn write(&mut self, suffix: &str, values: &[&str], last: Option<(&str, &str)>, value: Value) {
         debug_assert!(values.len() <= self.metric.labels.len());
+        let filter = self.filter.map(|filter| {
+            let quantile = last.filter(|(label, _)| *label == "quantile");
+            (
+                filter,
+                [values, quantile.map(|it| it.1).as_slice()].concat(),
+            )
+        });
         // Most names of a metric have the same labels, and share the rest of the line.
         let mut is_tail_plain = false;
         for &(name, index) in &self.names {
             if name.omits_total && values.iter().all(|value| value.is_empty()) {
+                continue;
+            }
+            if filter
+                .as_ref()
+                .is_some_and(|(it, labels)| !it.admits(self.metric, name, labels))
+            {
                 continue;
             }
             let is_plain = name.has_plain_labels();

@@ -41,16 +41,15 @@ impl<'a> Agent<'a> {
         with_host("", argument).or_else(|| split.and_then(|(host, rest)| with_host(host, rest)))
     }
 
-    /// The keys by which the agent's file selects metrics. Fails if the file protects the port, or may do so. A missing
-    /// file has no keys.
-    pub(super) fn read_filters(&self) -> Result<Vec<&'static str>, String> {
+    /// The text of the agent's file; `None` if it is missing. Fails if the file protects the port, or may do so.
+    pub(super) fn read(&self) -> Result<Option<String>, String> {
         let file = self.file;
         match fs::read_to_string(file) {
             Ok(text) if asks_for_protection(&text) => {
                 Err(format!("{file} asks for TLS or a login"))
             }
-            Ok(text) => Ok(filters(&text)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            Ok(text) => Ok(Some(text)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(format!(
                 "{file} may ask for TLS or a login, and cannot be read: {error}"
             )),
@@ -60,7 +59,7 @@ impl<'a> Agent<'a> {
 
 /// A clause on the metric names of an exporter's `file` that this node lacks. `None` if the file is missing, or gives served names.
 pub(super) fn lost_names(file: &str) -> Option<String> {
-    // `read_filters` reports a file that cannot be read.
+    // `Agent::read` reports a file that cannot be read.
     lost_names_in(&fs::read_to_string(file).ok()?)
 }
 
@@ -71,7 +70,7 @@ fn lost_names_in(text: &str) -> Option<String> {
             "it lacks lowercaseOutputName: true, and Ottla's names are in lower case".to_owned(),
         );
     }
-    if !filters(text).contains(&"rules") {
+    if !bare_lines(text).any(|line| line.contains("rules:")) {
         return Some(
             "it has no rules, and Ottla serves few of the exporter's default names".to_owned(),
         );
@@ -109,30 +108,12 @@ fn has_served_prefix(template: &str) -> bool {
     names.any(|it| it.name.starts_with(&prefix))
 }
 
-/// The keys with which the exporter leaves metrics out. With `rules`, it drops those that match no rule.
-const FILTERS: [&str; 8] = [
-    "includeObjectNames",
-    "excludeObjectNames",
-    "whitelistObjectNames",
-    "blacklistObjectNames",
-    "includeObjectNameAttributes",
-    "excludeObjectNameAttributes",
-    "metricFilter",
-    "rules",
-];
-
 /// The lines of a YAML file, without comment lines, quotes and spaces.
 fn bare_lines(text: &str) -> impl Iterator<Item = String> {
     let lines = text
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'));
     lines.map(|line| line.replace(['"', '\'', ' '], ""))
-}
-
-/// The [`FILTERS`] that a YAML file has.
-fn filters(text: &str) -> Vec<&'static str> {
-    let has = |key: &&str| bare_lines(text).any(|line| line.contains(&format!("{key}:")));
-    FILTERS.into_iter().filter(has).collect()
 }
 
 /// Whether a YAML file has `ssl` or `authentication` after `httpServer`. In doubt it says yes.
@@ -161,17 +142,6 @@ mod tests {
             assert_eq!(find(wrong), None, "{wrong}");
         }
         assert_eq!(Agent::find("-javaagent:/other.jar=1:x"), None);
-    }
-
-    #[test]
-    fn filters_are_found_in_block_and_flow_style() {
-        let block = "blacklistObjectNames:\n  - a:*\n# metricFilter:\nrules :\n  - pattern: b\n";
-        assert_eq!(filters(block), ["blacklistObjectNames", "rules"]);
-        assert_eq!(
-            filters(r#"{"includeObjectNames": ["java.lang:*"]}"#),
-            ["includeObjectNames"]
-        );
-        assert!(filters("lowercaseOutputName: true\n").is_empty());
     }
 
     #[test]

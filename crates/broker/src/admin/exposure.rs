@@ -1,7 +1,8 @@
-//! The security requirements of a node's listeners, and the choice of a listener for the console or the registry.
+//! The security requirements of a node's listeners and metrics, and the choice of a listener for the console or the registry.
 
 use ottla_config::{BrokerConfig, Endpoint, SecurityProtocol};
 use ottla_console::Console;
+use ottla_metrics::{Filter, Metric, Name};
 use ottla_security::sasl::Mechanism;
 
 use crate::network::sasl::Sasl;
@@ -31,6 +32,34 @@ pub(super) fn is_secured(config: &BrokerConfig) -> bool {
         false => config.listeners.listeners.iter().collect(),
     };
     config.authorizer().is_some() || listeners.iter().any(|it| authenticates(config, it))
+}
+
+/// Admits the samples that name no topic, group, link, user or client.
+#[derive(Debug)]
+pub(super) struct Nameless;
+
+impl Filter for Nameless {
+    fn admits(&self, metric: &Metric, _: &Name, labels: &[&str]) -> bool {
+        names_in(metric, labels).next().is_none()
+    }
+}
+
+/// The values among a sample's `labels` that name a topic, group, link, user or client.
+pub(super) fn names_in<'a>(metric: &Metric, labels: &[&'a str]) -> impl Iterator<Item = &'a str> {
+    let is_name = |label: &str| {
+        [
+            "topic",
+            "group",
+            "link",
+            "user",
+            "client_id",
+            "transactional_id",
+        ]
+        .iter()
+        .any(|it| label.contains(it))
+    };
+    let labels = metric.labels.iter().zip(labels);
+    labels.filter_map(move |(label, value)| (is_name(label) && !value.is_empty()).then_some(*value))
 }
 
 /// The broker's listeners, without the inter-broker listener if there is another.

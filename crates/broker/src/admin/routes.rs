@@ -18,9 +18,10 @@ use tokio::{sync::Semaphore, task::spawn_blocking};
 use super::{
     Shared, certificates,
     clients::{self, PerCertificate},
-    exposure,
+    exposure::{self, Nameless},
     health::{Phase, readiness},
     in_sync::SyncCheck,
+    sockets::Samples,
     strimzi::Allowlist,
 };
 use crate::{error::StartError, process::ProcessMetrics};
@@ -36,6 +37,9 @@ const ALWAYS: [Style; 6] = [
     Style::Cluster,
     Style::Kminion,
 ];
+
+const NEEDS_CERTIFICATE: &str = "The metrics name topics, groups and users, so a node with authentication or ACLs serves them only to \
+    clients with a trusted certificate. Local clients get /metrics without those names. To serve everything to anyone, set ottla.metrics.access=any.";
 
 /// A status with a sentence.
 pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
@@ -150,24 +154,24 @@ async fn in_sync(
 async fn check_access(
     State(metrics): State<Arc<Metrics>>,
     Extension(peer): Extension<Peer>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Result<Response, Refusal> {
-    let config = &metrics.shared.config;
-    let reason = match &*config.admin.metrics_access {
-        "none" => "The metrics are turned off by ottla.metrics.access=none.",
-        "auto"
-            if metrics.is_secured
-                && peer.subject.is_none()
-                && !is_local(&metrics.shared, &peer, &request) =>
-        {
-            "The metrics name topics, groups and users, so a node with authentication or ACLs serves them only to \
-             local clients and to those with a trusted certificate. To serve them to anyone, set \
-             ottla.metrics.access=any."
+    let forbidden = |reason: &str| Err(Refusal(StatusCode::FORBIDDEN, reason.to_owned()));
+    match &*metrics.shared.config.admin.metrics_access {
+        "none" => return forbidden("The metrics are turned off by ottla.metrics.access=none."),
+        "auto" if metrics.is_secured && peer.subject.is_none() => {
+            // Loopback proves nothing: other users of the machine have it, and so does a proxy's traffic.
+            if request.uri().path() != "/metrics" || !is_local(&metrics.shared, &peer, &request) {
+                return forbidden(NEEDS_CERTIFICATE);
+            }
+            request
+                .extensions_mut()
+                .insert::<Samples>(Some(Arc::new(Nameless)));
         }
-        _ => return Ok(next.run(request).await),
-    };
-    Err(Refusal(StatusCode::FORBIDDEN, reason.to_owned()))
+        _ => {}
+    }
+    Ok(next.run(request).await)
 }
 
 /// Whether a request is from this machine, and not from a foreign site in a local browser (DNS rebinding).
@@ -185,9 +189,11 @@ fn is_local(shared: &Shared, peer: &Peer, request: &Request) -> bool {
 async fn of_node(
     State(metrics): State<Arc<Metrics>>,
     allowlist: Option<Extension<Allowlist>>,
+    samples: Option<Extension<Samples>>,
     parameters: Parameters,
 ) -> Result<Response, Refusal> {
-    let mut scrape = Scrape::new(metrics.selection(&parameters)?);
+    let mut scrape =
+        Scrape::new(metrics.selection(&parameters)?).with_filter(samples.and_then(|it| it.0));
     let identity = AppendHeaders(identity_headers(&metrics.shared));
     let permit = Arc::clone(&metrics.scrapes).acquire_owned().await;
     let text = spawn_blocking(move || {

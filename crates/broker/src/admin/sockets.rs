@@ -3,16 +3,19 @@
 use std::{
     io,
     net::{SocketAddr, TcpListener},
+    sync::Arc,
 };
 
 use ottla_config::BrokerConfig;
+use ottla_metrics::Filter;
 use ottla_types::text::{Escaped, Quoted};
 use socket2::{Domain, Socket, Type};
 use tracing::{info, warn};
 
 use super::{
     agent::{Agent, lost_names},
-    exposure,
+    exposure::{self, Nameless},
+    jmx::Filters,
 };
 use crate::{
     admin_defaults::AdminDefaults,
@@ -90,11 +93,25 @@ fn bind_default<T>(config: &BrokerConfig, address: SocketAddr, listen: Listen<'_
     bound.inspect_err(report).ok()
 }
 
+/// The choice among the samples that a port serves. `None` serves all.
+pub(super) type Samples = Option<Arc<dyn Filter>>;
+
+/// The samples that the agent's file selects. If the file is missing, a secured node serves no names.
+fn samples_of(agent: &Agent<'_>, config: &BrokerConfig) -> Result<Samples, String> {
+    Ok(match agent.read()? {
+        Some(text) => Some(Arc::new(
+            Filters::parse(&text).map_err(|reason| format!("{} {reason}", agent.file))?,
+        )),
+        None if exposure::is_secured(config) => Some(Arc::new(Nameless)),
+        None => None,
+    })
+}
+
 pub(super) fn bind_agent<T>(
     config: &BrokerConfig,
     defaults: &AdminDefaults,
     listen: Listen<'_, T>,
-) -> Result<Option<T>, StartError> {
+) -> Result<Option<(T, Samples)>, StartError> {
     let agent = match Agent::find(&defaults.java_options) {
         None => return Ok(None),
         Some(_) if config.admin.metrics_access == "none" => {
@@ -103,13 +120,13 @@ pub(super) fn bind_agent<T>(
             );
             return Ok(None);
         }
-        Some(Ok(agent)) => agent.read_filters().map(|filters| (agent, filters)),
+        Some(Ok(agent)) => samples_of(&agent, config).map(|samples| (agent, samples)),
         Some(Err(argument)) => Err(format!(
             "its argument {} is not [HOST:]PORT:FILE",
             Quoted(&argument)
         )),
     };
-    let (agent, filters) = match agent {
+    let (agent, samples) = match agent {
         Ok(found) => found,
         Err(reason) => {
             warn!(
@@ -118,16 +135,6 @@ pub(super) fn bind_agent<T>(
             return Ok(None);
         }
     };
-    if !filters.is_empty() && exposure::is_secured(config) {
-        warn!(
-            "The filters of the JMX exporter in {} ({}) are not applied: port {} serves all metrics of this node to \
-             anyone, with the names of topics, groups and users. To close it, remove the -javaagent option or set \
-             ottla.metrics.access=none.",
-            agent.file,
-            filters.join(", "),
-            agent.port
-        );
-    }
     if let Some(reason) = lost_names(agent.file) {
         warn!(
             "Dashboards and alerts on the metric names of {} get no data: {reason}. Change them to the names in \
@@ -139,7 +146,7 @@ pub(super) fn bind_agent<T>(
         reason: format!("Port {} of the JMX exporter agent: {error}.", agent.port),
         io_error: Some(error.kind()),
     });
-    bound.map(Some)
+    Ok(Some((bound?, samples)))
 }
 
 /// An empty host means all interfaces.

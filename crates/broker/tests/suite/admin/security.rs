@@ -108,9 +108,9 @@ fn a_visitor_logs_in_and_sees_only_what_the_acls_allow() {
     assert_eq!(shown(overview_of("admin", "pencil")), [true; 2]);
     assert_eq!(shown(overview_of("guest", "crayon")), [false; 2]);
 
-    get_until(&url(&cluster, "/metrics/cluster"), |it| {
-        it.contains("salaries")
-    });
+    let (status, scrape) = get(&url(&cluster, "/metrics"));
+    assert!(status == 200 && !scrape.contains("salaries"), "{scrape}");
+    assert_eq!(get(&url(&cluster, "/metrics/cluster")).0, 403);
     for (path, status) in [
         ("/metrics", 403),
         ("/metrics/cluster", 403),

@@ -78,7 +78,7 @@ rows! {
     Int "ottla.rest.proxy.max.body.bytes" = "8388608", Between(1024, 268_435_456), Low ReadOnly hidden,
         "The largest request body that the REST proxy accepts, and the largest object in a stream of records.";
     String "ottla.metrics.access" = "auto", OneOf(&["auto", "any", "none"]), Medium ReadOnly hidden,
-        "Who may read the metrics on the admin listener, which name topics, groups and users. `auto` means anyone, but on a node with authentication or ACLs only local clients and those with a trusted certificate.";
+        "Who may read the metrics on the admin listener, which name topics, groups and users. `auto` means anyone, but on a node with authentication or ACLs only clients with a trusted certificate; local clients get `/metrics` without those names.";
     List "ottla.metrics.styles" = "jmx,confluent,reporter,bitnami,legacy,extra", AnyOf(&["jmx", "confluent", "reporter", "bitnami", "legacy", "extra"]), Low ReadOnly hidden,
         "The naming styles that `/metrics` serves in addition to the names that all styles share.";
     Boolean "ottla.metrics.partitions" = "true", Unchecked, Low ReadOnly hidden,
