@@ -125,7 +125,7 @@ fn add_controller_listener(given: &mut ConfigMap) {
             (name, port)
         }
     };
-    allow_plaintext(given, name, &endpoints);
+    choose_protocol(given, name, &endpoints);
     let server = format!("localhost:{port}");
     default(given, "controller.quorum.bootstrap.servers", &server);
 }
@@ -137,9 +137,9 @@ fn controller_port(endpoints: &[(&str, &str, u16)]) -> u16 {
     if has(9092) && !has(9093) { 9093 } else { 0 }
 }
 
-/// Maps the controller listener to PLAINTEXT where that is not the default: if the protocol map is set, or a
-/// listener is not plaintext.
-fn allow_plaintext(given: &mut ConfigMap, controller: &str, endpoints: &[(&str, &str, u16)]) {
+/// Gives the controller listener a protocol, unless the configuration has one for it. Beside a listener with TLS or SASL,
+/// it admits nobody. Several controllers must reach each other, so a secured one gets no protocol, which is refused later.
+fn choose_protocol(given: &mut ConfigMap, controller: &str, endpoints: &[(&str, &str, u16)]) {
     let is_plain = |name: &str| name == controller || name.eq_ignore_ascii_case("PLAINTEXT");
     let map = match given.get(PROTOCOL_MAP) {
         Some(map) => map.clone(),
@@ -148,15 +148,49 @@ fn allow_plaintext(given: &mut ConfigMap, controller: &str, endpoints: &[(&str, 
             .and_then(|key| key.default_value().to_text())
             .unwrap_or_default(),
     };
-    let is_controller = |entry: &String| {
-        entry
-            .split(':')
-            .next()
-            .is_some_and(|name| name.eq_ignore_ascii_case(controller))
+    let entries = split_list(&map);
+    let protocol_of = |listener: &str| {
+        let mut entries = entries.iter().filter_map(|it| it.split_once(':'));
+        let entry = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));
+        entry.map(|(_, protocol)| protocol.trim())
     };
-    if !split_list(&map).iter().any(is_controller) {
-        let map = format!("{map},{controller}:PLAINTEXT");
-        given.insert(PROTOCOL_MAP.to_owned(), map);
+    if protocol_of(controller).is_some() {
+        return;
+    }
+    let mut protocols = endpoints.iter().filter_map(|(name, ..)| protocol_of(name));
+    let mut protocol = "PLAINTEXT";
+    if protocols.any(|it| !it.eq_ignore_ascii_case("PLAINTEXT")) {
+        let lists = [
+            "controller.quorum.voters",
+            "controller.quorum.bootstrap.servers",
+        ];
+        if lists
+            .iter()
+            .filter_map(|key| given.get(*key))
+            .any(|it| split_list(it).len() > 1)
+        {
+            return;
+        }
+        protocol = "SASL_PLAINTEXT";
+        admit_nobody(given, controller);
+    }
+    given.insert(
+        PROTOCOL_MAP.to_owned(),
+        format!("{map},{controller}:{protocol}"),
+    );
+}
+
+/// Gives a SASL listener the mechanism PLAIN without any user. A node needs no connection to its own controller, so its
+/// login there only has to be well-formed.
+fn admit_nobody(given: &mut ConfigMap, controller: &str) {
+    let prefix = format!("listener.name.{}", controller.to_lowercase());
+    let entry = "org.apache.kafka.common.security.plain.PlainLoginModule required username=nobody password=unused;";
+    for (key, value) in [
+        (format!("{prefix}.sasl.enabled.mechanisms"), "PLAIN"),
+        (format!("{prefix}.plain.sasl.jaas.config"), entry),
+        ("sasl.mechanism.controller.protocol".to_owned(), "PLAIN"),
+    ] {
+        given.insert(key, value.to_owned());
     }
 }
 
