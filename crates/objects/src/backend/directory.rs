@@ -5,10 +5,10 @@
 //! I3  a writer locks its temporary file before it writes to it, so a file with contents and without a lock is abandoned
 
 use std::{
-    fs::{self, File, TryLockError},
+    fs::{self, DirBuilder, File, TryLockError},
     io::{self, ErrorKind, Write},
     ops::Range,
-    os::unix::fs::FileExt,
+    os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, UNIX_EPOCH},
@@ -27,6 +27,10 @@ use crate::{
     keys::random,
     threads::{DIRECTORY_THREADS, ThreadLimit},
 };
+
+/// The modes of new files and directories, which hold records. The umask decides about the group.
+const FILE_MODE: u32 = 0o660;
+const DIRECTORY_MODE: u32 = 0o770;
 
 /// The end of the name of a file that is being written. Listings omit such files.
 pub(super) const TEMPORARY_SUFFIX: &str = objects::PARTIAL;
@@ -191,10 +195,14 @@ impl Root {
         // A deletion finds the first name after a crash. Other writers of the same key use random names.
         let mut path = self.0.join(format!("{key}{TEMPORARY_SUFFIX}"));
         for _ in 0..16 {
-            match self
-                .create_directories(key)
-                .and_then(|()| File::create_new(&path))
-            {
+            match self.create_directories(key).and_then(|()| {
+                File::options()
+                    .read(true)
+                    .write(true)
+                    .create_new(true)
+                    .mode(FILE_MODE)
+                    .open(&path)
+            }) {
                 Ok(file) => {
                     // Without the lock, an erasure may delete the file. The write then fails, and is repeated.
                     if let Err(error) = file.try_lock() {
@@ -221,11 +229,12 @@ impl Root {
     }
 
     fn create_directories(&self, key: &str) -> io::Result<()> {
-        self.directories(key)
-            .try_for_each(|directory| match fs::create_dir(directory) {
+        self.directories(key).try_for_each(|directory| {
+            match DirBuilder::new().mode(DIRECTORY_MODE).create(directory) {
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
                 other => other,
-            })
+            }
+        })
     }
 
     fn publish(&self, mut part: PartFile, key: &str) -> StoreResult<()> {

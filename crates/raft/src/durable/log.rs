@@ -9,6 +9,7 @@
 use std::{
     fs::{self, File, TryLockError},
     io::{self, Read as _, Seek as _, SeekFrom, Write as _},
+    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _},
     path::{self, Path, PathBuf},
 };
 
@@ -259,7 +260,10 @@ fn create_directory(dir: &Path) -> io::Result<()> {
         return Ok(());
     };
     create_directory(parent)?;
-    fs::create_dir_all(dir)?;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o770)
+        .create(dir)?;
     File::open(parent)?.sync_all()
 }
 
@@ -271,7 +275,12 @@ fn temporary_of(path: &Path) -> PathBuf {
 fn write_whole(directory: &File, path: &Path, bytes: &[u8]) -> io::Result<File> {
     let temporary = temporary_of(path);
     let mut options = File::options();
-    options.read(true).write(true).create(true).truncate(true);
+    options
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(0o660);
     let mut file = options.open(&temporary)?;
     let written = file.write_all(bytes).and_then(|()| file.sync_all());
     if let Err(error) = written.and_then(|()| fs::rename(&temporary, path)) {

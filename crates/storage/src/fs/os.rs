@@ -4,11 +4,11 @@
 //! differ between systems are in [`platform`].
 
 use std::{
-    fs::{self, OpenOptions},
+    fs::{self, DirBuilder, OpenOptions},
     io::{self, IoSlice},
     os::{
         fd::{AsFd as _, BorrowedFd},
-        unix::fs::MetadataExt as _,
+        unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _},
     },
     path::Path,
     sync::Arc,
@@ -25,6 +25,10 @@ use super::{
     precedence::Commits,
     release,
 };
+
+/// The modes of new files and directories, which hold records and credentials. The umask decides about the group.
+const FILE_MODE: u32 = 0o660;
+const DIRECTORY_MODE: u32 = 0o770;
 
 /// The file system of the machine.
 #[derive(Clone, Copy, Debug, Default)]
@@ -59,7 +63,7 @@ impl FileSystem for OsFileSystem {
 
     fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn File>> {
         let mut options = OpenOptions::new();
-        options.read(true);
+        options.read(true).mode(FILE_MODE);
         match access {
             Access::Read => {}
             Access::Write => {
@@ -107,7 +111,10 @@ impl FileSystem for OsFileSystem {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        fs::create_dir_all(path)
+        DirBuilder::new()
+            .recursive(true)
+            .mode(DIRECTORY_MODE)
+            .create(path)
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {

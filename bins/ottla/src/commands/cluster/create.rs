@@ -4,6 +4,7 @@ use std::{
     ffi::OsString,
     fs, io,
     net::{Ipv4Addr, TcpListener, TcpStream, ToSocketAddrs},
+    os::unix::fs::DirBuilderExt as _,
 };
 
 use ottla_cli::{Io, tool_for};
@@ -122,7 +123,10 @@ pub(super) fn reserve(listener: &TcpListener) -> io::Result<()> {
 
 fn write_nodes(options: &Options, ports: &Ports, voter_count: u16, io: &Io) -> io::Result<()> {
     let (directory, is_secure) = (&options.directory, options.is_secure());
-    fs::create_dir_all(directory)?;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o770)
+        .create(directory)?;
     let directory = directory.canonicalize()?;
     let Some(path) = directory
         .to_str()

@@ -1,6 +1,6 @@
 //! `ottla cluster up --tiered`: one directory serves all nodes as their bucket.
 
-use std::{fs, io, path::Path};
+use std::{fs, io, os::unix::fs::DirBuilderExt as _, path::Path};
 
 use super::Node;
 
@@ -9,7 +9,10 @@ const URL: &str = "ottla.tiering.url";
 /// Creates the bucket, and returns the settings of each node. `escaped` is `directory` in the syntax of a properties
 /// file.
 pub(super) fn create(directory: &Path, escaped: &str) -> io::Result<String> {
-    fs::create_dir_all(directory.join("bucket"))?;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o770)
+        .create(directory.join("bucket"))?;
     let escaped = escaped
         .replace('%', "%25")
         .replace('?', "%3F")
