@@ -470,7 +470,7 @@ fn no_secret_appears_in_logs_errors_debug_output_or_responses() {
     );
     search.ottla(
         &format!("{format}=[name=admin,password=hunter2-256]"),
-        "Formatting",
+        "storedKey=[hidden], serverKey=[hidden]",
     );
     fail_to_start(&mut search);
 

@@ -430,7 +430,7 @@ pub(super) fn wall_ms() -> WallMs {
     WallMs(elapsed.as_millis().saturate())
 }
 
-/// The records in the form of Java's `toString`.
+/// The records in the form of Java's `toString`, without the keys from which passwords can be guessed.
 fn describe(bootstrap: &Bootstrap) -> String {
     let records: Vec<_> = bootstrap.records().iter().map(describe_record).collect();
     format!(
@@ -447,12 +447,10 @@ fn describe_record(record: &VersionedRecord) -> String {
             feature.name, feature.feature_level
         ),
         MetadataRecord::UserScramCredentialRecord(credential) => format!(
-            "UserScramCredentialRecord(name='{}', mechanism={}, salt={}, storedKey={}, serverKey={}, iterations={})",
+            "UserScramCredentialRecord(name='{}', mechanism={}, salt={}, storedKey=[hidden], serverKey=[hidden], iterations={})",
             credential.name,
             credential.mechanism,
             array(&credential.salt),
-            array(&credential.stored_key),
-            array(&credential.server_key),
             credential.iterations
         ),
         other => format!("{other:?}"),
