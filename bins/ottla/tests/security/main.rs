@@ -16,5 +16,6 @@ mod secrets;
 #[path = "../server/mod.rs"]
 mod server;
 mod shell;
+mod side_doors;
 mod tls;
 mod topic_policy;

@@ -141,6 +141,7 @@ fn the_node_of_the_manual_serves_only_allowed_clients() {
         "Rotating certificates",
         "Delegation tokens",
         "Quotas",
+        "Changing a password or deleting a user",
     ];
     reader.follow(&headings, 1);
     reader.assert_only_nodes_use_internal_listeners();
@@ -170,4 +171,14 @@ fn the_three_nodes_of_the_manual_serve_only_allowed_clients() {
     });
     reader.follow(&["Users and their rights"], 20);
     reader.assert_only_nodes_use_internal_listeners();
+}
+
+/// Python verifies with OpenSSL's strict rules.
+#[test]
+fn the_certificates_of_the_manual_pass_strict_verification() {
+    if crate::shell::skip_without_openssl_3() {
+        return;
+    }
+    let verify = "openssl verify -x509_strict -purpose sslserver -CAfile ca.pem node1.pem";
+    assert_eq!(succeed(Reader::new().path(), verify), "node1.pem: OK\n");
 }

@@ -1,10 +1,11 @@
 //! SASL on the listeners of real processes.
 
 mod cluster;
+mod deleted_users;
 mod dynamic;
 pub(crate) mod peer;
 
-use std::{fs, net::TcpListener};
+use std::fs;
 
 use ottla_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use tempfile::TempDir;
@@ -180,32 +181,6 @@ fn incomplete_logins_cannot_hold_much_memory_or_keep_others_out() {
 fn a_stalled_login_is_closed() {
     let server = start(&["ottla.authentication.timeout.ms=1"]);
     assert!(Peer::open(server.address()).is_closed());
-}
-
-#[test]
-fn a_secured_node_warns_that_the_filters_of_a_jmx_exporter_are_not_applied() {
-    let directory = TempDir::new().unwrap();
-    let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&file, "includeObjectNames: ['java.lang:*']\n").unwrap();
-    // A port that cannot be bound ends the node after the warning, so that its whole log can be read.
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let agent = format!(
-        "-javaagent:jmx_prometheus_javaagent.jar={}:{}",
-        taken.local_addr().unwrap(),
-        file.path().display()
-    );
-    for (settings, warns) in [(Vec::new(), false), (settings(&[]), true)] {
-        let mut command = server::command(directory.path(), "127.0.0.1:0");
-        command.args(overrides(settings));
-        let output = server::refused(command.env("KAFKA_OPTS", &agent));
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(said.contains("of the JMX exporter agent: "), "{said}");
-        assert_eq!(
-            said.contains("(includeObjectNames) are not applied"),
-            warns,
-            "{said}"
-        );
-    }
 }
 
 #[test]
