@@ -291,7 +291,7 @@ fn http_logins_end_with_their_user_even_if_it_is_created_again() {
             let found = statuses();
             (found == expected)
                 .then_some(())
-                .ok_or(format!("{found:?}"))
+                .ok_or_else(|| format!("{found:?}"))
         });
         let mut text = String::new();
         events
