@@ -5,6 +5,7 @@
 //! the newest state in the bucket, no object is overwritten with other contents, and recent objects are not pruned.
 
 mod chunks;
+mod copies;
 mod cut;
 mod history;
 mod log;
@@ -317,11 +318,13 @@ impl Job {
                 .map(WallMs),
         };
         let unprotected = state.topics.iter().filter(|it| it.is_unprotected());
+        // The mark of a link's copy is no fault of this cluster, and no operator can end it.
+        let marks = state.marks.iter().filter(|it| it.detail != Mark::OF_COPY);
         Outcome {
             complete_at: self.complete_at.map(WallMs),
             problems,
             unprotected: unprotected.map(|it| it.name.clone()).collect(),
-            marks: state.marks.iter().map(describe).collect(),
+            marks: marks.map(describe).collect(),
             outdated_chunks: state
                 .chunks()
                 .filter(|it| !self.archive.is_current(it))

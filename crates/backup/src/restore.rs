@@ -8,6 +8,7 @@
 mod access;
 mod backup;
 mod batches;
+mod brokers;
 mod choice;
 mod defaults;
 mod earlier;

@@ -88,6 +88,12 @@ pub(crate) struct Mark {
     pub(crate) detail: String,
 }
 
+impl Mark {
+    /// The detail of the unproved cut of a link's copy. No other backup is better in that respect.
+    pub(crate) const OF_COPY: &str =
+        "it is a link's copy, which may have only a part of the source's newest transactions";
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MarkKind {
     /// The cluster has lost records, or replaced them with others.

@@ -179,6 +179,44 @@ fn a_recorded_loss_is_reported_and_marked_until_it_is_acknowledged() {
 }
 
 #[test]
+fn a_loss_that_is_acknowledged_before_the_next_round_is_marked_once() {
+    let (mut site, mut job) = Site::start();
+    site.ok("topics --create --topic plain --config internal.segment.bytes=100");
+    site.produce("plain", "k:a");
+    site.produce("plain", "k:b");
+    assert_sound(&site.round(&mut job, &now));
+    site.copy_files("nothing", "data", |it| {
+        it.ends_with("/plain-0/00000000000000000000.log")
+    });
+    site.wait_for_text("health", "--acknowledge-losses");
+    site.ok("health --acknowledge-losses");
+    let found = marks(&site.round(&mut job, &now));
+    assert!(
+        found.contains("plain-0: the brokers have lost offset 0"),
+        "{found}"
+    );
+    assert_sound(&site.round(&mut job, &now));
+}
+
+#[test]
+fn the_restore_of_a_links_copy_with_transactions_counts_as_incomplete() {
+    let (site, mut job) = Site::start();
+    for topic in ["__ottla_mirrors", "plain", "payments"] {
+        site.ok(&format!("topics --create --topic {topic}"));
+    }
+    site.produce("plain", "k:a");
+    site.commit("payments", "a");
+    for topic in ["plain", "payments"] {
+        site.ok(&format!(
+            "configs --alter --topic {topic} --add-config ottla.mirror.state=paused"
+        ));
+    }
+    assert_sound(&site.round(&mut job, &now));
+    assert_eq!(site.restored(&job, "plain", 1), (0, "a".to_owned()));
+    assert_eq!(site.restored(&job, "payments", 1), (3, "a".to_owned()));
+}
+
+#[test]
 fn records_that_return_after_the_backup_has_passed_their_gap_are_copied() {
     let is_second: fn(&str) -> bool = |it| it.ends_with("/plain-0/00000000000000000001.log");
     // At the log end, the backup's last batch is the marker that stands in for the records.

@@ -1,8 +1,8 @@
 //! [`Marks`]: collects the marks of a new backup.
 //!
-//! A loss that the brokers have recorded is marked until it is acknowledged. So is one that a round has noticed, but at most as
-//! long as the last backup before it is kept. Any other mark is found anew in each round, and keeps its first time and its last
-//! good backup from the round before.
+//! A loss that the brokers have recorded is marked until it is acknowledged, and in at least one backup. One that a round has
+//! noticed is also marked until then, but at most as long as the last backup before it is kept. Any other mark is found anew in
+//! each round, and keeps its first time and its last good backup from the round before.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,6 +20,8 @@ use crate::state::{Mark, MarkKind, Partition, State, Topic};
 
 /// The start of the detail of a loss that the brokers have recorded.
 const RECORDED: &str = "the brokers have lost ";
+/// The detail of a backup for which the recorded losses could not be read.
+pub(super) const UNREAD_SETTINGS: &str = "the cluster's settings could not be read";
 
 pub(super) struct Marks<'a> {
     previous: &'a State,
@@ -31,6 +33,8 @@ pub(super) struct Marks<'a> {
     all: Vec<Mark>,
     /// The cluster's records of losses, if they could be read.
     pub(super) losses: Option<Vec<Loss>>,
+    /// The records from before and after each copy of this round.
+    around_copies: Vec<Loss>,
 }
 
 impl<'a> Marks<'a> {
@@ -59,6 +63,7 @@ impl<'a> Marks<'a> {
             time,
             all,
             losses: None,
+            around_copies: Vec::new(),
         }
     }
 
@@ -102,11 +107,30 @@ impl<'a> Marks<'a> {
         });
     }
 
+    /// Notes a copy, after which the cluster had these `losses`. They are marked even if they are withdrawn within this round, so
+    /// that the next one copies their offsets again.
+    pub(super) fn note_copy(&mut self, losses: Vec<Loss>) {
+        let before = self.losses.iter().flatten().cloned();
+        self.around_copies.extend(before.chain(losses));
+    }
+
     /// Whether a mark with this text was added after `time`.
     pub(super) fn has_since(&self, detail: &str, time: i64) -> bool {
         self.all
             .iter()
             .any(|it| it.since > time && it.detail == detail)
+    }
+
+    /// Marks a link's copy that has transactions.
+    pub(super) fn add_copy(&mut self, topic: TopicId) {
+        self.all.push(Mark {
+            kind: MarkKind::UnprovedCut,
+            topic: Some(topic),
+            partition: None,
+            since: self.time,
+            last_good: None,
+            detail: Mark::OF_COPY.to_owned(),
+        });
     }
 
     pub(super) fn add_unproved(&mut self, unproved: &Unproved) {
@@ -171,7 +195,10 @@ impl<'a> Marks<'a> {
         let Some(losses) = self.losses.take() else {
             return;
         };
-        let (open, acknowledged): (Vec<_>, Vec<_>) = losses.into_iter().partition(Loss::is_open);
+        let losses = Loss::all(losses.iter().chain(&self.around_copies).map(Loss::key));
+        let (mut open, acknowledged): (Vec<_>, Vec<_>) =
+            losses.into_iter().partition(Loss::is_open);
+        open.extend(acknowledged.iter().filter(|it| self.is_due(it)).cloned());
         self.all.retain(|mark| {
             let is_earlier = mark.kind == MarkKind::RecordsLost && mark.since < self.time;
             !(mark.detail.starts_with(RECORDED)
@@ -186,7 +213,7 @@ impl<'a> Marks<'a> {
             let is_before =
                 |time: &i64| partition.is_some_and(|it| (it.seen_at..loss.time.0).contains(time));
             let detail = format!("{RECORDED}{loss}");
-            let was_copied = self.was_copied(&loss, &detail);
+            let was_copied = self.was_copied(&loss);
             self.all.push(Mark {
                 kind: MarkKind::RecordsLost,
                 topic: Some(topic),
@@ -203,13 +230,35 @@ impl<'a> Marks<'a> {
         }
     }
 
+    /// Whether an acknowledged loss was open at the time of this backup, or has begun and ended since the losses were last read.
+    fn is_due(&self, loss: &Loss) -> bool {
+        let unread = self
+            .previous
+            .marks
+            .iter()
+            .find(|it| it.detail == UNREAD_SETTINGS);
+        let read_at = unread.map_or(self.previous.time, |it| it.last_good.unwrap_or(it.since));
+        let ended = loss
+            .acknowledged
+            .map_or(loss.time.0, |it| it.0.max(loss.time.0));
+        let is_missed = ended > read_at && self.previous_mark(loss).is_none();
+        loss.cause != cause::BACKUP
+            && self.previous.topic(loss.id.0).is_some()
+            && (ended > self.time || is_missed)
+    }
+
+    fn previous_mark(&self, loss: &Loss) -> Option<&Mark> {
+        let ((topic, index), detail) = (loss.id, format!("{RECORDED}{loss}"));
+        let mut marks = self.previous.marks.iter();
+        marks.find(|it| {
+            (it.topic, it.partition) == (Some(topic), Some(index.0)) && it.detail == detail
+        })
+    }
+
     /// Whether the backup had offsets of a loss when it first saw its record.
-    fn was_copied(&self, loss: &Loss, detail: &str) -> bool {
+    fn was_copied(&self, loss: &Loss) -> bool {
         let (topic, index) = loss.id;
-        let is_same = |it: &&Mark| {
-            (it.topic, it.partition, &*it.detail) == (Some(topic), Some(index.0), detail)
-        };
-        if let Some(earlier) = self.previous.marks.iter().find(is_same) {
+        if let Some(earlier) = self.previous_mark(loss) {
             return earlier.last_good.is_some();
         }
         let partition = self
@@ -351,6 +400,33 @@ mod tests {
             marks.losses = Some(Vec::new());
             assert_eq!(marks.withdrawn(), [((id(1), 0), 5..end)]);
         }
+    }
+
+    #[test]
+    fn a_loss_that_begins_and_ends_between_two_backups_is_marked_once() {
+        use ottla_types::{LeaderEpoch, Offset, PartitionIndex, WallMs};
+        let (key, offsets) = ((id(1), PartitionIndex(0)), Offset(5)..Offset(9));
+        let open = Loss::new(key, offsets, LeaderEpoch(0), cause::MISSING, WallMs(12));
+        let acknowledged = open.with_acknowledgement(Some(WallMs(15)));
+        // The numbers of marks and of withdrawn losses in three rounds. Only the first one finds `during` after its copy.
+        let rounds = |recorded: &[Loss], during: &[Loss]| {
+            let mut state = State {
+                time: 10,
+                marks: Vec::new(),
+                ..full_state()
+            };
+            [(20, during), (30, &[]), (40, &[])].map(|(time, during)| {
+                let mut marks = Marks::new(&state, &[], time);
+                marks.losses = Some(recorded.to_vec());
+                let withdrawn = marks.withdrawn().len();
+                marks.note_copy(during.to_vec());
+                marks.follow_losses(&state);
+                (state.marks, state.time) = (marks.all, time);
+                (state.marks.len(), withdrawn)
+            })
+        };
+        assert_eq!(rounds(&[acknowledged], &[]), [(1, 0), (0, 0), (0, 0)]);
+        assert_eq!(rounds(&[], &[open]), [(1, 0), (0, 1), (0, 0)]);
     }
 
     #[test]

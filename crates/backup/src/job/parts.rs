@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_client::{ClientError, ConfigEntry, ConfigResource, admin::acls::AclFilter};
 use ottla_types::{extensions::cluster_settings::SCHEMA_ID_FLOOR, loss::Loss};
 
-use super::{ListedTopic, Round, marks::Marks};
+use super::{
+    ListedTopic, Round,
+    marks::{Marks, UNREAD_SETTINGS},
+};
 use crate::{
     Context,
     state::{ChunkSet, GroupSettings, MarkKind, Settings, State},
@@ -34,12 +37,19 @@ impl Round<'_> {
             state.schema_id_floor = floor;
             marks.losses = Some(losses);
         } else {
-            marks.add(
-                MarkKind::Stale,
-                None,
-                None,
-                "the cluster's settings could not be read",
-            );
+            marks.add(MarkKind::Stale, None, None, UNREAD_SETTINGS);
+        }
+    }
+
+    /// Reads the losses again after a copy, which may have skipped the records of one that has begun meanwhile.
+    pub(super) async fn read_losses_again(&self, marks: &mut Marks<'_>) {
+        let read = self.floor_and_losses().await;
+        match self.succeeded(read.context_at(self.admin, "read the recorded losses")) {
+            Some((_, losses)) => marks.note_copy(losses),
+            None if marks.losses.is_some() => {
+                marks.add(MarkKind::Stale, None, None, UNREAD_SETTINGS)
+            }
+            None => {}
         }
     }
 

@@ -137,6 +137,7 @@ impl Round<'_> {
             self.check_metadata(&mut state, scope.topics(), &mut cut.bounds, &mut marks)
                 .await;
             copied = Box::pin(self.copy_records(&mut state, &before, &cut.bounds, is_last)).await;
+            self.read_losses_again(&mut marks).await;
             self.next_checks.extend(copied.next_checks.drain(..));
             for ((topic, partition), detail) in &copied.losses {
                 marks.add(
@@ -148,6 +149,7 @@ impl Round<'_> {
             }
             if !copied.wants_new_cut {
                 Box::pin(self.check_offset_logs(&mut state, &after, &mut marks)).await;
+                Box::pin(self.mark_copies(&state, &after, &mut marks)).await;
                 if let Some(unproved) = &cut.unproved {
                     marks.add_unproved(unproved);
                 }

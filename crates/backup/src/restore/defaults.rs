@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_client::{Admin, ConfigResource, ErrorCode};
 
-use super::origin::Map;
+use super::{brokers::ask_all, origin::Map};
 use crate::{Context, Error};
 
 /// The topic settings whose defaults a restore uses, each with its broker setting.
@@ -31,12 +31,11 @@ const RETENTION: [(&str, i64); 3] = [
 
 /// The settings of each active broker; none if the user may not read them.
 pub(super) async fn of_brokers(admin: &Admin) -> Result<Vec<Map>, Error> {
-    let brokers = admin
-        .brokers()
-        .await
-        .context_at(admin, "list the brokers")?;
-    let brokers = Vec::from_iter(brokers.iter().map(|it| ConfigResource::broker(it.id)));
-    let described = match admin.describe_configs(&brokers).await {
+    let described = ask_all(admin, async |ids| {
+        let brokers = Vec::from_iter(ids.iter().copied().map(ConfigResource::broker));
+        admin.describe_configs(&brokers).await
+    });
+    let described = match Box::pin(described).await {
         Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => Vec::new(),
         result => result.context_at(admin, "read the settings of the brokers")?,
     };

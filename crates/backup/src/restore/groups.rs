@@ -101,11 +101,9 @@ impl ExistingGroups {
                 .context_at(admin, "list the groups")?;
         }
         let (mut shares, mut others) = (Vec::new(), Vec::new());
-        for group in admin
-            .list_groups(&GroupFilter::default())
-            .await
-            .context_at(admin, "list the groups")?
-        {
+        let list = async |_: &[i32]| admin.list_groups(&GroupFilter::default()).await;
+        let listed = Box::pin(super::brokers::ask_all(admin, list)).await;
+        for group in listed.context_at(admin, "list the groups")? {
             let ids = if group.kind == GroupKind::Share {
                 &mut shares
             } else {

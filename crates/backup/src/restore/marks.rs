@@ -30,8 +30,15 @@ const SHOWN_MARKS: usize = 5;
 pub(super) const BEFORE_LOSS: &str =
     "the last before a loss; it may have records that the others lack";
 
-/// The marks that concern the wanted topics.
+/// The marks that concern the wanted topics, and that are a reason to prefer another point.
 pub(super) fn relevant<'p>(request: Request<'_>, point: &'p Point) -> Vec<&'p Mark> {
+    let mut marks = of_wanted(request, point);
+    marks.retain(|it| it.detail != Mark::OF_COPY);
+    marks
+}
+
+/// All marks that concern the wanted topics.
+fn of_wanted<'p>(request: Request<'_>, point: &'p Point) -> Vec<&'p Mark> {
     let ids = BTreeSet::from_iter(request.topics(point).iter().map(|it| it.id));
     let is_everything = request.options.topics.is_empty();
     let is_relevant = |mark: &&Mark| match mark.topic {
@@ -64,7 +71,7 @@ pub(super) fn has_topics_of(request: Request<'_>, point: &Point, other: &Point) 
 /// A clause for each kind of mark of each topic.
 pub(super) fn describe(request: Request<'_>, point: &Point) -> Vec<(Option<TopicId>, String)> {
     let mut groups = BTreeMap::new();
-    for mark in relevant(request, point) {
+    for mark in of_wanted(request, point) {
         groups.entry((mark.kind, mark.topic)).or_insert((mark, 0)).1 += 1;
     }
     let names = BTreeMap::from_iter(point.topics.iter().map(|it| (it.id, &it.name)));

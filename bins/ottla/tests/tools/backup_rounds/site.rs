@@ -135,6 +135,29 @@ impl Site {
         });
     }
 
+    /// Writes one record in a transaction, and waits until readers see it.
+    pub(super) fn commit(&self, topic: &str, value: &str) {
+        let record = ProduceRecord {
+            topic,
+            value: Some(value.as_bytes()),
+            ..ProduceRecord::default()
+        };
+        block_on(async {
+            let connector = self.admin().cluster().connector().clone();
+            let id = ottla_client::TransactionConfig::new("x");
+            let producer =
+                Producer::transactional(connector, ProducerConfig::default(), id).unwrap();
+            producer.init_transactions().await.unwrap();
+            producer.begin_transaction().unwrap();
+            producer.send(&record).await.unwrap().wait().await.unwrap();
+            producer.commit_transaction().await.unwrap();
+            producer.close().await;
+        });
+        self.ok(&format!(
+            "console-consumer --topic {topic} --from-beginning --max-messages 1 --isolation-level read_committed"
+        ));
+    }
+
     /// The first `count` values of a topic, as words.
     pub(super) fn values(&self, topic: &str, count: usize) -> String {
         let options =

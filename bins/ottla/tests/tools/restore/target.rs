@@ -1,6 +1,7 @@
 //! The effects of a restore on its target: rights, schemas, groups, retention, and later runs.
 
 use ottla_client::{Admin, ProduceRecord};
+use rustix::process::{Signal, kill_process};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -284,6 +285,27 @@ fn a_gap_is_no_damage_after_a_crash_and_a_later_run_still_reports_it() {
     site.cluster.control("up");
     assert_eq!(site.values("copy", 0), ["a", "c"]);
     site.lose();
+}
+
+#[test]
+fn a_broker_that_has_just_failed_does_not_fail_the_plan() {
+    let bucket = TempDir::new().unwrap();
+    let old = with_orders(Site::start(1, bucket.path(), ""));
+    old.await_uploads("orders");
+    old.await_backup("orders");
+    old.lose();
+
+    let new = Site::start(3, bucket.path(), "ottla.backup.enable=false\n");
+    // A frozen broker stays listed until its session ends, and never answers.
+    kill_process(new.cluster.pid(3), Signal::STOP).unwrap();
+    let bucket = bucket.path().display();
+    let alive = new.cluster.address(1);
+    let ran = new.cluster.run(&format!(
+        "restore --bucket file://{bucket} --topic orders --bootstrap-server {alive}"
+    ));
+    kill_process(new.cluster.pid(3), Signal::CONT).unwrap();
+    ran.ok();
+    new.lose();
 }
 
 #[test]

@@ -10,7 +10,7 @@ use ottla_types::{system_topics::SystemTopic, text::Quoted};
 
 use crate::{
     Context, Error,
-    restore::{Plan, effects::Inputs, origin::Fact},
+    restore::{Plan, brokers::ask_all, effects::Inputs, origin::Fact},
 };
 
 type Resource = (ResourceType, String);
@@ -63,7 +63,8 @@ impl Scope {
             .check_transaction_coordinators()
             .await
             .context_at(admin, action)?;
-        let transactions = admin.list_transactions(&TransactionFilter::default()).await;
+        let list = async |_: &[i32]| admin.list_transactions(&TransactionFilter::default()).await;
+        let transactions = Box::pin(ask_all(admin, list)).await;
         for transaction in transactions.context_at(admin, action)? {
             scope.add_own((ResourceType::TRANSACTIONAL_ID, transaction.transactional_id));
         }
