@@ -141,6 +141,9 @@ pub trait Replica: Debug + Send + Sync {
     /// The open transactions, oldest first. In a copy, only those of the source's producers count.
     fn open_transactions(&self) -> Vec<OpenTransaction>;
 
+    /// Whether one of the source's producers that the log remembers has ended a transaction.
+    fn has_markers(&self) -> bool;
+
     /// Deletes the committed records before `offset`, in the state `copy`.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! Finds the records that a source has beyond the forks of its former copies, and records them as losses.
 //!
 //! A partition has at most one open [`Loss`] of this kind, which grows while the source's producers run. Acknowledged offsets
-//! are not reported again.
+//! are not reported again. The link itself acknowledges those that it has found aborted, since the source may delete the proof.
 
 mod aborted;
 
@@ -21,10 +21,13 @@ use ottla_types::{
 };
 
 pub(crate) use self::aborted::Aborted;
+use self::aborted::Outcome;
 use crate::{Context as _, Failure, report, store::Store};
 
 /// The most open records of one link. The cluster's room for records is shared with other losses.
 const MAX_OPEN: usize = 1000;
+/// The number of records in the cluster from which no further aborted offsets are stored.
+const MAX_STORED: usize = 5000;
 
 /// Consecutive offsets of a partition.
 pub(crate) type Span = (TopicPartition, Range<i64>);
@@ -36,6 +39,8 @@ pub(crate) struct Late {
     pub(crate) spans: Vec<Span>,
     /// Those of topics that are sealed here, which may have moved back to the source. They are no losses.
     pub(crate) of_sealed: Vec<Span>,
+    /// The partitions among `spans` whose records the source has deleted before their outcome was read.
+    pub(crate) unread: Vec<TopicPartition>,
     /// The changes that make the cluster's records agree with `spans`. Those of one partition belong in one request.
     changes: Vec<Vec<AlterConfig>>,
 }
@@ -102,6 +107,20 @@ impl Late {
         }
         self.changes
             .extend((!changes.is_empty()).then_some(changes));
+    }
+
+    /// Acknowledges the offsets of `excess`, which are aborted. The new record replaces the open ones, and the link's earlier one.
+    fn add_aborted(&mut self, excess: &Excess, stored: &[&Loss], now: WallMs) {
+        let replaced = stored
+            .iter()
+            .filter(|it| it.acknowledged.is_none_or(|time| time == it.time));
+        let mut changes = Vec::from_iter(replaced.map(|it| AlterConfig::delete(it.key())));
+        let id = (excess.id, excess.partition.partition);
+        let range = Offset(excess.offsets.start)..Offset(excess.offsets.end);
+        let loss =
+            Loss::new(id, range, excess.epoch, cause::LATE, now).with_acknowledgement(Some(now));
+        changes.push(AlterConfig::set(loss.key(), Loss::VALUE));
+        self.changes.push(changes);
     }
 }
 
@@ -179,8 +198,18 @@ pub(crate) async fn find(
             let own = stored.get(&((topic.id, index), excess.epoch));
             let own = own.map_or(&[][..], Vec::as_slice);
             let offsets = excess.unacknowledged(own);
-            let is_lost = offsets.is_empty() || !aborted.covers(source, &excess, offsets).await;
-            late.add(excess, own, is_lost, now);
+            let outcome = match offsets.is_empty() {
+                true => Outcome::Other,
+                false => aborted.outcome(source, &excess, offsets).await,
+            };
+            late.unread
+                .extend((outcome == Outcome::Unknown).then(|| excess.partition.clone()));
+            match outcome {
+                Outcome::Aborted if losses.len() + late.changes.len() < MAX_STORED => {
+                    late.add_aborted(&excess, own, now)
+                }
+                _ => late.add(excess, own, outcome != Outcome::Aborted, now),
+            }
         }
     }
     Ok(late)

@@ -14,6 +14,7 @@
 //! L6  a switch changes a topic only while it has the topic's latest claim
 //! L7  a command succeeds only when all unfenced brokers show its result, both in their metadata and in the links' state
 //! L8  a command removes the only copy of a record, or lowers a guarantee, only if its plan says so
+//! L9  a switch keeps transactions whole, or records the offsets in doubt as lost before it stores the fork
 //!
 //! Spec: KIP-1279, for the names of commands and states.
 

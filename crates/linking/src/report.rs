@@ -16,6 +16,8 @@ use crate::{Context as _, Failure, ForkStatus, GroupStatus, listed};
 pub(crate) const VERSION: u32 = 1;
 /// The text in the place of a setting that is not shown.
 pub(crate) const HIDDEN: &str = "(hidden)";
+/// The [`PartitionReport::commit_age`] of a copy without commit markers.
+pub(crate) const NO_COMMIT: u64 = u64::MAX;
 /// The time in which a broker must answer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -183,13 +185,20 @@ pub(crate) struct Round {
     /// The milliseconds between that time and the report.
     #[serde(default)]
     pub(crate) listed_age: Option<u64>,
+    /// The last time at which the link may have changed the offset of a group, and the milliseconds until the report.
+    #[serde(skip)]
+    pub(crate) offsets_changed_at: Option<Instant>,
+    #[serde(default)]
+    pub(crate) offsets_change_age: Option<u64>,
 }
 
 impl Round {
     /// A copy for a report.
     pub(crate) fn reported(&self) -> Self {
+        let age = |time: Instant| time.elapsed().as_millis().saturate();
         Self {
-            listed_age: self.listed_at.map(|it| it.elapsed().as_millis().saturate()),
+            listed_age: self.listed_at.map(age),
+            offsets_change_age: self.offsets_changed_at.map(age),
             ..self.clone()
         }
     }
@@ -258,6 +267,12 @@ pub(crate) struct PartitionReport {
     pub(crate) progress_age: Option<u64>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_throttled: bool,
+    /// The least number of milliseconds since the copy got a commit marker, or [`NO_COMMIT`].
+    #[serde(default)]
+    pub(crate) commit_age: u64,
+    /// The milliseconds since a time whose records the copy has, each with the outcome of its transaction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) synced_age: Option<u64>,
     /// The offsets that the source has lost at its log start, and that the copy keeps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) kept: Option<(i64, i64)>,

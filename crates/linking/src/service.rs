@@ -350,6 +350,11 @@ impl Service {
             // The log start raises the last stable offset, and may so hide a transaction.
             let open = (at.stable < at.committed || at.stable <= at.start)
                 .then(|| replica.open_transactions());
+            let has_commits = records.has_commits(&run);
+            let commit_at = match progress.filter(|it| it.epoch == at.epoch) {
+                Some(progress) => progress.commit_at(has_commits),
+                None => (has_commits || replica.has_markers()).then(Instant::now),
+            };
             Some(PartitionReport {
                 index,
                 epoch: at.epoch,
@@ -367,6 +372,8 @@ impl Service {
                 is_throttled: current
                     .and_then(copy::Progress::throttled_at)
                     .is_some_and(|it| it.elapsed() < THROTTLED_TIME),
+                commit_age: commit_at.map_or(report::NO_COMMIT, age),
+                synced_age: progress.and_then(|it| it.synced_at(at.stable)).map(age),
                 kept: progress.and_then(|it| it.kept),
                 open: open.iter().flatten().map(|it| it.first_offset).collect(),
                 lost: records.lost(&run, index),

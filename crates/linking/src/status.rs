@@ -112,7 +112,10 @@ pub struct LinkStatus {
     is_detailed: bool,
     /// The milliseconds since the link has looked for new topics and partitions.
     #[serde(skip)]
-    listed_age_ms: Option<u64>,
+    pub(crate) listed_age_ms: Option<u64>,
+    /// The milliseconds since the link may have changed the offset of a group.
+    #[serde(skip)]
+    pub(crate) offsets_change_age_ms: Option<u64>,
 }
 
 /// A group whose offsets are copied.
@@ -189,6 +192,11 @@ pub struct PartitionStatus {
     pub is_throttled: bool,
     /// The first offset and the end of records that the source has lost, and that the copy keeps.
     pub kept: Option<(i64, i64)>,
+    /// The values of [`PartitionReport::commit_age`] and [`PartitionReport::synced_age`].
+    #[serde(skip)]
+    pub(crate) commit_age_ms: u64,
+    #[serde(skip)]
+    pub(crate) synced_age_ms: Option<u64>,
 }
 
 impl PartitionStatus {
@@ -212,6 +220,8 @@ impl PartitionStatus {
             progress_age_ms: report.progress_age,
             is_throttled: report.is_throttled,
             kept: report.kept,
+            commit_age_ms: report.commit_age,
+            synced_age_ms: report.synced_age,
             problem: report.problem.as_ref().map(|it| it.0.clone()),
             problem_age_ms: report.problem.as_ref().map(|it| it.1),
         }
@@ -290,6 +300,9 @@ impl LinkStatus {
             excluded: round.map(|it| it.excluded.clone()).unwrap_or_default(),
             locked: round.map(|it| it.locked.clone()).unwrap_or_default(),
             listed_age_ms: round.and_then(|it| it.listed_age),
+            // Without a report of the change, it may have been just now.
+            offsets_change_age_ms: (groups.as_ref().is_none_or(|it| !it.is_empty()))
+                .then(|| round.and_then(|it| it.offsets_change_age).unwrap_or(0)),
             is_compared: round.is_some(),
             is_detailed: groups.is_some(),
             groups: groups.unwrap_or_default(),

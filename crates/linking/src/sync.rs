@@ -50,11 +50,13 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
         locked: acls::closed_by_link(context),
         ..Round::default()
     };
+    // Another broker, or an earlier task, may have changed offsets until now.
+    let mut offsets_changed_at = Some(Instant::now());
     loop {
         let Some(view) = service.host.view().filter(|it| it.is_first) else {
             service.rounds.lock().remove(&context.name);
             service.groups.lock().remove(&context.name);
-            revision = -1;
+            (revision, offsets_changed_at) = (-1, Some(Instant::now()));
             sleep(TICK).await;
             continue;
         };
@@ -74,6 +76,8 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
         memory.pace.count_round();
         let outcome = Box::pin(round::run(context, (&view, guard), &mut memory, &mut round)).await;
         round.listed_at = round.listed_at.or(complete.listed_at);
+        offsets_changed_at = offsets_changed_at.max(round.offsets_changed_at);
+        round.offsets_changed_at = offsets_changed_at;
         round.late = round
             .late
             .or_else(|| complete.late.clone().filter(|it| !it.is_empty()));

@@ -181,6 +181,11 @@ impl<'a> Tool<'a> {
     /// The status of the link, once the brokers have read all that this tool has.
     async fn status(&self) -> Result<LinkStatus, Failure> {
         self.load().await?;
+        self.reported_status().await
+    }
+
+    /// Like [`Self::status`], without reading the state of the links first.
+    async fn reported_status(&self) -> Result<LinkStatus, Failure> {
         let reports = self.reports().await?;
         let mut links = crate::Status::of(&reports).links.into_iter();
         links

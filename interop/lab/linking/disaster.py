@@ -31,7 +31,7 @@ def run(apache: Apache, ottla: Path, work: Path, table: Table) -> None:
         application.target.create_user()
         link.create()
         _lose_source(service, application, link)
-        printed = Printed(link.do("--stop", "--execute"))
+        printed = Printed(link.do("--stop", "--execute", "--accept-loss"))
         lost = _lost_records(application, printed)
         shown.append(f"all {len(lost)} lost records lie in the printed ranges")
         application.rewind(printed.ends)

@@ -199,22 +199,25 @@ fn a_promote_that_would_lock_clients_out_waits_for_an_acl() {
 }
 
 #[test]
-fn a_copied_prefix_is_narrowed_without_the_source() {
-    let (mut source, mut target) = (Side::of(with_acls().topic(TOPIC, 1)), Side::of(with_acls()));
-    source.tool("acls --add --allow-principal User:alice --operation Read --topic * --group *");
+fn wildcards_and_prefixes_are_copied_only_for_the_links_topics_and_groups() {
+    let (source, target) = (Side::of(with_acls().topic(TOPIC, 1)), Side::of(with_acls()));
+    let allow = "acls --add --operation Read --allow-principal";
+    source.tool(&format!("{allow} User:alice --topic * --group *"));
+    source.tool(&format!(
+        "{allow} User:bob --topic t --group g --resource-pattern-type prefixed"
+    ));
     commit(&source, "g", 0);
     target.link(&source, "");
     target.wait_for_text("The offsets of 1 group");
-    source.kafka.kill_node(1).unwrap();
-    target.kafka.stop_node(1).unwrap();
-    target.kafka.start_node(1).unwrap();
-    assert_eq!(target.tool("acls --list").matches("name=*").count(), 2);
-    target.tool("topics --create --topic payroll");
-    commit(&target, "own", 0);
-    wait::retry(|| {
-        let acls = target.tool("acls --list");
-        let is_narrow =
-            !acls.contains("name=*") && acls.contains("name=t,") && acls.contains("name=g,");
-        is_narrow.then_some(()).ok_or(acls)
-    });
+    source.tool("topics --create --topic t2");
+    target.catch_up(&source, "t2");
+    target.mirrors("--promote --execute");
+    let acls = target.tool("acls --list");
+    assert!(
+        !acls.contains("name=*") && !acls.contains("PREFIXED"),
+        "{acls}"
+    );
+    for user in ["User:alice", "User:bob"] {
+        assert_eq!(acls.matches(user).count(), 3, "{acls}");
+    }
 }

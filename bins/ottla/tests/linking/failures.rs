@@ -187,8 +187,11 @@ fn a_copy_that_has_lost_its_setting_fails_and_can_be_stopped() {
     wait_for_failure(&target, "lost its setting");
     target.mirrors("--resume");
     target.refuses("--recover --execute", "records of its own");
-    target.mirrors("--stop --execute");
-    assert_eq!(target.read(TOPIC), "0:a=1 2:own=1");
+    // The open transaction shows only once the topic is paused, which the refusal undoes.
+    target.refuses("--stop --execute", "open transactions");
+    target.write("own=2");
+    target.mirrors("--stop --execute --accept-loss");
+    assert_eq!(target.read(TOPIC), "0:a=1 2:own=1 3:own=2");
 }
 
 #[test]

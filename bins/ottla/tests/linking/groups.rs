@@ -1,11 +1,8 @@
 //! The offsets of groups.
 
-use std::{
-    collections::BTreeMap,
-    sync::atomic::{AtomicUsize, Ordering},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
+use ottla_broker::Fault;
 use ottla_client::{
     Admin, Consumer, ConsumerConfig, ErrorCode, GroupMetadata, OffsetAndMetadata, Producer,
     ProducerConfig, Subscription, TopicPartition, TransactionConfig,
@@ -46,14 +43,10 @@ pub(crate) fn wait_for_offset(side: &Side, group: &str, offset: i64) {
 }
 
 /// Waits for a round that began after this call, by a group of its own.
-///
-/// Each call has a new group, because a target that restarts right after a call may not have recorded the last offset.
 fn pass_a_round(source: &Side, target: &Side) {
-    static CALLS: AtomicUsize = AtomicUsize::new(0);
-    let group = format!("probe-{}", CALLS.fetch_add(1, Ordering::Relaxed));
     for offset in [1, 0] {
-        commit(source, &group, offset);
-        wait_for_offset(target, &group, offset);
+        commit(source, "probe", offset);
+        wait_for_offset(target, "probe", offset);
     }
 }
 
@@ -259,4 +252,23 @@ fn a_consumer_that_outlives_the_switch_moves_no_offset_of_the_target() {
         [&source, &target].map(|it| committed(it, "g").unwrap().offset),
         [2, 1]
     );
+}
+
+#[test]
+fn an_offset_that_returns_to_its_previous_value_after_an_interrupted_round_is_copied() {
+    let (source, mut target) = pair();
+    source.write("a=1 b=1");
+    commit(&source, "g", 1);
+    target.link(&source, "");
+    target.wait_for_text("The offsets of 1 group");
+    // The coordinator stores the link's commits, but the link never learns of that.
+    let fault = Fault::dropped_response("OffsetCommit").times(1_000_000);
+    target.kafka.inject(fault).unwrap();
+    commit(&source, "g", 2);
+    wait_for_offset(&target, "g", 2);
+    target.kafka.kill_node(1).unwrap();
+    commit(&source, "g", 1);
+    target.kafka.clear_faults();
+    target.kafka.start_node(1).unwrap();
+    wait_for_offset(&target, "g", 1);
 }

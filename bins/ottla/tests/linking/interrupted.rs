@@ -12,7 +12,8 @@ use crate::{
 
 pub(crate) fn spawn(target: &Side, action: &str) -> Child {
     binary()
-        .args(["cluster-mirrors", "--mirror", "dr", action, "--execute"])
+        .args(["cluster-mirrors", "--mirror", "dr", "--execute"])
+        .args(action.split(' '))
         .args(["--bootstrap-server", target.kafka.bootstrap_servers()])
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
@@ -61,7 +62,7 @@ fn a_promote_that_a_stop_has_overtaken_changes_neither_side() {
     target.catch_up(&source, TOPIC);
     let promote = spawn(&target, "--promote");
     source.wait_for_text("Sealed");
-    target.mirrors("--stop --execute");
+    target.mirrors("--stop --execute --accept-loss");
     open.end(true);
     assert_fails(promote, "Another command has taken over t");
     target.write("b=1");

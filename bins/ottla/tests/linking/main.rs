@@ -19,3 +19,4 @@ mod replacing;
 mod server;
 mod side;
 mod switching;
+mod transactions;

@@ -7,6 +7,7 @@ use ottla_test_wait as wait;
 use serde_json::{Value, json};
 
 use crate::{
+    application::open_without_acls,
     copying::first_segment,
     side::{Side, TOPIC, builder, pair},
 };
@@ -153,4 +154,59 @@ fn a_marker_in_the_place_of_a_lost_one_is_a_lost_offset() {
     put_back(&mut source, 1, &file);
     let text = target.wait_for_text("t-0 (offsets 1 to 1)");
     assert!(text.contains("Not ready to switch"), "{text}");
+}
+
+#[test]
+fn abort_markers_that_take_all_offsets_of_a_hole_do_not_hide_it() {
+    for is_acknowledged in [false, true] {
+        let (mut source, target) = segmented_pair();
+        source.begin("x", "a=committed").end(true);
+        lose(&mut source, 1);
+        await_loss(&source);
+        if is_acknowledged {
+            source.tool("health --acknowledge-losses");
+        }
+        target.link(&source, "");
+        target.catch_up(&source, TOPIC);
+        assert_eq!(lost(&target), json!([[1, 2]]));
+    }
+}
+
+#[test]
+fn a_complete_copy_continues_when_the_source_loses_its_newest_segment() {
+    let (mut source, target) = segmented_pair();
+    source.write("a=1 b=1");
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--pause");
+    lose(&mut source, 1);
+    await_loss(&source);
+    target.mirrors("--resume");
+    target.catch_up(&source, TOPIC);
+    source.write("c=1");
+    target.catch_up(&source, TOPIC);
+    assert_eq!(target.read(TOPIC), "0:a=1 1:b=1 2:c=1");
+}
+
+#[test]
+fn a_link_needs_no_right_on_the_cluster_to_notice_losses() {
+    for is_acknowledged in [false, true] {
+        let topic = Topic::new(TOPIC, 1).set("internal.segment.bytes", 100);
+        let source = open_without_acls().set("super.users", "User:nobody");
+        let (mut source, target) = (Side::of(source.topic_with(topic)), Side::of(builder()));
+        source.write("a=1 b=1 c=1");
+        lose(&mut source, 1);
+        await_loss(&source);
+        if is_acknowledged {
+            source.tool("health --acknowledge-losses");
+        }
+        source.tool("acls --add --allow-principal User:* --operation All --cluster");
+        let operations = "--operation Describe --operation DescribeConfigs";
+        source.tool(&format!(
+            "acls --add --deny-principal User:* {operations} --cluster"
+        ));
+        target.link(&source, "acls.include=\ngroups.include=");
+        target.catch_up(&source, TOPIC);
+        assert_eq!(lost(&target), json!([[1, 2]]));
+    }
 }

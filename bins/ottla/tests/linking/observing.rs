@@ -277,7 +277,7 @@ fn a_restored_copy_or_sealed_topic_is_open_and_has_no_link() {
     });
     drop((open, target));
     let (code, output) = new.try_tool(&format!("restore --bucket {url} --execute"));
-    assert!([0, 3].contains(&code), "{output}");
+    assert!(code == 3 && output.contains("a link's copy"), "{output}");
     assert!(new.tool("cluster-mirrors --list").contains("no links"));
     for (topic, first) in [(TOPIC, "0:a=1 "), ("old", "0:x=1 ")] {
         assert_eq!(state_of(&new, topic), "open");

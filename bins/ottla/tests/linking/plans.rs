@@ -281,7 +281,7 @@ fn a_stop_names_the_fork_and_its_readers_also_when_it_is_repeated() {
         (" --execute", json!([1])),
         (" --execute", json!([])),
     ] {
-        let output = target.mirrors(&format!("--stop --json{options}"));
+        let output = target.mirrors(&format!("--stop --accept-loss --json{options}"));
         assert_has(
             &output,
             &[

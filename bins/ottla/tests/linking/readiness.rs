@@ -105,7 +105,29 @@ fn a_late_transaction_is_no_loss_once_it_is_aborted() {
     wait_for_health(&target, &["Healthy"]);
     target.mirrors("--verify");
     source.begin("x", "c=1").end(true);
-    wait_for_health(&target, &["Degraded", "t-0 has lost offsets 1 to 4 "]);
+    wait_for_health(&target, &["Degraded", "t-0 has lost offsets 3 to 4 "]);
+}
+
+#[test]
+fn aborted_late_records_stay_no_loss_after_the_source_has_deleted_them() {
+    let (source, mut target) = pair();
+    target.link(&source, "");
+    target.catch_up(&source, TOPIC);
+    target.mirrors("--stop --execute");
+    let open = source.begin("x", "a=1");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offset 0 "]);
+    open.end(false);
+    wait_for_health(&target, &["Healthy"]);
+    source.delete_before(2).unwrap();
+    target.kafka.restart().unwrap();
+    target.mirrors("--verify");
+
+    target.mirrors("--pause");
+    source.begin("x", "b=1").end(false);
+    source.delete_before(4).unwrap();
+    target.mirrors("--resume");
+    target.wait_for_text("It is unknown whether the later records of t-0 were committed");
+    wait_for_health(&target, &["Degraded", "t-0 has lost offsets 2 to 3 "]);
 }
 
 #[test]
@@ -115,7 +137,7 @@ fn the_loss_of_a_late_commit_begins_with_the_records_of_its_transaction() {
     let open = source.begin("x", "b=1");
     target.link(&source, "");
     target.catch_up(&source, TOPIC);
-    target.mirrors("--stop --execute");
+    target.mirrors("--stop --execute --accept-loss");
     open.end(true);
     wait_for_health(&target, &["Degraded", "t-0 has lost offsets 1 to 2 "]);
 }

@@ -137,7 +137,7 @@ fn a_reverse_deletes_nothing_that_it_cannot_copy_again() {
 }
 
 #[test]
-fn saved_records_do_not_narrow_the_copied_prefixes_and_wildcards() {
+fn a_topic_keeps_its_narrowed_acls_when_it_is_replaced() {
     let (a, b) = (
         Side::of(with_acls().topic(TOPIC, 1).topic("u", 1)),
         Side::of(with_acls()),
@@ -160,10 +160,10 @@ fn saved_records_do_not_narrow_the_copied_prefixes_and_wildcards() {
         let acls = wait::for_value("the ACLs have been compared", || {
             Some(b.tool("acls --list")).filter(|it| it.contains(action))
         });
+        // The readers of `t` may also read its saved records.
+        assert_eq!(acls.matches("User:app").count(), 3, "{acls}");
         assert!(
-            acls.contains("name=t, patternType=PREFIXED")
-                && acls.matches("User:app").count() == 2
-                && acls.contains("name=*"),
+            !acls.contains("PREFIXED") && !acls.contains("name=*"),
             "{acls}"
         );
     }

@@ -149,7 +149,7 @@ fn a_stop_needs_no_source_and_aborts_open_transactions() {
     drop(source.begin("x", "b=1"));
     target.catch_up(&source, TOPIC);
     source.kafka.kill_node(1).unwrap();
-    let plan = target.mirrors("--stop");
+    let plan = target.mirrors("--stop --accept-loss");
     assert!(
         plan.contains("lacks 0 offsets of those") && plan.contains("from offset 1"),
         "{plan}"
@@ -157,7 +157,7 @@ fn a_stop_needs_no_source_and_aborts_open_transactions() {
     target.kafka.restart().unwrap();
     assert!(
         target
-            .mirrors("--stop --execute")
+            .mirrors("--stop --execute --accept-loss")
             .contains("it is unknown how many records it lacks")
     );
     target.write("c=1");
@@ -222,7 +222,7 @@ fn a_reverse_after_a_stop_saves_the_records_that_only_the_old_source_has() {
     a.write("a=1");
     let open = a.begin("x", "split=1");
     b.catch_up(&a, TOPIC);
-    b.mirrors("--stop --execute");
+    b.mirrors("--stop --execute --accept-loss");
     open.end(true);
     a.write("late=1");
     b.write("new=1");
@@ -282,7 +282,7 @@ fn a_transaction_before_the_log_start_holds_up_a_promote_and_is_aborted_by_a_sto
     target.refuses("--promote --execute --timeout 2", "Nothing was promoted");
     assert!(
         target
-            .mirrors("--stop --execute")
+            .mirrors("--stop --execute --accept-loss")
             .contains("aborts the open")
     );
     target.write("b=1");
@@ -315,13 +315,13 @@ fn a_killed_switch_is_finished_by_repeating_it() {
         ("--promote", "Sealed"),
         ("--promote", "PAUSED"),
         ("--promote", "STOPPING"),
-        ("--stop", "PAUSED"),
-        ("--stop", "STOPPING"),
+        ("--stop --accept-loss", "PAUSED"),
+        ("--stop --accept-loss", "STOPPING"),
     ] {
         let (source, target) = pair();
         target.link(&source, "");
         source.write("a=1");
-        let _open = (action == "--stop").then(|| source.begin("x", "open=1"));
+        let _open = (action != "--promote").then(|| source.begin("x", "open=1"));
         target.catch_up(&source, TOPIC);
         let mut process = spawn(&target, action);
         // The command may also finish before its step is seen.
@@ -335,10 +335,9 @@ fn a_killed_switch_is_finished_by_repeating_it() {
         }
         target.mirrors(&format!("{action} --execute"));
         target.write("b=1");
-        let expected = if action == "--stop" {
-            "0:a=1 3:b=1"
-        } else {
-            "0:a=1 1:b=1"
+        let expected = match action {
+            "--promote" => "0:a=1 1:b=1",
+            _ => "0:a=1 3:b=1",
         };
         assert_eq!(target.read(TOPIC), expected, "{action} at {sign}");
     }

@@ -42,7 +42,7 @@ const OF_TOPICS: [&str; 9] = [
     bin_name = "ottla cluster-links",
     group = ArgGroup::new("of_topics").args(OF_TOPICS),
     group = ArgGroup::new("planned").args(["alter", "delete", "start", "promote", "stop", "reverse", "recover"]),
-    group = ArgGroup::new("guarded").args(["delete", "promote", "reverse", "recover"]),
+    group = ArgGroup::new("guarded").args(["delete", "promote", "stop", "reverse", "recover"]),
     group = ArgGroup::new("formatted").args(["list", "describe", "stop"]),
     group = ArgGroup::new("of_source").args(["alter", "delete", "promote", "start", "resume", "reverse", "recover", "verify"]),
     group = ArgGroup::new("configured").args(["create", "alter"]).requires("mirror_config"),
@@ -79,7 +79,7 @@ struct Arguments {
     /// Carry out the plan. --alter, --start and --delete need this only to give up records, lower a guarantee or copy more
     #[arg(long, requires = "planned")]
     execute: bool,
-    /// Go past the guards of --promote, --reverse, --recover or --delete, and record the offsets that this gives up as lost
+    /// Go past the guards of --promote, --stop, --reverse, --recover or --delete, and record the offsets that this gives up as lost
     #[arg(long, requires = "guarded")]
     accept_loss: bool,
     /// Promote although groups still read the topics at the source, or have members here and are behind. They repeat records
@@ -127,7 +127,7 @@ struct Action {
     /// Open copies for producers, with all records and group offsets of the source, or refuse
     #[arg(long)]
     promote: bool,
-    /// Open copies as they are, without the source, and show where they end and what they may lack
+    /// Open copies as they are, without the source, and show what they may lack; refuse if a transaction may be split
     #[arg(long)]
     stop: bool,
     /// Make former sources in this cluster copies again, and keep or save the records that only they have

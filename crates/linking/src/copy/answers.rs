@@ -173,6 +173,9 @@ impl Copier<'_> {
         let follows_start = request.follows_start && !partition.binding.keeps_history;
         let outcome = step.outcome.and_then(|append| {
             unstored.cloned().map_or(Ok(()), Err)?;
+            if append.as_ref().is_some_and(|it| it.has_commit) {
+                progress::note_commit(self.context, partition);
+            }
             let has_grown = append.map(|it| partition.append(it)).transpose()?.is_some();
             if let Some(deletable) = response.deletable.get(&step.name).filter(|_| follows_start) {
                 partition.follow_start(*deletable)?;

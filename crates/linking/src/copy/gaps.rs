@@ -4,10 +4,12 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
     sync::Arc,
+    time::Duration,
 };
 
 use ottla_client::{Admin, ClientError, ConfigEntry, ConfigResource};
 use ottla_types::cluster_mirror::{MirrorState, STATE};
+use tokio::time::Instant;
 use tracing::debug;
 
 use super::{holes, reader::Request};
@@ -15,6 +17,25 @@ use crate::{Problem, Report};
 
 const RETENTION: &str = "delete.retention.ms";
 const POLICY: &str = "cleanup.policy";
+/// The time for which abort markers cause no lookup, after a broker has told no losses.
+const SILENT_TIME: Duration = Duration::from_secs(60);
+
+/// Whether a broker of the source tells its losses.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Telling {
+    #[default]
+    Unknown,
+    Yes,
+    /// It has not done so at this time, and never before.
+    Silent(Instant),
+}
+
+impl Telling {
+    /// Whether its markers may be stand-ins for lost records.
+    pub(super) fn is_possible(self) -> bool {
+        !matches!(self, Self::Silent(time) if time.elapsed() < SILENT_TIME)
+    }
+}
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct GapFacts {
@@ -45,21 +66,26 @@ impl GapFacts {
     }
 }
 
-/// Reads the facts after a response. `tells_losses` remembers whether the broker has ever done so.
+/// Reads the facts after a response.
 pub(super) async fn look_up(
     request: &Request,
     topics: BTreeSet<Arc<str>>,
-    tells_losses: &mut bool,
+    telling: &mut Telling,
 ) -> BTreeMap<Arc<str>, Result<GapFacts, Problem>> {
     if topics.is_empty() {
         return BTreeMap::new();
     }
     let (source, broker) = (&request.clients.admin, request.broker);
+    let names = Vec::from_iter(topics.iter().cloned());
     let (mut all, holes) = tokio::join!(
         describe(source, broker, topics),
-        holes::look_up(source, broker)
+        holes::look_up(source, broker, &names)
     );
-    *tells_losses |= matches!(holes, Ok(Some(_)));
+    let tells_losses = matches!(telling, Telling::Yes) || matches!(holes, Ok(Some(_)));
+    *telling = match tells_losses {
+        true => Telling::Yes,
+        false => Telling::Silent(Instant::now()),
+    };
     for (name, result) in &mut all {
         let id = request.metadata.topics.get(name).map(|it| it.id);
         match (result.as_mut(), &holes) {
@@ -69,7 +95,7 @@ pub(super) async fn look_up(
                 facts.holes = Some(own.map(|(id, it)| (id.1.0, it.clone())).collect());
             }
             // Apache Kafka may never answer, so its gaps do not wait.
-            (Ok(_), Err(_)) if !*tells_losses => {}
+            (Ok(_), Err(_)) if !tells_losses => {}
             (Ok(_), Err(reason)) => {
                 *result = Err(Problem::passing(format!(
                     "The source's losses cannot be read: {reason}"

@@ -3,30 +3,41 @@
 //! Its readers skip such a *hole*. In its place they get *stand-ins*: abort markers at its first offsets for the transactions that
 //! were open before it, and a marker without a producer at its last offset if it ends the log.
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-use ottla_client::{Admin, ConfigResource};
+use ottla_client::{Admin, ConfigResource, protocol::scrub_report::ScrubReport};
 use ottla_records::{AnyBatch, BatchView, Decompressor, any_batches, control::EndTxnMarker};
 use ottla_types::loss::Loss;
 use tokio::time::timeout;
 
-use super::starts::{Id, PATIENCE, open_holes};
+use super::starts::{Id, PATIENCE, reported_losses};
 
 /// The holes of each partition of a source, in ascending order.
 pub(super) type Holes = BTreeMap<Id, Vec<Range<i64>>>;
 
-/// The recorded holes; `None` if the source does not tell its losses.
-pub(super) async fn look_up(source: &Admin, broker: i32) -> Result<Option<Holes>, String> {
-    let Some(mut losses) = open_holes(source, broker).await? else {
+/// The recorded holes, including those of `topics` that are acknowledged; `None` if the source does not tell its losses.
+pub(super) async fn look_up(
+    source: &Admin,
+    broker: i32,
+    topics: &[Arc<str>],
+) -> Result<Option<Holes>, String> {
+    let Some(mut losses) = reported_losses(source, broker, topics).await? else {
         return Ok(None);
     };
-    // Only the settings have the acknowledged losses. They are read second, so that no acknowledgement falls between the two.
+    // The settings have the acknowledged losses that a full report leaves out, or one from an earlier release. They are read
+    // second, so that no acknowledgement falls between the two.
     let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
     let described = timeout(PATIENCE, source.describe_each_config(&cluster, false)).await;
     let mut described = described.map_err(|_| "It does not answer.")?;
     match described.pop().transpose() {
         Ok(entries) => losses.extend(Loss::all(entries.iter().flatten().map(|it| &it.name))),
         Err(error) if error.is_transient() => return Err(source.cluster().explain(&error)),
+        Err(error) if losses.len() >= ScrubReport::MAX_ENTRIES => {
+            let reason = crate::sync::explain(&error, "DescribeConfigs on the cluster");
+            return Err(format!(
+                "It has more losses than its report can list, and {reason}"
+            ));
+        }
         Err(_) => {}
     }
     losses.sort();
@@ -60,18 +71,19 @@ fn current(fetched: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
     })
 }
 
-/// Whether stand-ins may hide a gap in `fetched`. A response ends with those of a hole, although the source has more records.
-pub(super) fn may_hide_gap(fetched: &[u8], source_end: i64) -> bool {
-    let mut end = source_end;
-    for batch in current(fetched) {
-        if !may_stand_in(&batch) {
-            return false;
-        } else if !batch.has_producer_id() {
-            return true;
-        }
-        end = batch.last_offset().next().0;
-    }
-    end < source_end
+/// Whether stand-ins may hide a hole in `fetched`. They can take all its offsets, and leave no gap.
+pub(super) fn has_stand_in(fetched: &[u8]) -> bool {
+    current(fetched).any(|it| may_stand_in(&it))
+}
+
+/// Whether the first batch may be a stand-in.
+pub(super) fn begins_with_stand_in(fetched: &[u8]) -> bool {
+    current(fetched).next().is_some_and(|it| may_stand_in(&it))
+}
+
+/// Whether one of `batches` is a commit marker.
+pub(super) fn has_commit(batches: &[u8]) -> bool {
+    current(batches).any(|it| it.is_control() && it.records_count() > 0 && !may_stand_in(&it))
 }
 
 /// Offsets for which a response has nothing, or nothing but possible stand-ins.

@@ -20,7 +20,7 @@ use super::{
     batches::{Comparison, Prepared, Tail, compare_last, is_empty_batch, prepare_all},
     deletions::Guard,
     gaps::GapFacts,
-    holes::may_hide_gap,
+    holes::{has_commit, has_stand_in},
     starts::Deletable,
 };
 use crate::{
@@ -66,6 +66,7 @@ pub(super) struct Append {
     /// The source's leader epoch of the last one.
     epoch: Option<i32>,
     ends_empty: bool,
+    pub(super) has_commit: bool,
 }
 
 impl Append {
@@ -74,6 +75,7 @@ impl Append {
             at,
             epoch: prepared.epochs.last().map(|it| it.0).filter(|it| *it >= 0),
             ends_empty: prepared.ends_empty,
+            has_commit: has_commit(&prepared.bytes),
             bytes: prepared.bytes,
         })
     }
@@ -338,7 +340,7 @@ impl Partition {
         let (has_asked_for_end, skip) = (std::mem::take(&mut self.asks_for_end), self.skip.take());
         let outcome = match answer {
             Answer::Failed(error, _) if is_damage(&error) && !self.is_checked => {
-                return self.check(at, &[], round.records).map(|()| None);
+                return self.check(at, &[], round).map(|()| None);
             }
             Answer::Failed(error, text) => {
                 // An error undoes no step, so the copy advances between errors.
@@ -381,7 +383,7 @@ impl Partition {
                 self.asks_for_end = true;
             } else if any_batches(fetched).next().is_some() || round.is_empty {
                 // Otherwise, other partitions may have filled the response.
-                self.check(at, fetched, round.records)?;
+                self.check(at, fetched, round)?;
                 held = self.held.take();
             }
             // With another epoch at the copy's last offset, only a fetch with the copy's epoch finds a divergence.
@@ -476,7 +478,7 @@ impl Partition {
     ) -> Result<Option<Append>, Problem> {
         let lost = match gap {
             Some(Ok(facts)) => self.pass_holes(at, fetched, facts, round.records)?,
-            Some(Err(problem)) if may_hide_gap(fetched, source_end) => return Err(problem.clone()),
+            Some(Err(problem)) if has_stand_in(fetched) => return Err(problem.clone()),
             _ => Vec::new(),
         };
         let tail = self.tail(at);
@@ -533,7 +535,14 @@ impl Partition {
                 deleted_to: tail.deleted_to,
             });
         }
-        Ok(Append::of(at, prepared))
+        let append = Append::of(at, prepared);
+        if append.as_ref().is_some_and(|it| it.has_commit)
+            && !round.records.has_commits(&self.binding.run)
+        {
+            let time = Some(Value::CaughtUp(round.now_ms));
+            (round.changes).push(self.binding.fact(Fact::FIRST_COMMIT, time));
+        }
+        Ok(append)
     }
 
     /// Stops at a batch that the source cannot deliver, unless an operator has given up its offsets.
@@ -614,7 +623,8 @@ impl Partition {
         Ok(())
     }
 
-    fn check(&mut self, at: Position, fetched: &[u8], records: &Records) -> Result<(), Problem> {
+    fn check(&mut self, at: Position, fetched: &[u8], round: &Round<'_>) -> Result<(), Problem> {
+        let records = round.records;
         let own = (at.start < at.end).then(|| self.replica.batch_at(at.end - 1));
         let own = own.transpose().map_err(Problem::passing)?.flatten();
         self.ends_empty = own.as_deref().is_some_and(is_empty_batch);
@@ -625,6 +635,9 @@ impl Partition {
             _ if self.after_losses(at.end - 1, records) >= at.end => self.last_epoch = None,
             Comparison::Equal => {}
             Comparison::Filler => self.last_epoch = None,
+            Comparison::Differs(_) if self.is_lost_at_source(at.end - 1, fetched, round.gap)? => {
+                self.last_epoch = None;
+            }
             Comparison::Unknown if at.start == at.end || epochs.next().is_some() => {}
             // The link has not written these records, and cannot confirm them.
             Comparison::Unknown => return Err(self.diverged(at.start)),
@@ -652,7 +665,7 @@ impl Partition {
         }
         if !self.is_checked && start >= at.end {
             // The source has deleted all that could be compared.
-            self.check(at, &[], round.records)?;
+            self.check(at, &[], round)?;
             self.last_epoch = None;
             return Ok(None);
         }

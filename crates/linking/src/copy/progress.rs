@@ -29,6 +29,12 @@ pub(crate) struct Progress {
     pub(crate) kept: Option<(i64, i64)>,
     source: Option<(i64, Instant)>,
     advanced_at: Option<Instant>,
+    /// The time at which this broker began to copy in `epoch`, and the latest time at which it may have got a commit marker since.
+    began_at: Option<Instant>,
+    commit_at: Option<Instant>,
+    /// The latest value of `source` that the last stable offset has reached, and an earlier one than `source` that it has not.
+    synced_at: Option<Instant>,
+    goal: Option<(i64, Instant)>,
     contact: Option<Arc<Mutex<Contact>>>,
     /// Whether each response without the partition confirms that the copy is complete.
     is_idle: bool,
@@ -44,6 +50,19 @@ impl Progress {
     /// The last time at which the copy has grown or was complete. Before either, the time at which this broker began.
     pub(crate) fn advanced_at(&self) -> Option<Instant> {
         self.advanced_at.max(self.confirmed_at())
+    }
+
+    /// The latest time at which the copy may have got a commit marker. `has_commits` tells whether its topic has any.
+    pub(crate) fn commit_at(&self, has_commits: bool) -> Option<Instant> {
+        self.commit_at
+            .or_else(|| self.began_at.filter(|_| has_commits))
+    }
+
+    /// The latest time whose records all lie before the last stable offset `stable`.
+    pub(crate) fn synced_at(&self, stable: i64) -> Option<Instant> {
+        let reached = [self.goal, self.source()].into_iter().flatten();
+        let reached = reached.filter(|it| it.0 <= stable).map(|it| it.1);
+        reached.max().max(self.synced_at)
     }
 
     /// The last time at which a quota of the source has held back the partition's fetches.
@@ -64,8 +83,11 @@ fn entry<'a>(context: &Context<'a>, partition: &Partition) -> MappedMutexGuard<'
     let mut it = MutexGuard::map(all, |all| all.entry(key).or_default());
     (it.source, it.advanced_at) = (it.source(), it.advanced_at());
     it.is_idle = false;
-    if std::mem::replace(&mut it.epoch, partition.epoch) != partition.epoch {
+    if std::mem::replace(&mut it.epoch, partition.epoch) != partition.epoch || it.began_at.is_none()
+    {
         (it.problem, it.advanced_at, it.is_checked) = (None, None, false);
+        it.began_at = Some(Instant::now());
+        it.commit_at = it.began_at.filter(|_| partition.replica.has_markers());
     }
     it.advanced_at.get_or_insert_with(Instant::now);
     it
@@ -78,6 +100,11 @@ pub(super) fn attach(
     contact: Option<&Arc<Mutex<Contact>>>,
 ) {
     entry(context, partition).contact = contact.cloned();
+}
+
+/// Records that `partition` is about to get a commit marker.
+pub(super) fn note_commit(context: &Context<'_>, partition: &Partition) {
+    entry(context, partition).commit_at = Some(Instant::now());
 }
 
 /// Records the answer to a request that was sent at `time`.
@@ -95,7 +122,12 @@ pub(super) fn answered(
     let Some((_, end)) = partition.source else {
         return;
     };
+    if let Some(at) = partition.position() {
+        it.synced_at = it.synced_at(at.stable);
+        it.goal.take_if(|it| it.0 <= at.stable);
+    }
     it.source = Some((end, time));
+    it.goal.get_or_insert((end, time));
     if has_advanced {
         (it.advanced_at, it.problem) = (Some(Instant::now()), None);
     }

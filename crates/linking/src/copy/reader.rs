@@ -15,8 +15,8 @@ use tokio::time::Instant;
 
 use super::{
     batches::may_have_gap,
-    gaps::{self, GapFacts},
-    holes::may_hide_gap,
+    gaps::{self, GapFacts, Telling},
+    holes::has_stand_in,
     partition::Answer,
     source::Clients,
     starts::{Deletable, Starts},
@@ -27,7 +27,7 @@ use crate::Problem;
 pub(super) struct Reader {
     pub(super) session: FetchSession,
     starts: Starts,
-    tells_losses: bool,
+    telling: Telling,
 }
 
 pub(super) struct Request {
@@ -74,7 +74,7 @@ impl Reader {
         Self {
             session: FetchSession::new(broker),
             starts: Starts::default(),
-            tells_losses: false,
+            telling: Telling::default(),
         }
     }
 
@@ -84,16 +84,15 @@ impl Reader {
         let (reply, time) = (sent.await?, request.began.0.elapsed());
         let with_gaps = reply.outcomes.iter().filter(|(position, outcome)| {
             let outcome = outcome.as_ref().ok();
-            let found =
-                outcome.and_then(|it| Some((it.batches.as_ref()?.bytes(), it.high_watermark)));
-            found.is_some_and(|(bytes, end)| {
-                may_have_gap(bytes, position.offset) || may_hide_gap(bytes, end.unwrap_or(0))
+            let bytes = outcome.and_then(|it| Some(it.batches.as_ref()?.bytes()));
+            bytes.is_some_and(|it| {
+                may_have_gap(it, position.offset) || self.telling.is_possible() && has_stand_in(it)
             })
         });
         let with_gaps = BTreeSet::from_iter(with_gaps.map(|it| Arc::clone(&it.0.partition.topic)));
         let answers = with_ranges(request, reply.outcomes).await;
         let (gaps, deletable) = tokio::join!(
-            gaps::look_up(request, with_gaps, &mut self.tells_losses),
+            gaps::look_up(request, with_gaps, &mut self.telling),
             self.starts.deletable(request, &answers)
         );
         Ok(Response {

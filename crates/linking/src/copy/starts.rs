@@ -3,10 +3,18 @@
 //! A log's start can pass records that no replica has: by retention, or in Ottla 0.1.2 as soon as their loss is recorded. The copy then
 //! has the only records, so it follows a new log start only after reading the source's open losses. Apache Kafka records none.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_client::{
-    Admin, TopicPartition, Uuid, protocol::scrub_report::ScrubReport, relay::FetchPosition,
+    Admin, ClientError, TopicPartition, Uuid,
+    protocol::{
+        messages::{
+            DescribeLogDirsRequest, DescribeLogDirsResponse,
+            describe_log_dirs_request::DescribableLogDirTopic,
+        },
+        scrub_report::ScrubReport,
+    },
+    relay::FetchPosition,
 };
 use ottla_types::{PartitionIndex, loss::Loss};
 use tokio::time::{Instant, timeout};
@@ -93,16 +101,21 @@ impl Starts {
 /// The first offset of each partition that the source has lost, unless an operator has acknowledged that.
 pub(crate) async fn first_lost(admin: &Admin, broker: i32) -> Result<BTreeMap<Id, i64>, String> {
     let mut first = BTreeMap::new();
-    for loss in open_holes(admin, broker).await?.iter().flatten() {
+    let losses = reported_losses(admin, broker, &[]).await?;
+    for loss in losses.iter().flatten().filter(|it| it.is_hole()) {
         let offset = first.entry(loss.id).or_insert(loss.start.0);
         *offset = loss.start.0.min(*offset);
     }
     Ok(first)
 }
 
-/// The holes that no operator has acknowledged; `None` if the source does not tell its losses.
-pub(super) async fn open_holes(admin: &Admin, broker: i32) -> Result<Option<Vec<Loss>>, String> {
-    let report = match timeout(PATIENCE, admin.describe_scrub(broker)).await {
+/// The open losses, and the acknowledged holes of `topics`; `None` if the source does not tell its losses.
+pub(super) async fn reported_losses(
+    admin: &Admin,
+    broker: i32,
+    topics: &[Arc<str>],
+) -> Result<Option<Vec<Loss>>, String> {
+    let field = match timeout(PATIENCE, ask(admin, broker, topics)).await {
         Err(_) => return Err("It does not answer.".to_owned()),
         Ok(Err(error)) if error.is_transient() || error.is_authentication_failure() => {
             return Err(admin.cluster().explain_at(broker, &error));
@@ -112,14 +125,39 @@ pub(super) async fn open_holes(admin: &Admin, broker: i32) -> Result<Option<Vec<
             debug!("The source of a link does not tell its losses: {error}");
             None
         }
-        Ok(Ok(report)) => report,
+        Ok(Ok(field)) => field,
     };
-    let Some(losses) = report.map(|it| it.losses) else {
+    let Some(field) = field else {
         return Ok(None);
     };
-    if losses.len() >= ScrubReport::MAX_ENTRIES {
+    let losses = ScrubReport::decode(&field)
+        .map_err(|it| it.to_string())?
+        .losses;
+    if losses.iter().filter(|it| it.loss.is_open()).count() >= ScrubReport::MAX_ENTRIES {
         return Err("It has more losses than its report can list.".to_owned());
     }
-    let losses = losses.into_iter().map(|it| it.loss);
-    Ok(Some(losses.filter(Loss::is_hole).collect()))
+    Ok(Some(losses.into_iter().map(|it| it.loss).collect()))
+}
+
+/// The encoded report. Ottla also adds the losses to its refusal of a user who may not describe the cluster.
+async fn ask(
+    admin: &Admin,
+    broker: i32,
+    topics: &[Arc<str>],
+) -> Result<Option<Vec<u8>>, ClientError> {
+    let topics = topics.iter().map(|it| DescribableLogDirTopic {
+        topic: (&**it).into(),
+        ..DescribableLogDirTopic::default()
+    });
+    let mut request = DescribeLogDirsRequest {
+        topics: Some(topics.collect()),
+        ..DescribeLogDirsRequest::default()
+    };
+    (request.unknown_tags).push(ScrubReport::TAG, ScrubReport::QUESTION);
+    let reply = admin.cluster().node(broker).await?.call(&request).await?;
+    let response = reply.decode(DescribeLogDirsResponse::decode)?;
+    match response.unknown_tags.get(ScrubReport::TAG) {
+        Some(field) => Ok(Some(field.to_vec())),
+        None => ClientError::check(response.error_code, None).map(|()| None),
+    }
 }

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use ottla_client::{
-    Admin, ConsumerConfig, Isolation, TopicPartition,
+    Admin, ConsumerConfig, ErrorCode, Isolation, TopicPartition,
     relay::{BatchFetcher, PartitionReader},
 };
 use ottla_records::{AnyBatch, BatchView};
@@ -26,6 +26,18 @@ struct Scan {
     aborted_end: i64,
     /// Whether the scan has stopped for good, at a committed record, a commit marker, or a gap that may have had one.
     is_final: bool,
+    /// Whether the source has deleted the offset `aborted_end`.
+    is_deleted: bool,
+}
+
+/// The kind of records at some offsets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Aborted,
+    /// Some are committed, are in an open transaction, or cannot be read now.
+    Other,
+    /// The source has deleted some before they were read.
+    Unknown,
 }
 
 /// The aborted offsets that a link has found so far in each partition of its source, so that it reads no offset twice.
@@ -37,17 +49,18 @@ pub(crate) struct Aborted {
 }
 
 impl Aborted {
-    /// Whether all `offsets` of the partition are known to be aborted. An open transaction or a failed read counts as "no".
-    pub(super) async fn covers(
+    /// Reads `offsets` of the partition, as far as that is needed.
+    pub(super) async fn outcome(
         &mut self,
         source: &Admin,
         excess: &Excess,
         offsets: Range<i64>,
-    ) -> bool {
+    ) -> Outcome {
         let unread = Scan {
             start: offsets.start,
             aborted_end: offsets.start,
             is_final: false,
+            is_deleted: false,
         };
         let key = (excess.partition.clone(), excess.epoch);
         let scan = self.scans.entry(key).or_insert(unread);
@@ -58,12 +71,17 @@ impl Aborted {
             let fetcher = self.fetcher.get_or_insert_with(|| fetcher(source));
             let partition = &excess.partition;
             if let Err(failure) = scan.advance(fetcher, partition, offsets.end).await {
+                scan.is_deleted = failure.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE);
                 debug!(
                     "Cannot read the late offsets of {partition}, so they count as records: {failure}"
                 );
             }
         }
-        scan.aborted_end >= offsets.end
+        match scan.aborted_end >= offsets.end {
+            true => Outcome::Aborted,
+            false if scan.is_deleted => Outcome::Unknown,
+            false => Outcome::Other,
+        }
     }
 }
 
@@ -78,6 +96,7 @@ impl Scan {
         let topics = std::slice::from_ref(&partition.topic);
         let metadata = fetcher.metadata(topics).await.at(fetcher.endpoint())?;
         let reader = PartitionReader::new(fetcher, &metadata, partition, None)?;
+        self.is_deleted = false;
         while self.aborted_end < end {
             let before = self.aborted_end;
             let fetched = reader.fetch(before, None, FETCH_BYTES).await?.batches;

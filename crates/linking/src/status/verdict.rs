@@ -61,6 +61,16 @@ impl LinkStatus {
         }
     }
 
+    /// The selected topics of the source that have a problem instead of a copy.
+    pub(crate) fn uncopied_topics(&self) -> Vec<&str> {
+        let problems = self.remarks.iter().filter(|it| it.is_problem);
+        let names = problems.filter_map(|it| match &it.subject {
+            Subject::Topic(name) if self.topics.iter().all(|it| it.name != *name) => Some(&**name),
+            _ => None,
+        });
+        Vec::from_iter(BTreeSet::from_iter(names))
+    }
+
     /// Whether a selected topic of the source has a problem instead of a copy, or one that may concern its lost offsets.
     fn lacks_records(&self) -> bool {
         let mut problems = self.remarks.iter().filter(|it| it.is_problem);

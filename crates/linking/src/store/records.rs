@@ -42,6 +42,12 @@ pub(crate) enum Fact {
     Group(String),
 }
 
+impl Fact {
+    /// The time at which the copy got its first commit marker. It borrows the key of a partition that cannot exist, since brokers
+    /// of earlier releases refuse unknown keys.
+    pub(crate) const FIRST_COMMIT: Self = Self::CaughtUp(-1);
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Value {
     Link(Link),
@@ -74,6 +80,9 @@ pub(crate) struct CopiedOffset {
     pub(crate) written: Option<i64>,
     /// Whether the group's members, or the copy's end, have held back the source's value.
     pub(crate) is_due: bool,
+    /// A value that the link was about to commit here. It is unknown whether it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pending: Option<i64>,
 }
 
 /// A command that has begun to switch a topic (L6).
@@ -155,6 +164,9 @@ pub(crate) struct Fork {
     pub(crate) shared: Vec<i64>,
     pub(crate) is_promoted: bool,
     pub(crate) time_ms: i64,
+    /// The latest time at which the copy may have received a commit marker, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) last_commit_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -364,6 +376,11 @@ impl Records {
             Value::CaughtUp(time) => Some(*time),
             _ => None,
         }
+    }
+
+    /// Whether the link has copied a commit marker to any partition of the copy.
+    pub(crate) fn has_commits(&self, run: &str) -> bool {
+        self.fact(run, Fact::FIRST_COMMIT).is_some()
     }
 
     /// The known epochs of the source up to `offset`, oldest first.

@@ -15,7 +15,7 @@ use ottla_client::{
     },
 };
 use ottla_types::{
-    system_topics::{OFFSETS_TOPIC, SystemTopic},
+    system_topics::SystemTopic,
     text::{Escaped, counted, joined},
 };
 use tokio::time::Instant;
@@ -25,7 +25,7 @@ pub(crate) use self::guard::Guard;
 use self::{
     guard::Known,
     open::Users,
-    plan::{Facts, Names, Plan, Resources},
+    plan::{Facts, Names, Plan},
 };
 use super::{explain, source::Rights, topics::Topics};
 use crate::{
@@ -72,10 +72,6 @@ pub(crate) async fn list_both(
     Ok(Some((theirs, ours)))
 }
 
-fn is_group_prefix(acl: &Acl) -> bool {
-    acl.resource_type == ResourceType::GROUP && plan::prefix(acl).is_some()
-}
-
 /// The principal of the DENY that closes a copy without other ACLs.
 fn closer(link: &str) -> String {
     format!("User:ottla-link-{link}")
@@ -90,15 +86,6 @@ pub(super) fn closed_by_link(context: &Context<'_>) -> Vec<String> {
         .filter(|it| it.principal == principal && it.permission == Permission::DENY);
     let names = closing.map(|it| it.resource_name);
     names.filter(|it| records.fork_of(it).is_none()).collect()
-}
-
-/// Gives `guard` this cluster's groups. Fails if an offline coordinator may have more.
-async fn list_own_groups(target: &Admin, guard: &Guard) -> Result<(), Failure> {
-    guard.list_own_groups(target).await?;
-    let metadata = target.describe_partitions(&[OFFSETS_TOPIC.into()]).await;
-    metadata
-        .and_then(|it| it.check_group_coordinators())
-        .context_at(target, "list the groups")
 }
 
 /// An error means that a new topic might lack its ACLs.
@@ -129,16 +116,7 @@ pub(super) async fn sync(
         Some(acls) if open::without_acl(&active, acls).is_empty() => Users::Unknown,
         Some(_) => Users::of(source.admin, source.rights).await,
     };
-    let mut has_all_groups = source.groups.is_some();
-    if listed.iter().flatten().any(is_group_prefix)
-        && let Err(failure) = list_own_groups(context.target, guard).await
-    {
-        has_all_groups = false;
-        let text = format!(
-            "New prefixes on groups are copied only for the link's present groups. {failure}"
-        );
-        round.remarks.push(Remark::note(Subject::Link, text));
-    }
+    let has_all_groups = source.groups.is_some();
     let turn = guard.turn.lock().await;
     let newest = guard
         .known
@@ -224,34 +202,30 @@ async fn apply(context: &Context<'_>, plan: &Plan) -> Result<(), Failure> {
     store(&plan.stored_after).await
 }
 
-/// The groups that the link copies, and those that only the target has.
-fn groups(context: &Context<'_>, known: &Known, are_complete: bool) -> Resources {
-    let records = context.store.read();
+/// The groups that the link copies.
+fn groups(context: &Context<'_>, known: &Known, are_complete: bool) -> Names {
+    let (records, mut groups) = (context.store.read(), known.source_groups.clone());
     let bindings = records.bindings().filter(|it| it.1.link == context.name);
-    let copied = Names::from_iter(
+    let mut earlier = Names::from_iter(
         bindings
             .flat_map(|it| records.groups(&it.1.run))
             .map(Arc::from),
-    );
-    let (mut active, foreign) = (
-        known.source_groups.clone(),
-        &(&known.own_groups - &known.source_groups) - &copied,
     );
     if !are_complete {
         // A group keeps its narrowed ACLs while it cannot be listed.
         let literal = records.acls().filter(|(link, acl, _)| {
             *link == context.name
                 && acl.resource_type == ResourceType::GROUP
-                && !is_group_prefix(acl)
+                && plan::prefix(acl).is_none()
         });
-        let earlier = copied
-            .into_iter()
-            .chain(literal.map(|it| it.1.resource_name.into()));
-        active.extend(
-            earlier.filter(|it| context.settings.groups.accepts(it) && !foreign.contains(it)),
-        );
+        earlier.extend(literal.map(|it| it.1.resource_name.into()));
     }
-    Resources { active, foreign }
+    groups.extend(
+        earlier
+            .into_iter()
+            .filter(|it| context.settings.groups.accepts(it)),
+    );
+    groups
 }
 
 /// The facts from this cluster's metadata and the state of its links.
@@ -265,7 +239,7 @@ fn facts(context: &Context<'_>, view: &View, known: &Known, has_all_groups: bool
             facts.of_other_links.insert(acl);
         }
     }
-    (facts.groups, facts.may_lack_groups) = (groups, !has_all_groups);
+    facts.groups = groups;
     let created = view.closed.iter().filter(|(_, it)| {
         it.state.is_copy()
             && it

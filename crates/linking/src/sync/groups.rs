@@ -6,6 +6,7 @@
 //! G3  a value that is refused because the group has members here is committed once they have left, unless they have reached it
 //! G4  no offset is deleted, since a group that has moved may have committed it too; one that the source lacks is left to expire
 //! G5  in a failed partition, a group keeps the last copied offset, since later ones may mean other records
+//! G6  a new offset is stored before it is committed, so that the link never takes its own commit for the group's
 
 mod finished;
 mod offsets;
@@ -86,6 +87,28 @@ struct Plan {
     /// Later offsets for `commits`, before which a share group has finished all records.
     finished: BTreeMap<TopicPartition, i64>,
     copied: Copied,
+}
+
+impl Plan {
+    /// The offset to commit in a partition whose copy has the offsets `start` to `end` (G1).
+    fn clamped(&self, partition: &TopicPartition, offset: i64, (start, end): (i64, i64)) -> i64 {
+        let next = self.finished.get(partition).copied().unwrap_or(offset);
+        next.min(end).max(start)
+    }
+
+    /// Notes the offsets that are about to be committed (G6). A partition without a copied offset is committed again anyway.
+    fn note_pending(&mut self, ranges: &Ranges) {
+        for (partition, offset) in &self.commits {
+            let range = ranges.get(partition).and_then(|it| it.as_ref().ok());
+            let next = range.map(|it| self.clamped(partition, offset.offset, *it));
+            if let Some(copied) = self.copied.get_mut(partition)
+                && next.is_some()
+                && next != copied.written
+            {
+                copied.pending = next;
+            }
+        }
+    }
 }
 
 /// A group that the source has, or once had.
@@ -293,6 +316,18 @@ async fn step(
                 .retain(|it, _| !has_failed(&records, topics, it));
         }
     }
+    let mut pending = Vec::new();
+    for (id, group, plan) in &mut plans {
+        plan.note_pending(&ranges);
+        pending.extend(changes(
+            sides.store,
+            (id, &group.known),
+            &plan.copied,
+            topics,
+        ));
+    }
+    outcome.has_changed |= !pending.is_empty();
+    sides.store.write(&pending, sides.now_ms).await?;
     let commits = plans
         .iter_mut()
         .map(|(id, group, plan)| commit(sides.target, (id, group.is_share), plan, &ranges));
@@ -354,6 +389,10 @@ fn plan(
     let own = |partition: &TopicPartition| ours.get(partition).map(|it| it.offset);
     let mut note = None;
     copied.retain(|partition, it| {
+        // The link was interrupted after this commit. At the source's own offset, it makes no difference who has committed.
+        if it.pending.is_some() && own(partition) == it.pending && it.pending != Some(it.source) {
+            (it.written, it.is_due) = (it.pending.take(), true);
+        }
         let is_left_over =
             !theirs.contains_key(partition) && it.written.is_some() && own(partition) == it.written;
         if is_left_over && pass == Pass::Last {
@@ -366,7 +405,7 @@ fn plan(
     theirs.retain(|partition, it| {
         let step = decide(it.offset, own(partition), copied.get(partition).copied(), pass);
         if step == Step::KeepOwn {
-            copied.entry(partition.clone()).and_modify(|it| it.is_due = false);
+            copied.entry(partition.clone()).and_modify(|it| (it.is_due, it.pending) = (false, None));
             if note.is_none() && own(partition) != Some(it.offset) {
                 note = Some(format!(
                     "The group {group} has committed offsets in this cluster, and continues from those, not from the source's \
@@ -463,13 +502,9 @@ async fn commit(
     let (mut wanted, mut remark) = (Offsets::new(), None);
     for (partition, offset) in &plan.commits {
         match ranges.get(partition) {
-            Some(Ok((start, end))) => {
-                let next = plan
-                    .finished
-                    .get(partition)
-                    .copied()
-                    .unwrap_or(offset.offset);
-                let mut clamped = CommittedOffset::new(next.min(*end).max(*start));
+            Some(Ok(range)) => {
+                let mut clamped =
+                    CommittedOffset::new(plan.clamped(partition, offset.offset, *range));
                 clamped.metadata.clone_from(&offset.metadata);
                 wanted.insert(partition.clone(), clamped);
             }
@@ -490,6 +525,10 @@ async fn commit(
             continue;
         };
         let (source, earlier) = (source.offset, plan.copied.get(&partition));
+        // Clearing it after each refusal would store the group twice in every round.
+        let pending = earlier
+            .filter(|_| result.is_err())
+            .and_then(|it| it.pending);
         let (written, is_due) = match result {
             // If the promote fails, the next round returns to the reported offset, since a rewind to that would go unnoticed.
             Ok(()) if plan.finished.contains_key(&partition) => (Some(committed.offset), true),
@@ -512,6 +551,7 @@ async fn commit(
                 source,
                 written,
                 is_due,
+                pending,
             },
         );
     }
@@ -572,6 +612,7 @@ mod tests {
             source: 4,
             written: Some(4),
             is_due: false,
+            pending: None,
         });
         let steps = |own| {
             [Pass::Changes, Pass::Renewal, Pass::Last].map(|it| decide(4, Some(own), copied, it))

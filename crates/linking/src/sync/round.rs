@@ -278,7 +278,11 @@ impl Comparison<'_> {
             groups::Pass::Changes
         };
         let outcome =
-            groups::copy(&sides(context, self.source, pass), listed, filter, topics).await?;
+            groups::copy(&sides(context, self.source, pass), listed, filter, topics).await;
+        if !outcome.as_ref().is_ok_and(|it| !it.has_changed) {
+            self.round.offsets_changed_at = Some(Instant::now());
+        }
+        let outcome = outcome?;
         remarks.extend(outcome.remarks);
         context
             .service
@@ -367,7 +371,7 @@ impl Comparison<'_> {
     }
 }
 
-/// The remarks on late records that are not recorded as losses, so that `health` would not show them otherwise.
+/// The remarks on late records that their recorded losses, if there are any, do not cover.
 fn late_remarks(late: &Late, failure: Option<Failure>) -> Vec<Remark> {
     let topics =
         |spans: &[Span]| BTreeSet::from_iter(spans.iter().map(|it| it.0.topic.to_string()));
@@ -385,7 +389,14 @@ fn late_remarks(late: &Late, failure: Option<Failure>) -> Vec<Remark> {
             Remark::problem(Subject::Topic(topic), text)
         })
     });
-    sealed.chain(unrecorded).collect()
+    let unread = late.unread.iter().map(|it| {
+        let text = format!(
+            "It is unknown whether the later records of {it} were committed or aborted: the old cluster has deleted them before \
+             the link could read them. They count as lost."
+        );
+        Remark::blind_spot(Subject::Topic(it.topic.to_string()), text)
+    });
+    sealed.chain(unrecorded).chain(unread).collect()
 }
 
 fn sides<'a>(context: &Context<'a>, source: &'a Admin, pass: groups::Pass) -> groups::Sides<'a> {

@@ -1,25 +1,28 @@
 //! `--stop`: opens copies without their source.
 
 mod report;
+mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::{AlterConfig, OffsetSpec};
 use ottla_types::{
+    Saturate,
     cluster_mirror::{FAILOVER, LINK, MirrorState, STATE},
     text::counted,
 };
 
 pub use self::report::Stopped;
+use self::transactions::Evidence;
 use super::{
     Switch, Tool, alter, glance,
     history::{offsets, partitions_of, settings_of},
-    listed, names_of, set_state,
+    listed, names_of, set_state, states_of,
     wait::{Pending, Settled, all_reports, settled},
 };
 use crate::{
     Cause, Failure, PartitionStatus, Problem, State, TopicStatus, guarantees,
-    report::PartitionReport,
+    report::{NO_COMMIT, PartitionReport},
     status::merge,
     store::{Action, Fact, Fork, Value},
 };
@@ -28,7 +31,8 @@ impl Tool<'_> {
     /// Opens the selected copies as they are, and says what they may lack. `report` gets their forks, also if others fail.
     ///
     /// # Errors
-    /// When a topic cannot be opened in time. The others are opened all the same.
+    /// When the copies may have only a part of a transaction, unless `options` accept that loss. Also when a topic cannot be
+    /// opened in time; the others are opened all the same.
     pub async fn stop(&self, options: &Switch, report: &mut Stopped) -> Result<(), Failure> {
         let mut topics = self.select(options).await?;
         // The output of an earlier run may be gone.
@@ -61,20 +65,37 @@ impl Tool<'_> {
             self.say("No selected topic is left to stop.");
             return Ok(());
         }
-        let status = self.status().await?;
+        let mut evidence = Evidence::new();
+        let (status, doubts) = self.look_patiently(&mut evidence, options).await?;
         self.say(status.groups_summary());
         self.say(status.unlisted_summary());
-        if !options.executes {
-            self.say(format_args!(
-                "--stop would open {} for producers, without asking the source.",
-                counted(topics.len(), "topic")
-            ));
-            topics.iter().for_each(|it| self.show_risks(it, report));
-            self.show_readers(report);
-            self.show_expiring(&Vec::from_iter(&topics)).await;
-            self.proceeds(options);
-            return Ok(());
+        let consent = Self::check_consent(&doubts, options);
+        if options.executes && consent.is_ok() {
+            return Box::pin(self.open(&topics, evidence, options, report)).await;
         }
+        self.say(format_args!(
+            "--stop would open {} for producers, without asking the source.",
+            counted(topics.len(), "topic")
+        ));
+        let names = names_of(&topics);
+        let planned = status.topics.iter().filter(|it| names.contains(&&*it.name));
+        planned.for_each(|it| self.show_risks(it, report));
+        self.show_readers(report);
+        self.show_expiring(&Vec::from_iter(&topics)).await;
+        consent?;
+        self.show_accepted(&doubts);
+        self.proceeds(options);
+        Ok(())
+    }
+
+    /// Carries out the plan of a stop.
+    async fn open(
+        &self,
+        topics: &[TopicStatus],
+        mut evidence: Evidence,
+        options: &Switch,
+        report: &mut Stopped,
+    ) -> Result<(), Failure> {
         let (begun, new): (Vec<_>, Vec<_>) =
             topics.iter().partition(|it| it.state == State::Stopping);
         let new = names_of(new);
@@ -85,15 +106,26 @@ impl Tool<'_> {
         }));
         let claimed = self.claim(&bound, Action::Stop).await?;
         self.confirm(claimed, &bound).await?;
+        let earlier = states_of(&self.target, &new).await?;
         set_state(&self.target, &new, MirrorState::Paused).await?;
         let (paused, failure) = self.settle_each(&new, MirrorState::Paused).await;
         let mut ready = names_of(begun);
         ready.extend(paused.keys().map(String::as_str));
         // The ends stand still now, so these figures are final.
-        let last = self.select(options).await?;
+        let (last, doubts) = self.look(&mut evidence, options).await?;
         self.confirm(claimed, &bound).await?;
+        if let Err(refusal) = Self::check_consent(&doubts, options) {
+            return Err(match self.unpause(&earlier).await {
+                Ok(()) => refusal,
+                Err(failure) => refusal.reworded(format!(
+                    "{refusal}\nThe topics may still be paused. {failure}"
+                )),
+            });
+        }
+        self.show_accepted(&doubts);
+        self.record_doubts(doubts, &ready).await?;
         self.store_forks(&paused, |_| false).await?;
-        last.iter()
+        (last.topics.iter())
             .filter(|it| ready.contains(&&*it.name))
             .for_each(|it| self.show_risks(it, report));
         self.show_readers(report);
@@ -105,7 +137,7 @@ impl Tool<'_> {
             counted(ready.len(), "topic")
         ));
         let left = Vec::from_iter(
-            names_of(&topics)
+            names_of(topics)
                 .into_iter()
                 .filter(|it| !ready.contains(it)),
         );
@@ -115,6 +147,20 @@ impl Tool<'_> {
                 listed(&left)
             )))
         })
+    }
+
+    /// Returns topics to their `earlier` states. The claim of an interrupted promote stays, since its source may be sealed.
+    async fn unpause(&self, earlier: &BTreeMap<&str, MirrorState>) -> Result<(), Failure> {
+        for state in [MirrorState::Copy, MirrorState::Open, MirrorState::Sealed] {
+            let topics = Vec::from_iter(earlier.iter().filter(|it| *it.1 == state).map(|it| *it.0));
+            if !topics.is_empty() {
+                set_state(&self.target, &topics, state).await?;
+                self.applied(&self.target, &topics, state).await?;
+            }
+        }
+        let topics = Vec::from_iter(earlier.keys().copied().filter(|it| !self.has_sealed(it)));
+        self.write(&self.releases(&topics)).await?;
+        self.await_visible(&[]).await
     }
 
     /// The topics that have settled in time, and the reason if some have not.
@@ -242,11 +288,14 @@ impl Tool<'_> {
         is_promoted: impl Fn(&str) -> bool,
     ) -> Result<(), Failure> {
         let mut changes = Vec::from_iter(topics.iter().filter_map(|(name, partitions)| {
+            let ages = partitions.iter().map(|it| it.commit_age);
+            let (time_ms, age) = ((self.clock)(), ages.min().filter(|it| *it != NO_COMMIT));
             let fork = Fork {
                 ends: partitions.iter().map(|it| it.end).collect(),
                 shared: partitions.iter().map(shared_of).collect(),
                 is_promoted: is_promoted(name),
-                time_ms: (self.clock)(),
+                time_ms,
+                last_commit_ms: age.map(|it| time_ms.saturating_sub(it.saturate())),
             };
             Some(
                 self.store

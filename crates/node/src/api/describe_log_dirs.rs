@@ -40,11 +40,16 @@ use crate::{
     request::{Call, Reply},
 };
 
-pub(crate) fn refuse(call: &Call<'_>, _: &DescribeLogDirsRequest<'_>) -> Reply {
-    call.respond(DescribeLogDirsResponse {
+pub(crate) fn refuse(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Reply {
+    let mut response = DescribeLogDirsResponse {
         error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
         ..DescribeLogDirsResponse::default()
-    })
+    };
+    if (request.unknown_tags.get(ScrubReport::TAG)).is_some_and(ScrubReport::answers) {
+        let report = scrub::losses(call, request).encode();
+        response.unknown_tags.push(ScrubReport::TAG, &report);
+    }
+    call.respond(response)
 }
 
 pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsRequest<'_>>) -> Reply {
@@ -140,7 +145,7 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
         .collect();
     let response = DescribeLogDirsResponse {
         results,
-        unknown_tags: reports(call, tags, asked.as_ref()),
+        unknown_tags: reports(call, &request, asked.as_ref()),
         ..DescribeLogDirsResponse::default()
     };
     call.respond(response)
@@ -149,16 +154,18 @@ pub(crate) fn handle(call: &mut Call<'_>, request: Admitted<DescribeLogDirsReque
 /// The reports that the tagged fields of a request ask for, in the ascending order of their tags.
 fn reports(
     call: &Call<'_>,
-    questions: &UnknownTags<'_>,
+    request: &DescribeLogDirsRequest<'_>,
     asked: Option<&BTreeSet<(&str, i32)>>,
 ) -> UnknownTags<'static> {
     let mut reports = UnknownTags::default();
-    for (tag, question) in BTreeMap::from_iter(questions.iter()) {
+    for (tag, question) in BTreeMap::from_iter(request.unknown_tags.iter()) {
         let report = match tag {
             TieringReport::TAG if TieringReport::answers(question) => {
                 tiering::report(call, asked.filter(|it| !it.is_empty())).encode()
             }
-            ScrubReport::TAG if ScrubReport::answers(question) => scrub::report(call).encode(),
+            ScrubReport::TAG if ScrubReport::answers(question) => {
+                scrub::report(call, request).encode()
+            }
             HealthReport::TAG if HealthReport::answers(question) => health::report(call).encode(),
             deleted_topics::TAG => deleted::answer(call, question).encode(),
             _ => continue,

@@ -165,8 +165,10 @@ impl State {
             .values()
             .flatten()
             .filter(|loss| match loss.acknowledged {
-                // Without the record, the link would report the same offsets again.
-                Some(_) if loss.cause == cause::LATE && kept_ms == KEPT_MS => !exists(loss.id),
+                // Without the record, a link would take a hole for compacted offsets, or report the same late offsets again.
+                Some(_) if (loss.is_hole() || loss.cause == cause::LATE) && kept_ms == KEPT_MS => {
+                    !exists(loss.id)
+                }
                 Some(time) => now.wall.0.saturating_sub(time.0) > kept_ms,
                 None => !exists(loss.id),
             });

@@ -467,7 +467,9 @@ impl<'a> History<'a> {
         }
         self.steps.push("kill the source, and stop".to_owned());
         self.source.kill_all();
-        self.target.whole().mirrors("--stop --execute");
+        self.target
+            .whole()
+            .mirrors("--stop --execute --accept-loss");
         if self.paused.take() == Some("") {
             self.target.side.mirrors("--resume");
         }

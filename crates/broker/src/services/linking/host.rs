@@ -214,6 +214,11 @@ impl Replica for Led {
         open
     }
 
+    fn has_markers(&self) -> bool {
+        let mut producers = self.partition.log().producers().into_iter();
+        producers.any(|(id, state)| id.0 >= FIRST_RESTORED_PRODUCER && state.coordinator_epoch >= 0)
+    }
+
     fn raise_start(&self, offset: i64) -> Result<(), String> {
         let mut out = Vec::new();
         let raised = (self.partition).raise_mirrored_start(

@@ -5,7 +5,10 @@ use std::ops::Range;
 use super::{Partition, Round};
 use crate::{
     Cause, Position, Problem,
-    copy::{gaps::GapFacts, holes::blanks},
+    copy::{
+        gaps::GapFacts,
+        holes::{begins_with_stand_in, blanks},
+    },
     store::{Fact, Records, Value},
 };
 
@@ -53,6 +56,21 @@ impl Partition {
         }
         lost.retain(|it| !it.is_empty());
         Ok(lost)
+    }
+
+    /// Whether `fetched` begins with a stand-in because the source has lost the record at `offset`.
+    pub(super) fn is_lost_at_source(
+        &self,
+        offset: i64,
+        fetched: &[u8],
+        gap: Option<&Result<GapFacts, Problem>>,
+    ) -> Result<bool, Problem> {
+        let Some(facts) = gap.filter(|_| begins_with_stand_in(fetched)) else {
+            return Ok(false);
+        };
+        let holes = facts.as_ref().map_err(Clone::clone)?.holes.as_ref();
+        let holes = holes.and_then(|it| it.get(&self.index()));
+        Ok(holes.into_iter().flatten().any(|it| it.contains(&offset)))
     }
 
     /// Stores the losses among `offsets` of a source that is a copy itself.

@@ -1,22 +1,16 @@
 //! Takes rights away without waiting for a round, which may be slow or fail.
 //!
-//! Three loops run side by side: one lists the source's ACLs, one lists this cluster's groups, and one applies what follows from
-//! them and from this cluster's topics. They never widen access, so they need no fresh view of the source's topics and groups.
+//! Two loops run side by side: one lists the source's ACLs, and one applies them. They never widen access, so they need no fresh
+//! view of the source's topics and groups.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Weak},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_client::{
-    Admin,
-    admin::{acls::Acl, groups::GroupFilter},
-};
+use ottla_client::{Admin, admin::acls::Acl};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::debug;
 
-use super::{apply, facts, is_group_prefix, list, open, plan::Names};
+use super::{apply, facts, list, open, plan::Names};
 use crate::{
     Context as _, Failure, View,
     copy::other_cluster,
@@ -37,13 +31,12 @@ pub(super) struct Known {
     /// The source's ACLs; `None` before the first answer, and without an authorizer.
     pub(super) source: Option<BTreeSet<Acl>>,
     asked_at: Option<Instant>,
-    /// The number of changes of `source` and `own_groups`.
+    /// The number of changes of `source`.
     version: u64,
     /// The topics that the last round was about to create.
     pub(super) new: Names,
     pub(super) orphaned: Names,
     pub(super) source_groups: Names,
-    pub(super) own_groups: Names,
     failure: Option<Failure>,
 }
 
@@ -72,25 +65,10 @@ impl Guard {
         }
     }
 
-    /// Lists the groups of this cluster's running coordinators.
-    pub(super) async fn list_own_groups(&self, target: &Admin) -> Result<(), Failure> {
-        let groups = target.list_groups(&GroupFilter::default()).await;
-        let groups = groups.context_at(target, "list the groups")?;
-        let names = Names::from_iter(groups.into_iter().map(|it| it.id.into()));
-        let mut known = self.known.lock();
-        known.version += u64::from(known.own_groups != names);
-        known.own_groups = names;
-        Ok(())
-    }
-
     /// Returns only if the link copies no ACLs.
     pub(crate) async fn run(&self, context: &Context<'_>) {
         if !context.settings.principals.items.is_empty() && context.link.cluster.is_some() {
-            tokio::join!(
-                self.watch_source(context),
-                self.watch_groups(context),
-                self.enforce(context)
-            );
+            tokio::join!(self.watch_source(context), self.enforce(context));
         }
     }
 
@@ -146,35 +124,16 @@ impl Guard {
         Ok(())
     }
 
-    async fn watch_groups(&self, context: &Context<'_>) {
-        loop {
-            sleep(context.settings.interval).await;
-            let is_needed = view_if_needed(context).is_some()
-                && (context.store.read().acls())
-                    .any(|it| it.0 == context.name && is_group_prefix(&it.1));
-            if is_needed && let Err(failure) = self.list_own_groups(context.target).await {
-                debug!(
-                    "The link {} cannot watch this cluster's groups: {failure}",
-                    context.name
-                );
-            }
-        }
-    }
-
     async fn enforce(&self, context: &Context<'_>) {
-        // The inputs of the last success. A view is not kept alive, since it holds replicas.
-        let (mut seen, mut topics, mut applied) = (Weak::new(), Vec::new(), None);
+        // The version of the last success.
+        let mut applied = None;
         loop {
             sleep(TICK * 2).await;
-            let Some(view) = context.service.host.view().filter(|it| it.is_first) else {
+            if !context.service.is_first() {
                 // Another broker takes over, so these facts become outdated.
                 (*self.known.lock(), applied) = (Known::default(), None);
                 continue;
-            };
-            if seen.as_ptr() != Arc::as_ptr(&view) && !view.ids.values().eq(&topics) {
-                (topics, applied) = (view.ids.values().copied().collect(), None);
             }
-            seen = Arc::downgrade(&view);
             let version = self.version();
             if applied != Some(version) {
                 let failure = self.restrict(context).await.err();

@@ -1,8 +1,8 @@
 //! The decisions about ACLs. No I/O.
 //!
 //! A1  the link deletes only ACLs that it has created, or taken over with a reversed topic
-//! A2  a prefix or a wildcard is copied only while it covers none of the target's own topics or groups, and the link would
-//!     select new ones below it; otherwise it is narrowed to the copied names
+//! A2  a prefix or a wildcard on topics or groups is narrowed to the copied names, since it would cover any that the target
+//!     creates later
 //! A3  the source no longer changes the rights on a stopped topic, and revokes none of its users' other rights
 //! A4  a copied ALLOW comes with each DENY that limits it
 //! A5  the link does not undo the target's deletion of its own ACL on a group or a transactional id, since the source's may be
@@ -23,9 +23,8 @@ pub(super) const EVERYBODY: &str = "User:*";
 
 pub(super) type Names = BTreeSet<Arc<str>>;
 
-/// Topics or groups.
 #[derive(Default)]
-pub(super) struct Resources {
+pub(super) struct Topics {
     /// The names that the link copies.
     pub(super) active: Names,
     /// The target's own names.
@@ -40,10 +39,9 @@ pub(super) struct Facts {
     pub(super) present: BTreeSet<Acl>,
     pub(super) owners: BTreeMap<Acl, AclOwner>,
     pub(super) of_other_links: BTreeSet<Acl>,
-    pub(super) topics: Resources,
-    pub(super) groups: Resources,
-    /// Whether either cluster may have more groups. No further prefix on groups is copied as it is then.
-    pub(super) may_lack_groups: bool,
+    pub(super) topics: Topics,
+    /// The groups that the link copies.
+    pub(super) groups: Names,
     /// The copies that may stay without an ACL, since everybody may use them at the source.
     pub(super) open: Names,
     /// A6
@@ -182,31 +180,10 @@ impl Facts {
     }
 
     /// Whether the ACL may be copied as it is (A2).
-    fn fits(&self, acl: &Acl, settings: &Settings) -> bool {
-        let Some(new_name) = prefix(acl)
-            .filter(|_| !self.is_targets(acl))
-            .map(|it| format!("{it}new-name"))
-        else {
-            return true;
-        };
-        match acl.resource_type {
-            ResourceType::TOPIC if covers(acl, &self.stopped) => {
-                // New topics below a prefix may belong to the moved application.
-                let is_too_wide = prefix(acl) == Some("") && covers(acl, &self.topics.foreign);
-                self.is_created(acl) && self.present.contains(acl) && !is_too_wide
-            }
-            ResourceType::TOPIC => {
-                settings.selects(&new_name, "")
-                    && !covers(acl, &self.topics.foreign)
-                    && (self.is_created(acl) || !covers(acl, &self.orphaned))
-            }
-            ResourceType::GROUP => {
-                settings.groups.accepts(&new_name)
-                    && !covers(acl, &self.groups.foreign)
-                    && (!self.may_lack_groups || self.present.contains(acl))
-            }
-            _ => true,
-        }
+    fn fits(&self, acl: &Acl) -> bool {
+        prefix(acl).is_none()
+            || self.is_targets(acl)
+            || acl.resource_type == ResourceType::TRANSACTIONAL_ID
     }
 
     /// Finds the ACLs that the target is to have.
@@ -234,15 +211,14 @@ impl Facts {
             .iter()
             .copied()
             .chain(others)
-            .partition(|it| self.fits(it, settings));
+            .partition(|it| self.fits(it));
         plan.wanted.extend(whole.iter().copied().cloned());
         for acl in &wide {
-            let resources = if is_on_topic(acl) {
-                &self.topics
-            } else {
-                &self.groups
+            let names = match is_on_topic(acl) {
+                true => &self.topics.active,
+                false => &self.groups,
             };
-            plan.wanted.extend(narrowed(acl, &resources.active));
+            plan.wanted.extend(narrowed(acl, names));
         }
         let opens_orphan =
             |it: &Acl| allows(it) && !self.present.contains(it) && covers_topic(it, &self.orphaned);
@@ -265,7 +241,7 @@ impl Facts {
         }));
         plan.wanted.extend(limits);
         plan.narrowed = wide.iter().copied().cloned().collect();
-        plan.note("These ACLs reach beyond the link, and are copied only for its present topics and groups", wide);
+        plan.note("These ACLs are copied only for the link's topics and groups. If an application creates new ones after the switch, grant its ACL here", wide);
         let wildcards = whole
             .into_iter()
             .filter(|it| allows(it) && prefix(it) == Some("") && !self.is_targets(it));

@@ -67,50 +67,73 @@ fn copied_acls_open_nothing_of_the_target() {
     facts.expect(
         "acls.include=User:[a-d]",
         "topic * a, topic s.+ b, topic s.2 !x, topic s.2 x, topic other c, group g b, group g d, cluster kafka-cluster a",
-        "topic s.1 a, topic s.2 a, topic s.+ b, topic s.2 !x, group g b",
+        "topic s.1 a, topic s.2 a, topic s.1 b, topic s.2 b, topic s.2 !x, group g b",
     );
 }
 
 #[test]
-fn a_wildcard_keeps_its_limits_and_lasts_only_while_the_link_has_all_topics() {
-    let (mut facts, source) = (copying("t"), "topic * a, topic __+ !a");
-    facts.expect("topics.include=t", source, "topic t a");
-    facts.expect("", source, source);
-    facts.topics.foreign = names("payroll");
-    facts.expect("", source, "topic t a");
+fn wildcards_and_prefixes_are_narrowed_with_their_limits() {
+    let mut facts = copying("t");
+    facts.groups = names("shop");
+    facts.expect("", "topic * a, topic __+ !a", "topic t a");
+    facts.expect("", "topic t+ a, topic * !a", "topic t a, topic t !a");
     facts.expect(
         "",
-        "topic t+ a, topic * !a",
-        "topic t+ a, topic t+ !a, topic t !a",
+        "topic t a, group * a, group s+ !a",
+        "topic t a, group shop a, group shop !a",
     );
 }
 
 #[test]
-fn a_wildcard_on_groups_is_narrowed_like_one_on_topics() {
-    let (mut facts, source) = (copying("t"), "topic t a, group * a, group pay !a");
-    facts.groups.active = names("shop");
-    facts.expect("groups.include=shop.*", source, "topic t a, group shop a");
-    facts.expect("groups.exclude=pay", source, source);
-    facts.groups.foreign = names("pay");
-    facts.expect("groups.exclude=pay", source, "topic t a, group shop a");
+fn a_prefix_that_the_target_has_itself_is_not_narrowed() {
+    let mut facts = copying("t");
+    facts.present = acls("topic t+ a");
+    facts.expect("", "topic t+ a", "topic t+ a");
+}
+
+/// Earlier releases have copied wildcards and prefixes unchanged.
+fn with_copied(topics: &str, copied: &str) -> Facts {
+    let mut facts = copying(topics);
+    facts.present = acls(copied);
+    facts.owners = acls(copied)
+        .into_iter()
+        .map(|it| (it, AclOwner::Link))
+        .collect();
+    facts
+}
+
+#[test]
+fn a_copied_wildcard_is_replaced_without_revoking_a_right() {
+    let source = "topic * a, topic __+ !a, group * a";
+    for only_restricts in [false, true] {
+        let mut facts = with_copied("t", source);
+        (facts.groups, facts.only_restricts) = (names("g"), only_restricts);
+        facts.source = acls(source);
+        let plan = facts.plan(&crate::settings::tests::parse("").unwrap());
+        assert_eq!(plan.creations, acls("topic t a, group g a"));
+        assert!(plan.deletions.is_superset(&acls("topic * a, group * a")));
+    }
 }
 
 #[test]
 fn the_source_does_not_change_the_rights_of_a_moved_application() {
-    let source = "topic s.+ a, group g a";
+    let (source, copied) = (
+        "topic s.+ a, group g a",
+        "topic s.1 a, topic s.2 a, group g a",
+    );
     let half_moved = || {
         let mut facts = copying("s.1 s.2");
-        facts.expect("", source, source);
+        facts.expect("", source, copied);
         (facts.stopped, facts.topics.active) = (names("s.1"), names("s.2"));
-        facts.expect("", source, source);
+        facts.expect("", source, copied);
         facts
     };
     half_moved().expect("", "topic * b", "topic s.1 a, group g a, topic s.2 b");
     let mut facts = half_moved();
     facts.present.remove(&acl("group g a"));
-    facts.expect("", source, "topic s.+ a");
+    facts.expect("", source, "topic s.1 a, topic s.2 a");
     let mut facts = half_moved();
-    facts.present.remove(&acl("topic s.+ a"));
+    facts.present.remove(&acl("topic s.1 a"));
     facts.expect("", source, "topic s.2 a, group g a");
 }
 
@@ -152,11 +175,8 @@ fn no_copy_is_left_without_an_acl_where_that_would_open_it() {
 
 #[test]
 fn a_prefix_that_stays_for_a_moved_application_keeps_its_limits() {
-    let (mut facts, source) = (
-        copying("s.1 t"),
-        "topic s.+ a, topic s.cards !a, topic t a, group g a",
-    );
-    facts.expect("", source, source);
+    let source = "topic s.+ a, topic s.cards !a, topic t a, group g a";
+    let mut facts = with_copied("s.1 t", source);
     (facts.stopped, facts.topics.active) = (names("s.1"), names("t"));
     facts.expect("", &format!("{source}, group g !a"), source);
     facts.expect("", "topic t a", source);
@@ -164,8 +184,8 @@ fn a_prefix_that_stays_for_a_moved_application_keeps_its_limits() {
 
 #[test]
 fn a_wildcard_is_narrowed_also_after_a_partial_switch() {
-    let (mut facts, source) = (copying("t u"), "topic * a, topic hr.+ !a");
-    facts.expect("", source, source);
+    let source = "topic * a, topic hr.+ !a";
+    let mut facts = with_copied("t u", source);
     (facts.stopped, facts.topics.active, facts.topics.foreign) =
         (names("t"), names("u"), names("hr.pay"));
     facts.expect("", source, "topic t a, topic u a");
@@ -175,7 +195,7 @@ fn a_wildcard_is_narrowed_also_after_a_partial_switch() {
 fn a_plan_that_only_restricts_gives_nobody_a_right() {
     let (mut facts, source) = (
         copying("s.1 s.2"),
-        "topic s.+ a, topic s.1 b, topic s.1 c, topic s.2 !d",
+        "topic s.1 a, topic s.2 a, topic s.1 b, topic s.1 c, topic s.2 !d",
     );
     facts.expect("", source, source);
     facts.only_restricts = true;
@@ -183,19 +203,6 @@ fn a_plan_that_only_restricts_gives_nobody_a_right() {
         "",
         "topic s.1 a, topic s.+ b, topic s.1 e, topic s.1 !f",
         "topic s.1 a, topic s.1 b, topic s.2 !d, topic s.1 !f",
-    );
-}
-
-#[test]
-fn no_new_prefix_is_copied_while_groups_may_be_missing() {
-    let mut facts = copying("t");
-    facts.groups.active = names("g1 h1");
-    facts.expect("", "topic t a, group g+ a", "topic t a, group g+ a");
-    facts.may_lack_groups = true;
-    facts.expect(
-        "",
-        "topic t a, group g+ a, group h+ a",
-        "topic t a, group g+ a, group h1 a",
     );
 }
 
