@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing
@@ -40,6 +41,20 @@ def run(name: str, apache: Apache, ottla: Path, work: Path, table: Table) -> Non
         shown.append(migration.restart_clients())
         shown.append(f"the source throttled {service.require_throttled('link')} fetches")
         shown.append(migration.reopen(apache if service.has_zookeeper else Apache(apache.cache, NEWEST)))
+
+
+def _copied_acls(source: Side) -> list[str]:
+    """The source's ACLs as a link copies them: none on the cluster, and literal ones for each wildcard or prefix on topics or groups."""
+    names = {"TOPIC": [name for name in source.do("topics") if not name.startswith("__")], "GROUP": source.do("groups")}
+    copied = set()
+    for acl in source.do("acls"):
+        (kind, name, pattern), = re.findall(r"resourceType=(\w+), name=(.*?), patternType=(\w+)", acl)
+        if kind in names and (name == "*" or pattern == "PREFIXED"):
+            covered = (it for it in names[kind] if name == "*" or it.startswith(name))
+            copied.update(acl.replace(f"name={name}, patternType={pattern}", f"name={it}, patternType=LITERAL") for it in covered)
+        elif kind != "CLUSTER":
+            copied.add(acl)
+    return sorted(copied)
 
 
 class Migration:
@@ -96,7 +111,7 @@ class Migration:
         self._link.do("--verify", *self._link.source_options)
         source, target = self._source.operator, self._target.operator
         self._compare(self._contents(target), self._contents(source), "the target")
-        require_equal("the target's ACLs", target.do("acls"), [acl for acl in source.do("acls") if "CLUSTER" not in acl])
+        require_equal("the target's ACLs", target.do("acls"), _copied_acls(source))
 
     def restart_clients(self) -> str:
         application, source, target = self._application, self._source, self._target
