@@ -56,7 +56,10 @@ impl HostedPartitions {
         let log = partition.log();
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         let committed = partition.high_watermark();
-        let mut kind = SetAside::Diverged;
+        let mut kind = match self.has_open_loss(partition) {
+            true => SetAside::Doubtful,
+            false => SetAside::Diverged,
+        };
         if let Some(loss) = self.lost_by(now, partition, cut) {
             self.record_loss(now.mono, partition, &loss, out);
             if self.awaits_record(now.mono, partition.id()) {

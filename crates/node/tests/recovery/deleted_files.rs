@@ -102,6 +102,47 @@ fn deleted_segments_are_one_gap_that_their_files_fill_again() {
 }
 
 #[test]
+fn a_gap_before_or_between_the_batches_of_a_file_is_repaired_or_recorded() {
+    let _capture = capture();
+    for replicas in [&[1][..], &[1, 2]] {
+        for (change, is_running) in [("copy", false), ("cut", false), ("cut", true)] {
+            let cluster = &mut Cluster::separate(2, 1, &[]);
+            let settings = [("internal.segment.bytes", "1024"), ("retention.ms", "-1")];
+            cluster.create_topic("t", replicas, &settings);
+            for number in 0..10 {
+                assert_eq!(cluster.produce("t", &[&"x".repeat(230 + number)]), OK);
+            }
+            cluster.run_for(A_WHILE);
+            if !is_running {
+                cluster.stop(1);
+            }
+            let read = |base| cluster.disk(1).read(&segment(base)).expect("a segment");
+            let old = read(3);
+            let batches = ottla_records::batches(&old).map(|it| it.expect("a batch").bytes());
+            let (bytes, gap) = match (change, &Vec::from_iter(batches)[..]) {
+                ("cut", [first, _, last]) => ([*first, *last].concat(), 4..5),
+                _ => (read(6), 3..6),
+            };
+            put_back(cluster, 1, &[(segment(3), bytes)]);
+            if !is_running {
+                cluster.start(1);
+            }
+            cluster.run_for(A_WHILE);
+            let case = format!("{replicas:?} {change} {is_running}");
+            if replicas.len() == 1 {
+                assert_eq!(losses(cluster), [format!("missing {gap:?}")], "{case}");
+                let rest = Vec::from_iter((0..10).filter(|it| !gap.contains(it)));
+                assert_eq!(offsets(cluster), rest, "{case}");
+                let loose = segment(3).with_extension("log.loose");
+                put_back(cluster, 1, &[(loose, old)]);
+            }
+            assert_eq!(losses(cluster), [""; 0], "{case}");
+            assert_eq!(cluster.values(1, "t").len(), 10, "{case}");
+        }
+    }
+}
+
+#[test]
 fn an_acknowledged_gap_is_not_reported_again() {
     let _capture = capture();
     let cluster = &mut filled(&[1], &value());

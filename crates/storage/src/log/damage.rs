@@ -45,6 +45,7 @@ use parking_lot::Mutex;
 pub use patch::Patch;
 pub use rewrite::SegmentRepair;
 pub use set_aside::SetAside;
+pub(super) use tolerant::FILLER;
 
 use super::{Log, Segment, scan::ScanError, segment_list::Mark};
 

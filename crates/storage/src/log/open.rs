@@ -35,6 +35,7 @@ use crate::{
     fs::{FileSystem, Reason},
 };
 
+mod altered;
 mod apply;
 mod holes;
 mod remote_start;
@@ -91,7 +92,7 @@ pub struct Cut {
     /// Whole segments that were removed because they came after the damage.
     pub segments: usize,
     /// How many of the bytes were kept in files whose names end in `.quarantined`, because there were
-    /// intact batches among them. Less than `bytes` if there was no space.
+    /// intact batches among them. It can be less than `bytes` if there was no space for bytes without a valid batch.
     pub quarantined: u64,
 }
 
@@ -269,6 +270,7 @@ impl Log {
             has_lost_snapshot: false,
         };
         opening.read_epochs()?;
+        opening.expose_lost_batches()?;
         opening.reconcile()?;
         opening.open_segments()?;
         opening.keep_synced_end()?;

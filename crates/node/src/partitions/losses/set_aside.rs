@@ -44,6 +44,12 @@ impl HostedPartitions {
         }
     }
 
+    /// Whether the partition has a loss that is not acknowledged, so that none of its set-aside files is spare.
+    pub(in crate::partitions) fn has_open_loss(&self, partition: &Partition) -> bool {
+        let losses = self.losses.0.lock().of(partition.id());
+        losses.iter().any(|it| it.is_open())
+    }
+
     /// Whether the partition has recorded losses, and none of them is open.
     pub(in crate::partitions) fn has_only_acknowledged_losses(
         &self,

@@ -311,9 +311,7 @@ impl Partition {
             let truncated = truncated.inspect_err(|error| {
                 // A copy that does not fit holds up only this replica, whose fetcher reports it.
                 let is_copy = |it: &Fault| {
-                    it.path()
-                        .to_string_lossy()
-                        .ends_with(SetAside::Committed.suffix())
+                    kind.is_some_and(|kind| it.path().to_string_lossy().ends_with(kind.suffix()))
                 };
                 if !error
                     .fault()

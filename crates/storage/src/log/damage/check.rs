@@ -2,6 +2,7 @@
 
 use std::{
     io,
+    ops::Range,
     sync::{Arc, atomic::Ordering},
 };
 
@@ -23,6 +24,9 @@ use crate::{
     },
 };
 
+/// More gaps in one segment are the work of compaction.
+const MOST_DOUBTED_GAPS: usize = 16;
+
 /// A check that has begun. It covers the batches that the segment had then.
 #[derive(Debug)]
 pub struct SegmentCheck {
@@ -33,7 +37,10 @@ pub struct SegmentCheck {
     findings: Findings,
     truncations: u64,
     is_closed: bool,
-
+    /// The offset after the last batch or hole.
+    expected: Offset,
+    /// The first gaps before or between the batches.
+    gaps: Vec<Range<Offset>>,
     /// The number of offsets that no batch or hole has had so far.
     unseen: i64,
 }
@@ -64,6 +71,13 @@ impl SegmentCheck {
                     self.aborts.meet(&batch);
                     let offsets = offsets_of(&header);
                     self.unseen -= offsets.end.0 - offsets.start.0;
+                    let gap = std::mem::replace(&mut self.expected, offsets.end)..offsets.start;
+                    if matches!(batch, AnyBatch::V2(_))
+                        && gap.start.max(log.local_start_offset()) < gap.end
+                        && self.gaps.len() <= MOST_DOUBTED_GAPS
+                    {
+                        self.gaps.push(gap);
+                    }
                     if epoch_of(&header)
                         .zip(log.epoch_at(offsets.start))
                         .is_some_and(|(a, b)| a != b)
@@ -107,6 +121,7 @@ impl SegmentCheck {
         self.positions.skip_to(hole.bytes.end);
         self.aborts.skip(&hole.offsets);
         self.unseen -= hole.offsets.end.0 - hole.offsets.start.0;
+        self.expected = hole.offsets.end;
         self.findings.holes.push(hole);
     }
 
@@ -123,6 +138,10 @@ impl SegmentCheck {
         let gap = self.walk.offsets.clone();
         let is_short = self.segment.marks.has(Mark::Short) || gap.is_empty() && self.was_emptied();
         let is_compacted = log.config().compact || self.segment.marks.has(Mark::Compacted);
+        if !self.aborts.is_compacted() && self.gaps.len() <= MOST_DOUBTED_GAPS {
+            self.findings.doubts.append(&mut self.gaps);
+            self.findings.doubts.sort_by_key(|it| it.start);
+        }
         if is_short && !gap.is_empty() || self.positions.has_entry_in(&gap) {
             self.add(Hole {
                 bytes: self.walk.bytes.clone(),
@@ -313,6 +332,8 @@ impl Log {
                 positions: Positions::new(segment.base(), offsets.0, times.0, unindexed),
                 truncations,
                 is_closed: next.is_some(),
+                expected: Offset(segment.base()),
+                gaps: Vec::new(),
                 unseen: end.0 - segment.base(),
             })
         };

@@ -94,6 +94,11 @@ impl UncheckedFields {
         self.runs.extend(after.map(|epoch| (epoch, 0, 0)));
     }
 
+    /// Whether offsets are missing before any batch.
+    pub(crate) const fn has_gaps(&self) -> bool {
+        self.gaps > 0
+    }
+
     /// The first of the offsets that are missing before the last batch.
     pub(crate) fn last_gap(&self) -> Option<Offset> {
         self.after_gap.and(self.expected)

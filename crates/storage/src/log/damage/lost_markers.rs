@@ -277,7 +277,7 @@ impl Log {
         };
         let ids = Vec::from_iter(open.iter().map(|(id, _)| id.0));
         let mut outcomes = Vec::new();
-        for ((id, first), next) in open.into_iter().zip(self.next_markers(lost.end, &ids)?) {
+        for ((id, first), next) in open.into_iter().zip(self.next_markers(lost.end, &ids)?.0) {
             let after_hole = match &snapshot {
                 Some(it) => it.producers.get(id).cloned(),
                 None => self.producer(id),

@@ -30,8 +30,10 @@ use crate::{
 pub enum SetAside {
     /// Some were committed.
     Committed,
-    /// None is known to be committed.
+    /// None is known to be committed. They may be removed for space at once, so a full disk does not keep them.
     Diverged,
+    /// None is known to be committed, but the partition has lost records. Their files have the names of diverged ones.
+    Doubtful,
 }
 
 impl SetAside {
@@ -40,7 +42,7 @@ impl SetAside {
     pub const fn suffix(self) -> &'static str {
         match self {
             Self::Committed => ".truncated",
-            Self::Diverged => ".diverged",
+            Self::Diverged | Self::Doubtful => ".diverged",
         }
     }
 }
@@ -93,9 +95,9 @@ impl SetAsideState {
 }
 
 impl Keep {
-    /// Accepts the failure to keep `bytes` if the disk is full and they are not known to be committed.
+    /// Accepts the failure to keep `bytes` if the disk is full and their file would be spare.
     fn give_up(self, bytes: u64, fault: Fault) -> Result<(), Fault> {
-        if self.kind == SetAside::Committed || !fault.is_no_space() {
+        if self.kind != SetAside::Diverged || !fault.is_no_space() {
             return Err(fault);
         }
         tracing::warn!(

@@ -13,7 +13,7 @@ use ottla_types::Saturate;
 use crate::fs::File;
 
 /// The replacement of a byte that cannot be read. Zeros would be taken for preallocated space.
-pub(super) const FILLER: u8 = 0xff;
+pub(in crate::log) const FILLER: u8 = 0xff;
 const SECTOR: u64 = 4096;
 
 /// A file of which every read returns all requested bytes.

@@ -226,7 +226,7 @@ impl Opening {
     }
 
     /// Removes the offset index and the time index of a segment.
-    fn forget_positions(&mut self, base: i64) -> Result<(), Fault> {
+    pub(super) fn forget_positions(&mut self, base: i64) -> Result<(), Fault> {
         for kind in [Kind::OffsetIndex, Kind::TimeIndex] {
             if self.listing.indexes.remove(&(base, kind)).is_some() {
                 self.remove(base, kind)?;

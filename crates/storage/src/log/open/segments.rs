@@ -104,7 +104,18 @@ impl Opening {
         let mut reason = Reason::NoValidBatch;
         // A batch whose base offset is damaged has a valid checksum too.
         if is_loss || self.has_batch_behind(Offset(i64::MIN), base, size, behind)? {
-            let kept = self.quarantine_tail(base, size)?;
+            let kept = match self.quarantine_tail(base, size) {
+                // The rest of an interrupted write must not keep the log from opening, since retention has to free space.
+                Err(fault)
+                    if fault.is_no_space()
+                        && !lacks_records
+                        && !self.has_batch_behind(Offset(i64::MIN), base, size, &[])? =>
+                {
+                    tracing::warn!("Dropping bytes without a valid batch: {fault}");
+                    0
+                }
+                kept => kept?,
+            };
             self.quarantine_segments(behind)?;
             if let Some(cut) = &mut self.recovered.cut {
                 cut.quarantined += kept;
@@ -297,7 +308,10 @@ impl Opening {
                     .epoch_at(end.plus(-1))
                     .is_none_or(|it| epoch == it || epoch == LeaderEpoch::NONE)
         };
-        let found = end_of(&segment, point).and_then(|(end, epoch)| {
+        let found = end_of(&segment, point).and_then(|(end, epoch, has_gap)| {
+            if has_gap {
+                self.doubt_gaps(&segment);
+            }
             if self.replica.or(self.sole).is_none() || is_stored(end, epoch) {
                 Ok(end)
             } else {
@@ -359,8 +373,19 @@ impl Opening {
 
         self.correct_epochs(&outcome);
         let (len, size) = (self.len_of(base), outcome.parts.size);
-        self.push(base, outcome.parts).health.note_holes(holes);
+        let segment = self.push(base, outcome.parts);
+        segment.health.note_holes(holes);
+        if outcome.fields.has_gaps() {
+            self.doubt_gaps(&segment);
+        }
         Ok((size < len).then_some(outcome.fault))
+    }
+
+    /// Orders the check that compares the gaps in a segment with the other replicas, unless gaps are expected.
+    fn doubt_gaps(&self, segment: &Segment) {
+        if self.replica.is_some_and(|it| !it.has_gaps) && !self.config.compact {
+            segment.health.suspect();
+        }
     }
 
     /// The end of the valid batches behind the damage in a segment of the only replica, if there is no space to quarantine them.
@@ -374,9 +399,14 @@ impl Opening {
         if self.sole.is_none()
             || size == len
             || !self.has_batch_behind(outcome.end, base, size, &[])?
-            || self.quarantine_tail(base, size)? > 0
         {
             return Ok(None);
+        }
+        match self.quarantine_tail(base, size) {
+            Err(fault) if fault.is_no_space() => {
+                tracing::error!("The batches after the damage stay in their segment: {fault}");
+            }
+            kept => return kept.map(|_| None),
         }
         let end = end_of_segment(&*self.fs, &self.dir, base, len);
         let path = file_names::path(&self.dir, base, Kind::Log);
@@ -498,29 +528,31 @@ impl Opening {
     }
 }
 
-/// The offset after the last batch and its leader epoch, found from the last index entry on.
+/// The offset after the last batch and its leader epoch, found from the last index entry on, and whether there was a gap on the way.
 fn end_of(
     segment: &Segment,
     recovery_point: Offset,
-) -> Result<(Offset, LeaderEpoch), Box<dyn std::error::Error>> {
+) -> Result<(Offset, LeaderEpoch, bool), Box<dyn std::error::Error>> {
     let (mut end, mut epoch) = (Offset(segment.base()), LeaderEpoch::NONE);
     if segment.size() == 0 {
-        return Ok((end, epoch));
+        return Ok((end, epoch, false));
     }
+    let mut has_gap = false;
     let position = segment.floor_position(i64::MAX)?;
     let file = segment.log()?;
     let mut scan = Scan::new(&*file, position, segment.size());
     while let Some(found) = scan.next().map_err(|error| scan_failed(segment, error))? {
-        end = found.header.last_offset().next();
         if let AnyHeader::V2(header) = found.header {
             epoch = header.partition_leader_epoch();
+            has_gap |= header.base_offset() > end && (position == 0 || found.position > position);
         }
+        end = found.header.last_offset().next();
     }
     // No checksum covers the base offset of a batch.
     if end < recovery_point || !segment.can_hold(end.0.saturating_sub(1)) {
         return Err(format!("its last batch ends at the unexpected offset {end}").into());
     }
-    Ok((end, epoch))
+    Ok((end, epoch, has_gap))
 }
 
 /// How many bytes are compared with zero at once.

@@ -1,7 +1,8 @@
 //! Compares the transaction index, which has no checksum, with the markers of the transactions in a read.
 //!
 //! A marker may lie far after the read. The markers on the way to it are remembered, so that a consumer's next reads need not
-//! pass those batches again. The index alone decides if damage or the limits below hide a marker.
+//! pass those batches again. The index alone decides if the limits below hide a marker, or if damage does that no other replica can
+//! repair.
 
 use std::{collections::BTreeMap, ops::Range};
 
@@ -120,8 +121,13 @@ impl MarkerSearch {
         own.next().map(|((_, offset), commits)| (*offset, *commits))
     }
 
-    /// Reads on until each of the `open` producers has a marker.
-    fn extend(&mut self, log: &Log, view: &View, mut open: Vec<i64>) -> Result<(), StorageError> {
+    /// Reads on until each of the `open` producers has a marker. Returns the error for the damage that has stopped the search, if any.
+    fn extend(
+        &mut self,
+        log: &Log,
+        view: &View,
+        mut open: Vec<i64>,
+    ) -> Result<Option<StorageError>, StorageError> {
         let mut left = SEARCH_BYTES;
         open.retain(|id| self.first_of(*id).is_none());
         for (index, segment) in view
@@ -157,7 +163,11 @@ impl MarkerSearch {
             }
             let end = self.offsets.end;
             if !walk.bytes.is_empty() || walk.offsets.end < next {
-                break;
+                let is_damage = !open.is_empty()
+                    && left > 0
+                    && self.markers.len() < MOST_MARKERS
+                    && !segment.health.is_bridged();
+                return Ok(is_damage.then(|| scan_failed(segment, missing_at(walk.bytes.start))));
             }
             if end < next && log.may_lack_end(segment, end) {
                 // The index may be as incomplete as the segment. A known hole is checked where the index is read.
@@ -171,17 +181,17 @@ impl MarkerSearch {
             }
             self.offsets.end = next.max(end);
         }
-        Ok(())
+        Ok(None)
     }
 }
 
 impl Log {
-    /// The first marker of each of the `producers` from `offset` on, if it can be found.
+    /// The first marker of each of the `producers` from `offset` on, if it can be found, and the damage that hides the others.
     pub(in crate::log) fn next_markers(
         &self,
         offset: Offset,
         producers: &[i64],
-    ) -> Result<Vec<Option<Marker>>, StorageError> {
+    ) -> Result<(Vec<Option<Marker>>, Option<StorageError>), StorageError> {
         self.consistently_at(|view, truncations| {
             let covers = |it: &mut MarkerSearch| {
                 it.truncations == truncations
@@ -195,12 +205,12 @@ impl Log {
             });
             search.offsets.start = offset;
             search.markers.retain(|(_, at), _| *at >= offset);
-            search.extend(self, view, producers.to_vec())?;
+            let damage = search.extend(self, view, producers.to_vec())?;
             let found = producers.iter().map(|id| search.first_of(*id)).collect();
             let mut searches = self.marker_searches.lock();
             searches.truncate(MOST_SEARCHES - 1);
             searches.insert(0, search);
-            Ok(found)
+            Ok((found, damage))
         })
     }
 
@@ -218,12 +228,19 @@ impl Log {
             .unzip();
         let mut is_decided = true;
         if !open.is_empty() {
-            for (part, marker) in open
-                .into_iter()
-                .zip(self.next_markers(Offset(transactions.end), &producers)?)
-            {
+            let end = Offset(transactions.end);
+            let (markers, damage) = self.next_markers(end, &producers)?;
+            let mut seems_committed = false;
+            for ((part, marker), id) in open.into_iter().zip(markers).zip(producers) {
                 part.marker = marker;
                 is_decided &= marker.is_some();
+                let mut aborted = indexed.iter().flatten();
+                seems_committed |= marker.is_none()
+                    && !aborted.any(|it| it.producer_id.0 == id && it.first_offset < end);
+            }
+            // The index may have lost an entry together with the marker, so the read waits for the repair.
+            if let Some(error) = damage.filter(|_| seems_committed && self.is_replicated()) {
+                return Err(error);
             }
         }
         let (aborted, contradiction) = transactions.compare(indexed.as_deref().unwrap_or_default());

@@ -17,6 +17,8 @@ enum Verdict {
     Foreign,
     /// The last file of the chain belongs to another history.
     Replaces,
+    /// It is an intact copy of the last file of the chain, which has lost batches before its end.
+    Completes,
 }
 
 impl Case<'_> {
@@ -30,9 +32,9 @@ impl Case<'_> {
             let verdict = loop {
                 match chain.last() {
                     Some(&last) => match self.judge(last, index)? {
-                        Verdict::Replaces => {
+                        verdict @ (Verdict::Replaces | Verdict::Completes) => {
                             chain.pop();
-                            self.displace(&mut plan, last, true);
+                            self.displace(&mut plan, last, matches!(verdict, Verdict::Replaces));
                         }
                         verdict => break verdict,
                     },
@@ -44,7 +46,7 @@ impl Case<'_> {
                 Verdict::Follows if file.source == Source::Loose => {
                     return self.install_loose(plan, chain.last().copied(), index);
                 }
-                Verdict::Follows | Verdict::Replaces => chain.push(index),
+                Verdict::Follows | Verdict::Replaces | Verdict::Completes => chain.push(index),
                 Verdict::Continues(position, base) => {
                     plan.moves.push(Move::CopyTail(index, position, base));
                     self.displace(&mut plan, index, false);
@@ -106,8 +108,14 @@ impl Case<'_> {
         self.run(next)?;
         let (first, second) = (self.whole_run(last)?, self.whole_run(next)?);
         let reach = listed.map_or(first.end, |it| it.next);
+        let is_fuller_copy = later.source == Source::Loose
+            && (later.base, second.end) == (earlier.base, first.end)
+            && later.len > earlier.len
+            && self.line(earlier.base).is_some_and(|it| it.is_short)
+            && (self.claims.is_compacted || !second.is_sparse);
         Ok(match second.joints.iter().find(|it| it.0 == first.end) {
             Some(&(end, position)) if reach < second.end => Verdict::Continues(position, end),
+            Some(_) if is_fuller_copy => Verdict::Completes,
             Some(_) => Verdict::Covered,
             None if first.joints.iter().any(|it| it.0 == second.end) && second.end < first.end => {
                 Verdict::Covered

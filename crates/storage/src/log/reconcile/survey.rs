@@ -139,8 +139,8 @@ fn survey(
     Ok((run, file.len - from))
 }
 
-/// The last entry of an index. An index is only a hint here, so one that cannot be read has none.
-fn last_entry<E: Entry>(
+/// The last entry of an index.
+pub(in crate::log) fn last_entry<E: Entry>(
     fs: &dyn FileSystem,
     dir: &Path,
     base: i64,
@@ -154,12 +154,17 @@ fn last_entry<E: Entry>(
         }
         Ok(E::decode(&bytes))
     });
+    or_nothing(read, &path)
+}
+
+/// The result of reading the index at `path`. An index is only a hint here, so one that cannot be read has no entries.
+pub(in crate::log) fn or_nothing<T: Default>(read: io::Result<T>, path: &Path) -> io::Result<T> {
     read.or_else(|error| match error.kind() {
         _ if crate::fs::is_no_descriptor(&error) => Err(error),
-        io::ErrorKind::NotFound => Ok(None),
+        io::ErrorKind::NotFound => Ok(T::default()),
         _ => {
             tracing::debug!("Reading the segment without {}: {error}", path.display());
-            Ok(None)
+            Ok(T::default())
         }
     })
 }

@@ -11,9 +11,11 @@
 //!
 //! Q1  the bytes are durable under their new name before they are cut off the log
 //! Q2  if this is interrupted, the next start does it again, with the same result
+//! Q3  without space for the copy of records, the log does not open, unless it can keep them in place behind a hole
 
 use std::{
     io::{self, IoSlice},
+    ops::Range,
     path::{Path, PathBuf},
 };
 
@@ -52,8 +54,7 @@ impl Opening {
         Ok(false)
     }
 
-    /// Copies the bytes from `from` on of the segment at `base` to a file of their own. Returns how
-    /// many: none if there is no space, which must not keep the log from opening.
+    /// Copies the bytes from `from` on of the segment at `base` to a file of their own. Returns how many.
     pub(in crate::log) fn quarantine_tail(&mut self, base: i64, from: u64) -> Result<u64, Fault> {
         let path = file_names::path(&self.dir, base, Kind::Log);
         let len = self.len_of(base);
@@ -63,26 +64,18 @@ impl Opening {
         let source = self.fs.open(&path, Access::Read);
         let source = source.map_err(|error| Fault::new("read", &path, error))?;
         let (target, is_there) = self.tail_name(&path, &*source, from, len)?;
-        self.note_file(&target, true);
         if is_there {
+            self.note_file(&target, true);
             return Ok(len - from);
         }
         let part = suffixed(&target, ".part");
         let copied = copy(&*self.fs, &*source, from, len, &part);
-        match copied.map_err(|error| Fault::new("write", &part, error)) {
-            Ok(()) => {}
-            Err(fault) if fault.is_no_space() => {
-                tracing::error!(
-                    "No space to keep the {} bytes after the damage in {}",
-                    len - from,
-                    path.display()
-                );
-                remove_leftover(&*self.fs, &part);
-                return Ok(0);
-            }
-            Err(fault) => return Err(fault),
+        if let Err(error) = copied {
+            remove_leftover(&*self.fs, &part);
+            return Err(Fault::new("write", &part, error));
         }
         self.rename(&part, &target)?;
+        self.note_file(&target, true);
         self.sync_dir()?;
         self.recovered.quarantined_files += 1;
         Ok(len - from)
@@ -193,13 +186,24 @@ pub(in crate::log) fn copy(
 ) -> io::Result<()> {
     let target = fs.open(to, Access::Create)?;
     target.set_len(0)?;
-    let mut at = from;
-    while at < len {
-        let bytes = read(source, at, len)?;
-        target.write_at(&[IoSlice::new(&bytes)], at - from)?;
+    copy_part(source, from..len, &*target, 0)?;
+    target.sync_data()
+}
+
+/// Copies the bytes in `part` to `position` of `target`, without a sync.
+pub(in crate::log) fn copy_part(
+    source: &dyn File,
+    part: Range<u64>,
+    target: &dyn File,
+    position: u64,
+) -> io::Result<()> {
+    let mut at = part.start;
+    while at < part.end {
+        let bytes = read(source, at, part.end)?;
+        target.write_at(&[IoSlice::new(&bytes)], position + at - part.start)?;
         at += count(&bytes);
     }
-    target.sync_data()
+    Ok(())
 }
 
 fn is_same(source: &dyn File, from: u64, len: u64, other: &dyn File) -> io::Result<bool> {

@@ -5,6 +5,7 @@ use std::{io::IoSlice, ops::Range};
 use super::*;
 use crate::{AbortedTransaction, ReplicaState, SetAside, StorageError, fs::Access};
 
+mod altered;
 mod gaps;
 mod missing;
 mod serving;
@@ -275,6 +276,39 @@ fn a_truncation_keeps_committed_records_as_the_topic_does_and_others_for_a_week(
         assert_eq!(log.review_set_aside(at(8 * 86_400_000)).unwrap(), kept);
         assert_eq!(bytes(kind.suffix()).is_empty(), kept == 0);
     }
+}
+
+#[test]
+fn a_full_disk_drops_only_truncated_records_whose_file_would_be_spare() {
+    for kind in [SetAside::Committed, SetAside::Doubtful, SetAside::Diverged] {
+        let fs = stored();
+        let log = replica(&fs, true);
+        fs.limit_space(Some(fs.space_used()));
+        let is_cut = log.truncate_keeping(at(0), Offset(15), kind).is_ok();
+        assert_eq!(is_cut, kind == SetAside::Diverged);
+        assert_eq!(log.log_end_offset() < END, is_cut);
+    }
+}
+
+#[test]
+fn a_committed_read_waits_for_a_marker_that_is_damaged_together_with_its_index() {
+    let fs = stored();
+    let intact = replica(&fs.fork(), true);
+    // The marker at offset 4 aborts the record at offset 2.
+    let bytes = file(&fs, FIRST);
+    let sizes = any_batches(&bytes)
+        .take(4)
+        .map(|it| it.unwrap().bytes().len());
+    let marker_end: usize = sizes.sum();
+    change(&fs, FIRST, |it| it[marker_end - 1] ^= 1);
+    change(&fs, "00000000000000000000.txnindex", Vec::clear);
+    let log = replica(&fs, true);
+    let mut read = crate::FetchRead::new(Offset(2), 1, END);
+    read.is_committed = true;
+    assert!(log.read_checked(&read).is_err());
+    repair(&log, &intact);
+    let (_, aborted) = log.read_checked(&read).unwrap();
+    assert!(aborted.iter().any(|it| it.first_offset == Offset(2)));
 }
 
 #[test]

@@ -239,19 +239,18 @@ fn a_power_cut_during_quarantine_loses_no_batch() {
 }
 
 #[test]
-fn damage_is_cut_off_and_reported_without_space_for_quarantine() {
+fn a_log_opens_only_with_space_to_quarantine_the_batches_after_its_damage() {
     let fs = disk();
     filled(&fs);
     change(&fs, "00000000000000000000.log", |bytes| bytes[70] ^= 1);
     fs.limit_space(Some(0));
+    let disk = Arc::new(fs.requiring_reasons());
+    let error = Log::open(disk, DIR.into(), small(), OpenState::default()).unwrap_err();
+    assert!(error.fault().is_some_and(|it| it.is_no_space()), "{error}");
+    fs.limit_space(None);
     let (_log, recovered) = open_with(&fs, small(), OpenState::default());
     let cut = recovered.cut.unwrap();
-    // Whole segments are only renamed, which needs no space.
-    assert!(
-        cut.quarantined > 0 && cut.quarantined < cut.bytes,
-        "{cut:?}"
-    );
-    assert_eq!(recovered.quarantined_files, cut.segments);
+    assert_eq!((cut.end, cut.quarantined), (Offset(0), cut.bytes));
 }
 
 #[test]

@@ -93,7 +93,7 @@ impl Log {
         for (name, entry, contents) in self.read_set_aside(files)? {
             let is_spare = !losses.iter().any(Loss::is_open)
                 && match name.kind {
-                    Some(SetAside::Diverged) => true,
+                    Some(SetAside::Diverged | SetAside::Doubtful) => true,
                     Some(SetAside::Committed) => {
                         losses.iter().any(|it| contents.belongs_to(name, it))
                     }
@@ -101,7 +101,7 @@ impl Log {
                     None => name.cut.is_none() && self.has_committed(&contents, high_watermark),
                 };
             let is_surplus = match name.kind {
-                Some(SetAside::Diverged) => {
+                Some(SetAside::Diverged | SetAside::Doubtful) => {
                     diverged += 1;
                     let limit_ms = if diverged > DIVERGED_FILES {
                         RECENT_MS
