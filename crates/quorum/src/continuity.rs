@@ -5,6 +5,7 @@
 //!
 //! H1  no record is appended or committed until the leader has shown the last batch of this log
 //! H2  a node that has refused to give up committed changes also refuses after a restart, until a leader has these changes
+//! H3  a node that was stopped refuses to give up the changes that it had seen committed, as a running one does
 
 use std::{io, path::PathBuf};
 
@@ -16,12 +17,14 @@ use tracing::{error, warn};
 
 use crate::{
     MetadataLogError, Quorum,
+    committed_end::CommittedEnd,
+    end_mark::LogEnd,
     log::{MetadataLog, damage::read_if_possible},
 };
 
 const HEADER: &str = "version 1\nend ";
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Continuity {
     /// The epoch whose leader has shown the last batch, since the last truncation and the last closed connection.
     shown_in: Option<LeaderEpoch>,
@@ -29,6 +32,7 @@ pub(crate) struct Continuity {
     asks_divergence: bool,
     /// The end of the records that this node has refused to give up (H2).
     refused_end: Option<Offset>,
+    committed_end: CommittedEnd,
 }
 
 impl Continuity {
@@ -55,7 +59,9 @@ impl Continuity {
         }
         Ok(Self {
             refused_end: stored.flatten().map(|it| end.min(Offset(it))),
-            ..Self::default()
+            committed_end: CommittedEnd::load(fs, log)?,
+            shown_in: None,
+            asks_divergence: false,
         })
     }
 
@@ -142,6 +148,24 @@ impl Quorum {
             Some(end) if offset < end => Err(self.other_history()),
             _ => Ok(()),
         }
+    }
+
+    /// Stores the end of the committed changes (H3).
+    pub(crate) fn note_committed(&mut self) {
+        let stored = &mut self.continuity.committed_end;
+        stored.advance(&*self.fs, &self.log, self.high_watermark);
+    }
+
+    /// Refuses a leader whose log agrees with this one only up to `end`, or whose snapshot ends there, if that is before a committed
+    /// change (H3).
+    pub(crate) fn keep_committed(&self, (epoch, end): LogEnd) -> Result<(), MetadataLogError> {
+        let committed = self.continuity.committed_end.get().min(self.log.end().1);
+        let last_epoch = self.log.log().epoch_at(committed.plus(-1));
+        if end < committed || Some(epoch) < last_epoch {
+            self.store_refusal(committed);
+            return Err(self.other_history());
+        }
+        Ok(())
     }
 
     /// Stores that this node has refused to truncate committed records to `offset`, unless they are only no-ops.

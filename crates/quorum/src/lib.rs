@@ -16,6 +16,7 @@ mod active_controller;
 #[doc(hidden)]
 pub mod alter_partition;
 mod command;
+mod committed_end;
 mod compat;
 mod continuity;
 mod decisions;

@@ -229,8 +229,8 @@ impl MetadataLog {
 
     /// Truncates the log to `to`, since the leader's log has other records from there on. Returns the new end.
     ///
-    /// The removed records are set aside. A node that has just started does not know which records are committed, and has
-    /// perhaps their last copy if the leader was elected by voters with empty disks.
+    /// The removed records are set aside. This node may have missed that they were committed, and has perhaps their last copy if
+    /// the controllers have started from older metadata.
     pub(crate) fn truncate(&mut self, now: Now, to: Offset) -> Result<Offset, MetadataLogError> {
         let former_end = self.log.log_end_offset();
         let end = self

@@ -53,6 +53,7 @@ impl Quorum {
             }
             RaftOutput::Truncate { to } => {
                 self.give_up_from(to)?;
+                self.keep_committed(self.log.end_at(to))?;
                 self.replayed = None;
                 self.lower_end_mark(now, self.log.end_at(to))?;
                 let end = with_reserve(&mut self.reserve, now, || self.log.truncate(now, to))?;
@@ -63,7 +64,10 @@ impl Quorum {
                 snapshot,
                 position,
             } => self.store_snapshot_part(now, id, snapshot, position)?,
-            RaftOutput::InstallSnapshot { snapshot } => self.install_snapshot(now, snapshot)?,
+            RaftOutput::InstallSnapshot { snapshot } => {
+                self.keep_committed((snapshot.epoch, snapshot.end_offset))?;
+                self.install_snapshot(now, snapshot)?;
+            }
             RaftOutput::Send { id, to, request } => self.send(now, id, to, request)?,
             RaftOutput::Respond { token, response } => self.respond(token, response)?,
             RaftOutput::Fault(

@@ -37,6 +37,7 @@ impl Quorum {
         }
         // No acknowledgement leaves this node before the turn ends.
         self.mark_end(now)?;
+        self.note_committed();
         self.commit_removals();
         if let Some(id) = self
             .lifecycle
