@@ -14,7 +14,7 @@ use ottla_types::{
 };
 use tracing::error;
 
-use super::HostedPartitions;
+use super::{HostedPartitions, Partition};
 use crate::support::Summary;
 
 /// Whether a topic has `remote.storage.enable=true`, which internal topics ignore. The stored value decides, so that
@@ -61,6 +61,16 @@ impl HostedPartitions {
     /// Whether a topic is tiered, but this node has no object store.
     pub(super) fn is_refused(&self, image: &Image, topic: &str) -> bool {
         !self.context.serves_tiering() && is_tiered(image, topic)
+    }
+
+    /// Returns whether a follower can continue after the remote segments, once its leader has the next records only there. Under
+    /// older metadata, the leader may hold remote segments of a topic that is not tiered. The follower then does so too.
+    pub(crate) fn follows_remote_start(&self, partition: &Partition) -> bool {
+        let tiering = Tiering::of(&self.context.image(), partition.topic());
+        if tiering == Tiering::Unset && self.context.serves_tiering() {
+            partition.share_remote_start();
+        }
+        partition.log().is_tiered()
     }
 
     /// Adds to `changes` the partitions of the topics whose tiering was turned on or off, and logs the replicas

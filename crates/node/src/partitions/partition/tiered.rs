@@ -59,6 +59,15 @@ impl Partition {
         self.set_tiered(*holds);
     }
 
+    /// Makes the log of a follower tiered although its topic is not, since its leader holds a remote start.
+    pub(in crate::partitions) fn share_remote_start(&self) {
+        let mut holds = self.holds_remote_start.lock();
+        if !self.log().is_tiered() {
+            *holds = true;
+            self.set_tiered(true);
+        }
+    }
+
     pub(crate) fn holds_remote_start(&self) -> bool {
         *self.holds_remote_start.lock()
     }

@@ -104,7 +104,7 @@ impl Fetcher {
         }
         let partition = &member.partition;
         if data.error_code == ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE
-            && partition.log().is_tiered()
+            && node.partitions().follows_remote_start(partition)
         {
             self.moved.push(Arc::clone(partition));
             return None;
