@@ -135,8 +135,8 @@ impl Controller {
         }
         let (mut plans, mut partitions) = (Vec::new(), Vec::new());
         for (index, placement) in note.indexes().zip(&placements) {
-            let mut plan =
-                self.plan_partition(index, placement, &copies.remove(&index).unwrap_or_default());
+            let copies = copies.remove(&index).unwrap_or_default();
+            let mut plan = self.plan_partition(&note, index, placement, &copies);
             let partition = self.undeleted_partition(&note, placement, plan.source)?;
             plan.replicas = partition.replicas.len().saturate();
             partitions.push(partition);
@@ -195,6 +195,7 @@ impl Controller {
     /// Chooses the best copy (U2). Among equal ones, that of the preferred leader wins.
     fn plan_partition(
         &self,
+        note: &Note,
         partition: PartitionIndex,
         placement: &Placement,
         copies: &[KeptCopy],
@@ -214,6 +215,8 @@ impl Controller {
         let source = usable.copied().max_by_key(|it| {
             let is_preferred = placement.replicas.first() == Some(&it.broker);
             (
+                // Older metadata may lack an undelete, after which this copy took more records.
+                it.last_epoch > note.leader_epoch,
                 is_complete(it),
                 it.last_epoch,
                 it.end,
@@ -267,10 +270,12 @@ impl Controller {
             replicas.insert(0, leader);
             replicas.truncate(placement.replicas.len().max(1));
         }
+        let last_epoch =
+            source.map_or(note.leader_epoch, |it| it.last_epoch.max(note.leader_epoch));
         Ok(Partition {
             leader: Some(leader),
             isr: vec![leader],
-            leader_epoch: LeaderEpoch(note.leader_epoch.0.saturating_add(1)),
+            leader_epoch: LeaderEpoch(last_epoch.0.saturating_add(1)),
             partition_epoch: PartitionEpoch(note.partition_epoch.0.saturating_add(1)),
             ..self.new_partition(replicas).ok_or_else(nobody)?
         })

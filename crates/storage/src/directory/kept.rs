@@ -7,6 +7,7 @@
 //! K3  a replica leaves the list under the lock of its root, so it is either erased or brought back
 //! K4  a replica with set-aside records is held, and so never erased for space, until it is known to have no open loss
 //! K5  the copy of a repartition is never erased for space, since its original is deleted before the copy is served
+//! K6  nor is a replica with records from after its deletion, since nobody has deleted those
 
 mod erasing;
 mod file;

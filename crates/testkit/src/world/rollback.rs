@@ -337,10 +337,7 @@ impl Run {
         loop {
             self.cluster.wait_until("the nodes serve or refuse", |it| {
                 let mut machines = it.world.machines.iter();
-                // While deletions wait, a follower cannot skip to the local start of a topic that is no longer tiered.
-                let may_lag = changes::reported_loss(it.image()).is_some();
-                let is_lag = |text: String| may_lag && text.contains("leader: Some");
-                it.world.ailment().is_none_or(is_lag) || machines.any(|it| it.refusal.is_some())
+                it.world.ailment().is_none() || machines.any(|it| it.refusal.is_some())
             });
             let Some(id) = (1..=nodes).find(|id| self.cluster.take_refusal(*id).is_some()) else {
                 assert!(

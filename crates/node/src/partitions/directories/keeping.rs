@@ -1,7 +1,8 @@
 //! Keeps the replicas of deleted topics, and brings them back for an undelete.
 //!
 //! K1  a log is synced in its own files before the journal forgets it, and only then renamed
-//! K2  a replica is kept or deleted only by the controller's note about its topic id, and not if it is newer than the note
+//! K2  a replica is kept or deleted only by the controller's note about its topic id, and one that is newer than the note is
+//!     erased only when an operator purges the topic
 //! K3  the leader of an undeleted partition does not serve it without the copy that it has reported
 
 use std::sync::Arc;
@@ -99,6 +100,7 @@ impl Directories {
         high_watermark: Offset,
     ) -> KeptFile {
         let end = log.log_end_offset();
+        let last_epoch = log.epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE);
         KeptFile {
             topic: note.id,
             unique: self.unique.uuid(),
@@ -108,12 +110,13 @@ impl Directories {
             end,
             high_watermark,
             recovery_point: log.recovery_point(),
-            last_epoch: log.epoch_at(end.plus(-1)).unwrap_or(LeaderEpoch::NONE),
+            last_epoch,
             is_intact: log.incomplete().is_none() && log.damaged_segments().is_empty(),
             bytes: 0,
             rank: self.latest().map_or(0, |it| {
                 deleted::rank(&it.image, (note.id, index), self.node)
             }),
+            is_newer: note.state == State::Kept && last_epoch > note.leader_epoch,
         }
     }
 
@@ -142,6 +145,14 @@ impl Directories {
             .zip(kept)
             .map(|((directory, file), kept)| match kept {
                 Err(error) if error.fault().is_some_and(|it| it.is_no_space()) => {
+                    if file.is_newer {
+                        let stray = self.mark_stray(log_dir, directory)?;
+                        warn!(
+                            "An undelete does not find {}, because the disk is full.",
+                            stray.path.display()
+                        );
+                        return Ok(());
+                    }
                     warn!(
                         "{} is not kept for an undelete, because the disk is full.",
                         directory.path.display()
@@ -204,15 +215,19 @@ impl Directories {
         let Some((note, latest)) = owner.and_then(|id| self.note(id)) else {
             return Ok(None);
         };
-        let is_covered = |it: LogSummary| it.leader_epoch <= Some(note.leader_epoch);
-        if !LogSummary::read(fs, &directory.path).is_ok_and(is_covered) {
-            return Ok((!note.state.is_undeleted()).then_some(false));
-        }
         let (id, path) = (
             (note.id, directory.partition.partition),
             directory.path.display(),
         );
-        if directory.role == Role::Current && self.reason_to_keep(id).is_some() {
+        let is_kept = directory.role == Role::Current && self.reason_to_keep(id).is_some();
+        // Older metadata may lack an undelete, after which the replica took more records. It is kept for the next undelete.
+        let applies = |it: LogSummary| {
+            it.leader_epoch <= Some(note.leader_epoch) || is_kept && note.state == State::Kept
+        };
+        if !LogSummary::read(fs, &directory.path).is_ok_and(applies) {
+            return Ok((!note.state.is_undeleted()).then_some(false));
+        }
+        if is_kept {
             match self.recover(log_dir, directory, &note, &latest) {
                 Ok(file) => self.keep(dir_index, directory, file)?,
                 Err(error) => {

@@ -78,6 +78,11 @@ impl Directories {
             !is_assigned(&latest.image, id, self.node)
                 || self.all.iter().any(|it| it.listed.contains(id))
         });
+        // An expiry does not cover the records from after the deletion. An operator's purge raises the note's epoch.
+        ended.retain(|replica| {
+            let file = replica.file;
+            !file.is_newer || note(&file.topic).is_some_and(|it| file.last_epoch <= it.leader_epoch)
+        });
         let erased = self.report_error(log_dir, self.kept.erase(root, &ended))?;
         let is_early = |it: Note| it.expires_at.0 < it.deleted_at.0.saturating_add(retention_ms);
         if purged.iter().filter_map(note).any(is_early) {

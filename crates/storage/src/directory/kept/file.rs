@@ -35,6 +35,8 @@ pub struct KeptFile {
     pub bytes: u64,
     /// The replica's place among its partition's copies. Those of a higher rank are erased first. Older files have 0.
     pub rank: u8,
+    /// Whether it has records from after the deletion, since the metadata is an older copy that lacks an undelete.
+    pub is_newer: bool,
 }
 
 impl KeptFile {
@@ -43,7 +45,7 @@ impl KeptFile {
     pub fn encode(&self) -> String {
         let text = format!(
             "version 1\ntopic_id {}\ndirectory {}\ndeleted_at {}\nmetadata_offset {}\nstart {}\nend {}\n\
-             high_watermark {}\nrecovery_point {}\nlast_epoch {}\nintact {}\nbytes {}\nrank {}\n",
+             high_watermark {}\nrecovery_point {}\nlast_epoch {}\nintact {}\nbytes {}\nrank {}\n{}",
             self.topic,
             self.unique,
             self.deleted_at.0,
@@ -55,7 +57,8 @@ impl KeptFile {
             self.last_epoch.0,
             self.is_intact,
             self.bytes,
-            self.rank
+            self.rank,
+            if self.is_newer { "newer true\n" } else { "" }
         );
         format!("{text}crc32c {}\n", crc32c(text.as_bytes()))
     }
@@ -81,6 +84,7 @@ impl KeptFile {
             is_intact: value(lines, "intact")?,
             bytes: value(lines, "bytes")?,
             rank: value(lines, "rank").unwrap_or(0),
+            is_newer: value(lines, "newer").unwrap_or(false),
         })
     }
 }

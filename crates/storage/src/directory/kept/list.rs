@@ -69,18 +69,18 @@ impl List {
             .all
             .iter()
             .filter(|(key, _)| self.holds.get(*key) != Some(&true));
-        unheld.map(|(_, it)| it).filter(|it| !is_in_transit(it))
+        unheld.map(|(_, it)| it).filter(|it| !is_exempt(it))
     }
 }
 
-/// Whether the replica is of a repartition's copy, which is deleted only to come back under another name (K5).
-fn is_in_transit(replica: &KeptReplica) -> bool {
-    repartition::is_copy(&replica.directory.partition.topic)
+/// Whether the replica is never erased for space (K5, K6).
+fn is_exempt(replica: &KeptReplica) -> bool {
+    repartition::is_copy(&replica.directory.partition.topic) || replica.file.is_newer
 }
 
 /// The space that the replica can give back, unless it is held.
 fn reclaimable(replica: &KeptReplica) -> Footprint {
-    match is_in_transit(replica) {
+    match is_exempt(replica) {
         true => Footprint::default(),
         false => replica.contents.footprint,
     }

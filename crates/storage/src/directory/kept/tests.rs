@@ -47,6 +47,7 @@ fn create(fs: &MemoryFileSystem, all: &[(u8, &str, usize)]) -> Vec<(PartitionDir
             is_intact: true,
             bytes: 0,
             rank,
+            is_newer: false,
         };
         (directory, file)
     });

@@ -1,6 +1,8 @@
+use ottla_protocol::deleted_topics::Action;
 use ottla_types::extensions::files::LAST_CHANGE;
 
 use super::*;
+use crate::undelete;
 
 const SETTINGS: [(&str, &str); 2] = [("metadata.log.dir", METADATA), ("log.dirs", "/data")];
 const A_WHILE: Duration = Duration::from_secs(15);
@@ -132,6 +134,101 @@ fn a_stopped_broker_does_not_continue_its_log_with_another_history() {
     cluster.remove_metadata(1);
     wait_for_nodes(&mut cluster, &[1]);
     assert!(cluster.rollback_problem(1).is_some());
+}
+
+#[test]
+fn a_stopped_broker_does_not_truncate_the_changes_that_it_saw_committed() {
+    let (mut cluster, copies) = changed(&[]);
+    cluster.roll_back(&copies, Extent::Controllers(1));
+    // In a later epoch, the controller tells the broker where their logs diverge.
+    for _ in 0..2 {
+        cluster.kill(3);
+        wait_for_nodes(&mut cluster, &[3]);
+    }
+    let directory = Path::new(METADATA).join(METADATA_DIRECTORY);
+    let segment = directory.join("00000000000000000000.log");
+    let before = cluster.disk(1).read(&segment).unwrap();
+    assert!(refusal(&mut cluster, 1).contains("lacks records of the metadata log"));
+    assert_eq!(cluster.disk(1).read(&segment).unwrap(), before);
+}
+
+#[test]
+fn a_follower_catches_up_with_remote_segments_that_the_older_settings_would_delete() {
+    let own = [(
+        "rlmm.config.remote.log.metadata.topic.replication.factor",
+        "1",
+    )];
+    let settings = [&tiered::SETTINGS[..], &SETTINGS, &own].concat();
+    let mut cluster = Cluster::separate(2, 1, &settings);
+    cluster.world.stop_observing();
+    let old = [
+        ("internal.segment.bytes", "100"),
+        ("local.retention.ms", "500"),
+        ("remote.log.delete.on.disable", "true"),
+        ("min.insync.replicas", "1"),
+    ];
+    cluster.create_topic("t", &[1], &old);
+    cluster.create_topic("tiered", &[1], &[("remote.storage.enable", "true")]);
+    cluster.run_for(A_WHILE);
+    let copies = cluster.copy_disks();
+    cluster.configure(Some("t"), &[("remote.storage.enable", "true")]);
+    for value in ["a", "b", "c"] {
+        assert_eq!(cluster.produce("t", &[value]), ErrorCode::NONE);
+    }
+    let local_start = |it: &Cluster, id| {
+        replicas::find(it.node(id), "t", 0).map(|it| it.log().local_start_offset().0)
+    };
+    cluster.wait_until("the local retention", |it| local_start(it, 1) >= Some(2));
+    cluster.run_for(A_WHILE);
+    cluster.roll_back(&copies, Extent::AllMetadata);
+    wait_for_nodes(&mut cluster, &[3, 1, 2]);
+    cluster.reassign("t", &[1, 2]);
+    cluster.wait_until("the follower is in sync", |it| it.isr("t").len() == 2);
+    assert!(cluster.rollback_problem(1).is_some());
+    let follower = replicas::find(cluster.node(2), "t", 0).unwrap();
+    assert_eq!(follower.log().log_start_offset().0, 0);
+}
+
+#[test]
+fn a_replica_that_is_newer_than_its_deletion_waits_for_an_undelete_or_a_purge() {
+    for end in ["undelete", "expiry"] {
+        let retention = ("ottla.deleted.topic.retention.ms", "100000");
+        let mut cluster = Cluster::separate(1, 1, &[&SETTINGS[..], &[retention]].concat());
+        cluster.create_topic("t", &[1], &[]);
+        assert_eq!(cluster.produce("t", &["a"]), ErrorCode::NONE);
+        let id = cluster.image().topics().id_of("t").unwrap();
+        cluster.change(1, &super::super::requests::delete_topic("t"));
+        cluster.run_for(Duration::from_secs(1));
+        let copies = cluster.copy_disks();
+        let act = |cluster: &mut Cluster, action| {
+            let response = cluster.ask(1, undelete::VERSION, &undelete::change(id, action));
+            assert_eq!(undelete::outcome(&response).error, ErrorCode::NONE);
+            cluster.run_for(Duration::from_secs(2));
+        };
+        let bring_back = |cluster: &mut Cluster, value| {
+            let response = cluster.ask(1, undelete::VERSION, &undelete::question(id));
+            let kept = undelete::topics(&response).remove(0).copies;
+            act(cluster, undelete::lossless("t", kept));
+            act(cluster, Action::Open);
+            assert_eq!(cluster.produce("t", &[value]), ErrorCode::NONE);
+        };
+        bring_back(&mut cluster, "b");
+        cluster.roll_back(&copies, Extent::AllMetadata);
+        wait_for_nodes(&mut cluster, &[2, 1]);
+        cluster.run_for(A_WHILE);
+        if end == "undelete" {
+            bring_back(&mut cluster, "c");
+            assert_eq!(cluster.values(1, "t"), ["a", "b", "c"]);
+            continue;
+        }
+        cluster.confirm_settings();
+        cluster.run_for(10 * A_WHILE);
+        assert!(ottla_metadata::deleted::is_purged(cluster.image(), id));
+        let is_erased = |it: &Cluster| it.node(1).node().directories().kept().is_empty();
+        assert!(!is_erased(&cluster));
+        act(&mut cluster, Action::Purge);
+        cluster.wait_until("the purge", is_erased);
+    }
 }
 
 #[test]
