@@ -122,12 +122,13 @@ impl EventLog {
         }
         // Only its size can make an uncompressed batch invalid.
         let mut batch = builder.build().map_err(|_| EventLogError::TooLarge)?;
+        let bytes = batch.len().saturate();
         let mut append = || {
             let appended = self.log.append_plain(now, &mut batch, self.epoch);
             appended.map_err(|it| self.error(it))
         };
         let appended = match self.options.keep {
-            Keep::LatestPerKey => self.append_compacting(only_deletes, append)?,
+            Keep::LatestPerKey => self.append_compacting((bytes, only_deletes), append)?,
             _ => append()?,
         };
         self.appended.notify();

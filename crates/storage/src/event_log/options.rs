@@ -33,9 +33,9 @@ pub enum Keep {
     ///
     /// A [tombstone](super::Record::tombstone) stays for at least a day, so that slow readers see it.
     ///
-    /// An open log reserves the disk space to rewrite its largest segment, up to a third of its size, and some more for tombstones.
-    /// `df` shows that space, but `du` does not. An append that finds the disk full compacts the log in it. If the disk is still
-    /// full, only small batches of tombstones are accepted. A closed log reserves nothing.
+    /// An open log reserves the disk space to rewrite its largest segment, and some more for tombstones. `df` shows that space,
+    /// but `du` does not. An append that finds the disk full compacts the log in it. If the disk is still full, only small batches
+    /// of tombstones are accepted. A large append needs its space twice. A closed log reserves nothing.
     ///
     /// File systems without `fallocate` reserve nothing, so call [`EventLog::maintain`] before those are full.
     LatestPerKey,
@@ -97,7 +97,8 @@ impl EventLogOptions {
     /// Sets the size at which a new segment file begins: from 1 KiB to 1 GiB. A larger append gets its own file.
     ///
     /// The default is 64 MiB. Small logs get smaller segments, down to 64 KiB: a quarter of the limit of [`Keep::Bytes`], or an
-    /// eighth of the current size with [`Keep::LatestPerKey`].
+    /// eighth of the current size with [`Keep::LatestPerKey`]. That eighth also limits a size that you set, so that the log can be
+    /// compacted in little space.
     pub fn segment_bytes(mut self, bytes: u64) -> Self {
         self.segment_bytes = Some(bytes);
         self
@@ -152,7 +153,7 @@ impl EventLogOptions {
             is_closed: false,
         };
         if self.keep == Keep::LatestPerKey {
-            log.fit_reserve(&mut log.reserve.write());
+            log.fit_reserve(&mut log.reserve.write(), 0);
         }
         Ok(log)
     }
@@ -205,19 +206,24 @@ impl EventLogOptions {
             Keep::LatestPerKey => log_bytes / 8,
             Keep::Bytes(bytes) => bytes / 4,
         };
-        let default = default.clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES);
-        self.segment_bytes.unwrap_or(default)
+        match self.segment_bytes {
+            Some(bytes) if self.keep == Keep::LatestPerKey => {
+                bytes.min(default.max(MIN_SEGMENT_BYTES))
+            }
+            Some(bytes) => bytes,
+            None => default.clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES),
+        }
     }
 
     fn config(&self) -> Result<Arc<LogConfig>, EventLogError> {
-        let segment_bytes = self.segment_bytes_at(0);
-        if !(1 << 10..=1 << 30).contains(&segment_bytes) {
-            let message =
-                format!("segment_bytes is {segment_bytes}, but must be from 1 KiB to 1 GiB");
+        if let Some(bytes) = self.segment_bytes
+            && !(1 << 10..=1 << 30).contains(&bytes)
+        {
+            let message = format!("segment_bytes is {bytes}, but must be from 1 KiB to 1 GiB");
             return Err(EventLogError::InvalidOption(message));
         }
         let mut config = LogConfig {
-            segment_bytes,
+            segment_bytes: self.segment_bytes_at(0),
             segment_ms: i64::MAX,
             retention_ms: -1,
             // A read that loses its segment begins again, and no reader keeps a range of a file.

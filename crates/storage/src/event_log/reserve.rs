@@ -6,6 +6,7 @@
 //! R1  the reserve is released only while appends wait, so that they cannot take its space
 //! R2  its file has no name, so it ends with the log or its process
 //! R3  no append gets the part that a compaction needs
+//! R4  the reserve grows before an append, so a segment that could not be compacted is not written
 
 use std::{io, sync::Arc};
 
@@ -35,11 +36,14 @@ pub(super) struct Reserve {
     needed_bytes: u64,
     /// The reserve is enough while the log is smaller than this.
     log_bytes_limit: u64,
+    /// The largest segment that can be rewritten in it.
+    segment_bytes: u64,
 }
 
 impl Reserve {
-    pub(super) const fn covers(&self, log_bytes: u64) -> bool {
-        log_bytes < self.log_bytes_limit
+    /// Whether it is still enough after an append of `append_bytes` to a log of `log_bytes`.
+    pub(super) const fn covers(&self, log_bytes: u64, append_bytes: u64) -> bool {
+        log_bytes + append_bytes < self.log_bytes_limit && append_bytes <= self.segment_bytes
     }
 
     pub(super) fn release(&mut self) {
@@ -91,23 +95,25 @@ impl Reserve {
 }
 
 impl EventLog {
-    /// Adjusts the size of new segments and the reserve to the size of the log.
-    pub(super) fn fit_reserve(&self, reserve: &mut Reserve) {
-        let size = self.log.size();
+    /// Adjusts the size of new segments and the reserve to the size of the log after an append of `append_bytes` (R4).
+    pub(super) fn fit_reserve(&self, reserve: &mut Reserve, append_bytes: u64) {
+        let size = self.log.size() + append_bytes;
         let segment_bytes = self.options.segment_bytes_at(size);
         self.log.update_config(LogConfig {
             segment_bytes,
             ..LogConfig::clone(&self.log.config())
         });
         let limit = size + (size / 8).max(MIN_GROWTH_BYTES);
-        let largest = segment_bytes.max(self.log.largest_segment_bytes());
+        let written = self.log.largest_segment_bytes().max(append_bytes);
+        let largest = segment_bytes.max(written).min(limit);
         // Indexes add less than 1%.
-        let needed = (largest + largest / 64).min(limit / 3) + (limit / 16).min(MAX_SLACK_BYTES);
+        let needed = largest + largest / 64 + (limit / 16).min(MAX_SLACK_BYTES);
         let wanted = needed + (limit / 8).min(MAX_EXTRA_BYTES);
         if reserve.bytes > 2 * wanted {
             reserve.release();
         }
         (reserve.needed_bytes, reserve.log_bytes_limit) = (needed, limit);
+        reserve.segment_bytes = largest;
         reserve.grow(self, wanted);
     }
 }

@@ -59,14 +59,14 @@ impl EventLog {
     /// Appends to a compacted log. If the disk is full, compacts the log in its reserve, and tries again.
     pub(super) fn append_compacting(
         &self,
-        only_deletes: bool,
+        (bytes, only_deletes): (u64, bool),
         mut append: impl FnMut() -> Result<Appended, EventLogError>,
     ) -> Result<Appended, EventLogError> {
         let mut reserve = self.reserve.read();
-        if !reserve.covers(self.log.size()) {
+        if !reserve.covers(self.log.size(), bytes) {
             drop(reserve);
             let mut exclusive = self.reserve.write();
-            self.fit_reserve(&mut exclusive);
+            self.fit_reserve(&mut exclusive, bytes);
             reserve = RwLockWriteGuard::downgrade(exclusive);
         }
         match append() {
@@ -81,20 +81,23 @@ impl EventLog {
             appended => return appended,
         }
         let compacted = self.upkeep_steps(&|_, dirty_bytes| dirty_bytes > 0);
-        self.fit_reserve(&mut reserve);
-        match compacted {
-            Err(error) if !error.is_no_space() => return Err(error),
+        self.fit_reserve(&mut reserve, bytes);
+        let mut appended = match compacted {
+            Err(error) if !error.is_no_space() => Err(error),
             // A part of the log may be compacted. If that is not enough, the append reports the full disk.
-            _ => {}
+            _ => append(),
+        };
+        // Nothing but tombstones can shrink a log whose records are all live.
+        if only_deletes && appended.as_ref().is_err_and(EventLogError::is_no_space) {
+            reserve.lend(self);
+            appended = append();
         }
-        match append() {
-            // Nothing but tombstones can shrink a log whose records are all live.
-            Err(error) if error.is_no_space() && only_deletes => reserve.lend(self),
-            appended => return appended,
+        if appended.is_err() {
+            // Smaller appends may need the space that was reserved for this one.
+            reserve.release();
         }
-        let deleted = append();
-        self.fit_reserve(&mut reserve);
-        deleted
+        self.fit_reserve(&mut reserve, 0);
+        appended
     }
 
     fn run_upkeep(&self, is_due: &IsDue<'_>) -> Result<(), EventLogError> {
@@ -102,14 +105,14 @@ impl EventLog {
         if self.options.keep != Keep::LatestPerKey {
             return self.upkeep_steps(is_due);
         }
-        self.fit_reserve(&mut self.reserve.write());
+        self.fit_reserve(&mut self.reserve.write(), 0);
         let mut result = self.upkeep_steps(is_due);
         let mut reserve = self.reserve.write();
         if result.as_ref().is_err_and(EventLogError::is_no_space) {
             reserve.release();
             result = self.upkeep_steps(&|_, _| true);
         }
-        self.fit_reserve(&mut reserve);
+        self.fit_reserve(&mut reserve, 0);
         result
     }
 

@@ -53,6 +53,23 @@ fn a_log_with_60_percent_of_its_volume_live_takes_updates_for_ten_volumes() {
 }
 
 #[test]
+fn no_large_segment_keeps_a_log_from_being_compacted() {
+    let (value, mut accepted) = ([1; VALUE_BYTES], Vec::new());
+    for (segment_bytes, batch) in [(1 << 30, 1), (64 << 10, 100), (64 << 10, KEYS)] {
+        let options = compacted(&small_disk()).segment_bytes(segment_bytes);
+        let log = options.open(DIR).unwrap();
+        let keys: Vec<_> = (0..batch).map(u64::to_be_bytes).collect();
+        let appended = log.append_all(keys.iter().map(|it| Record::new(&value).key(it)));
+        accepted.push(appended.map(drop).map_err(|it| it.is_no_space()));
+        for count in 0..3 * VOLUME_BYTES / 4000 {
+            put(&log, count * count % 101).unwrap();
+        }
+    }
+    // The disk has no room to rewrite the largest append.
+    assert_eq!(accepted, [Ok(()), Ok(()), Err(true)]);
+}
+
+#[test]
 fn appends_of_other_threads_do_not_take_the_space_of_a_compaction() {
     let log = &compacted(&small_disk()).open(DIR).unwrap();
     thread::scope(|scope| {
