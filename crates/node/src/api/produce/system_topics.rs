@@ -32,6 +32,10 @@ pub(super) fn check_client(
     if topic == STATE_TOPIC && !access.allows(Operation::Alter, Resource::Cluster) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
+    // The records of tiered storage decide which objects the brokers read and delete.
+    if topic == METADATA_TOPIC && !access.allows(Operation::ClusterAction, Resource::Cluster) {
+        return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    }
     Ok(())
 }
 

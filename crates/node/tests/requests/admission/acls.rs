@@ -382,6 +382,21 @@ fn acls_that_exceed_one_batch_are_all_refused() {
 }
 
 #[test]
+fn a_wildcard_does_not_let_a_client_write_the_metadata_of_tiered_storage() {
+    use ottla_types::{ErrorCode, system_topics::CATALOGUE_TOPIC};
+    let node = &mut start(&[]);
+    node.create_topic(CATALOGUE_TOPIC, 1, &[("retention.ms", "-1")]);
+    let write = |node: &mut TestNode| {
+        let records = batch(node.now().wall, &["a"], None);
+        node.produce(CATALOGUE_TOPIC, 0, records).error_code
+    };
+    // A broker gets as far as the check of its records.
+    assert_eq!(write(node), ErrorCode::INVALID_RECORD);
+    alice_with(node, &["ALLOW WRITE TOPIC *"]);
+    assert_eq!(write(node), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+}
+
+#[test]
 fn the_fetch_for_a_repair_needs_cluster_action() {
     let mut node = start(&[]);
     let mut request = with!(FetchRequest {
