@@ -73,7 +73,6 @@ pub use node::{
     broker::BrokerConfig,
     directories::{absolute_dir, is_same_dir},
     failover::FastFailover,
-    first_start::is_loopback,
     listeners::{Endpoint, Listeners, SecurityProtocol},
     sasl::SaslSettings,
     sections::{

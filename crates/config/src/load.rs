@@ -3,13 +3,11 @@
 use std::{collections::BTreeMap, fmt};
 
 use ottla_security::sasl::Host;
+use ottla_types::is_loopback;
 
 use crate::{
     error::{ConfigError, Origin},
-    node::{
-        broker::{BrokerConfig, Written},
-        first_start::is_loopback,
-    },
+    node::broker::{BrokerConfig, Written},
     properties::{
         Properties,
         providers::{Providers, is_secret},

@@ -56,6 +56,6 @@ pub use ottla_schemas::{
     subjects::{context_prefix, topic_of},
 };
 pub use reading::Reading;
-pub use settings::{URL_PROPERTY, is_loopback, is_registry_property};
+pub use settings::{URL_PROPERTY, is_registry_property};
 pub use snapshot::Snapshot;
 pub use transport::{Method, Request, Response, ResponseFuture, Transport};

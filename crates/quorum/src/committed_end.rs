@@ -9,12 +9,12 @@ use std::{io, path::PathBuf};
 
 use ottla_records::crc32c;
 use ottla_storage::fs::{Access, FileSystem};
-use ottla_types::Offset;
+use ottla_types::{Offset, extensions::files};
 use tracing::warn;
 
 use crate::log::{MetadataLog, damage::read_if_possible};
 
-const FILE: &str = "ottla.committed";
+const FILE: &str = files::COMMITTED;
 const HEADER: &str = "version 1\nend ";
 
 #[derive(Debug)]

@@ -103,20 +103,12 @@ impl Raft {
     /// If the epochs or snapshots of the log contradict its offsets, since the node could then lose committed records.
     #[must_use]
     pub fn new(start: RaftStart) -> Self {
-        Self::with_lost_records(start, None)
+        Self::with_precautions(start, None, FirstElection::Unguarded)
     }
 
     /// Like [`Self::new`], for a log that may have lost records. Until they are back, the node does not stand for
     /// election, and votes as if it still had them (Q8). The caller must remember the loss across restarts.
-    ///
-    /// # Panics
-    /// As [`Self::new`] does.
-    #[must_use]
-    pub fn with_lost_records(start: RaftStart, lost: Option<LostRecords>) -> Self {
-        Self::with_precautions(start, lost, FirstElection::Unguarded)
-    }
-
-    /// Like [`Self::with_lost_records`], with precautions for the election that begins the log.
+    /// `first` guards the election that begins the log.
     ///
     /// # Panics
     /// As [`Self::new`] does.

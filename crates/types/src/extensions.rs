@@ -221,6 +221,7 @@ extensions! {
         KEPT: &str = "ottla.kept", "Partition of a deleted topic: the state of the replica at the deletion.";
         RESERVE: &str = ".ottla-reserve", "Log and metadata directories: space that is released when the disk is full.";
         LOG_END: &str = "ottla.log-end", "Metadata log of a controller: the end of the log.";
+        COMMITTED: &str = "ottla.committed", "Metadata log: the end of the last change that the node has seen committed.";
         REFUSED: &str = "ottla.refused", "Metadata log: the end of the records that the node has refused to give up for another history.";
         VOTE_COPY: &str = "quorum-state.tmp", "Metadata log: a copy of `quorum-state` with a checksum. Apache Kafka replaces it at its next vote.";
         STAGED_VOTE: &str = "ottla.quorum-state.tmp", "Metadata log: the next `quorum-state`, while it is written.";

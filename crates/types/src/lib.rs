@@ -29,6 +29,7 @@ mod error_code;
 pub mod extensions;
 #[doc(hidden)]
 pub mod held_retention;
+mod host;
 mod ids;
 pub mod java;
 // Shared by the crates of this workspace, and not part of the public API.
@@ -60,6 +61,7 @@ mod uuid;
 
 pub use cast::{Saturate, checked_len_i32};
 pub use error_code::ErrorCode;
+pub use host::is_loopback;
 pub use ids::{
     BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId,
     RequestToken, TopicId, TopicPartition,

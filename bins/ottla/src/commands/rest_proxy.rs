@@ -11,9 +11,9 @@ use ottla_cli::{Io, LocalServer};
 use ottla_client::sasl::Mechanism;
 use ottla_config::Properties;
 use ottla_metrics::{CONTENT_TYPE, Scrape, Selection, Style};
-use ottla_operations::schemas::{HttpTransport, URL_PROPERTY, is_loopback, is_registry_property};
+use ottla_operations::schemas::{HttpTransport, URL_PROPERTY, is_registry_property};
 use ottla_rest::{Proxy, Remote, Settings};
-use ottla_types::Saturate;
+use ottla_types::{Saturate, is_loopback};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{debug, warn};
 

@@ -1,16 +1,11 @@
 //! Whether a node may format empty log directories when it starts.
 
-use std::{net::IpAddr, path::Path};
+use std::path::Path;
+
+use ottla_types::is_loopback;
 
 use super::broker::BrokerConfig;
 use crate::schema::value::Value;
-
-/// Whether `host`, a name or an address, always means this machine.
-#[must_use]
-pub fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    host.eq_ignore_ascii_case("localhost") || address.is_ok_and(|it| it.is_loopback())
-}
 
 impl BrokerConfig {
     /// `ottla.storage.auto.format`; `None` if it is not set.

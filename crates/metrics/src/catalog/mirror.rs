@@ -27,7 +27,7 @@ declare! {
     BYTES: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_bytes_total";
     /// The part of `ottla_mirror_bytes_total` that was copied without encoding or compressing the records again.
     PASSED_THROUGH_BYTES: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_passed_through_bytes_total";
-    /// Offsets that the source deleted before they were copied.
+    /// Offsets that the source deleted or lost before they were copied.
     LOST: Counter ["source", "target", "topic"] = Ottla "ottla_mirror_lost_offsets_total";
     /// Topics whose copy may lose records sooner than the source does, or whose retention cannot be read. The log names them.
     RETENTION_WARNINGS: Gauge ["source", "target"] = Ottla "ottla_mirror_retention_warnings";

@@ -15,6 +15,7 @@ mod minimum;
 mod nearest;
 mod remote;
 mod repair;
+mod skips;
 mod throttle;
 
 use std::{borrow::Cow, sync::Arc, time::Duration};
@@ -89,6 +90,7 @@ struct Reader {
     /// The brokers in the rack of the consumer, if it may be sent to one of them.
     nearby: Vec<BrokerId>,
     throttle: Option<LeaderThrottle>,
+    is_lookup: bool,
     hides_outages: bool,
 }
 
@@ -213,6 +215,11 @@ impl FetchState {
     /// Whether the leader needs the follower's next fetch at once.
     fn is_awaited_by(&self, partition: &Partition) -> bool {
         !self.is_consumer() && partition.awaits_fetch_of(BrokerId(self.replica_id))
+    }
+
+    /// Whether one of Ottla's tools looks records up. It asks for errors, and unlike Ottla's consumer it never waits.
+    const fn is_lookup(&self) -> bool {
+        !self.hides_outages && self.min_bytes == 0
     }
 
     /// The deadline after a read. Reports an outage that the response will not show.
@@ -385,6 +392,7 @@ fn read_all(call: &mut Call<'_>, state: &FetchState) -> (Vec<PartitionResult>, u
         replica_id: state.replica_id,
         nearby: rack.map_or_else(Vec::new, |rack| nearest::brokers_in(call, rack)),
         throttle: LeaderThrottle::of(call, state.replica_id),
+        is_lookup: state.is_lookup(),
         hides_outages: state.hides_outages,
     };
     let mut parts = Vec::with_capacity(state.plan.partitions.len());
@@ -507,6 +515,7 @@ fn read_one(
         None => partition.read(&request, call.out),
     };
     partition.count_read(reader.replica_id >= 0, read.as_ref().err().copied());
+    skips::note(call, reader, &partition, request.offset, &read);
     if read.is_err() {
         call.node
             .partitions()
@@ -621,6 +630,7 @@ fn note_use(
         if let Some(partition) = of_topic.first().and_then(|it| it.partition.as_deref()) {
             let reads = of_topic.iter().filter_map(|it| it.read.as_ref());
             let transfer = Transfer::read(Some(call.version()), reads.map(size).sum());
+            let transfer = transfer.lookup(state.is_lookup());
             (call.node).note_traffic(call.now, call.connection, partition, transfer);
         }
     }

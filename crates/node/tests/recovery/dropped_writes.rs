@@ -43,6 +43,7 @@ fn refused_writes_are_counted_each_time_and_logged_once() {
     let (lines, _guard) = capture();
     let cluster = &mut Cluster::separate(2, 1, &[]);
     cluster.create_topic("t", &[2, 1], &[]);
+    cluster.run_for(Duration::from_secs(1));
     write(cluster, "informed", 1);
     for _ in 0..3 {
         write(cluster, "sensor", 0);
@@ -62,6 +63,7 @@ fn writes_that_a_replaced_leader_truncates_are_reported() {
     let (lines, _guard) = capture();
     let cluster = &mut Cluster::separate(2, 1, &[]);
     cluster.create_topic("t", &[1, 2], &[]);
+    cluster.run_for(Duration::from_secs(1));
     write(cluster, "copied", 0);
     assert_eq!(cluster.produce("t", &["a"]), OK);
     cluster.pause(1, Duration::from_secs(15));

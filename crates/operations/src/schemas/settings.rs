@@ -1,6 +1,6 @@
 //! A transport from the properties that Confluent's clients take.
 
-use std::{net::IpAddr, sync::Arc};
+use std::sync::Arc;
 
 use ottla_login::{System, TlsRole};
 use ottla_security::{
@@ -8,6 +8,7 @@ use ottla_security::{
     sasl::{self, Mechanism, Properties},
 };
 use ottla_tls::ureq::http::Uri;
+use ottla_types::is_loopback;
 
 use super::{Credentials, HttpTransport, RegistryError, TokenSource};
 
@@ -24,12 +25,6 @@ const TOKEN: &str = "bearer.auth.token";
 pub fn is_registry_property(key: &str) -> bool {
     let prefixes = [PREFIX, "basic.auth.", "bearer.auth."];
     prefixes.iter().any(|prefix| key.starts_with(prefix))
-}
-
-/// Whether `host`, a name or an address, always means this machine.
-pub fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    host.eq_ignore_ascii_case("localhost") || address.is_ok_and(|it| it.is_loopback())
 }
 
 impl HttpTransport {

@@ -212,6 +212,7 @@ fn a_follower_that_cannot_sync_shows_it_in_its_metrics() {
         let node = stage.cluster.node(3);
         node.node().metrics(node.now()).failing_fetches
     };
+    stage.cluster.world.machines[2].has_bad_disk = true;
     stage
         .cluster
         .disk(3)

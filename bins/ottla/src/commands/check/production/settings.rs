@@ -1,7 +1,7 @@
 //! The items on listeners, the backup and fast failover.
 
-use ottla_config::{BrokerConfig, is_loopback};
-use ottla_types::system_topics::SystemTopic;
+use ottla_config::BrokerConfig;
+use ottla_types::{is_loopback, system_topics::SystemTopic};
 
 use super::Review;
 

@@ -94,7 +94,8 @@ proptest! {
         let health = seen.health();
         let diagnosis = &health.diagnosis;
         prop_assert_eq!(health.status == Status::Healthy, faults.is_empty(), "{}", health);
-        prop_assert_eq!(diagnosis.findings.is_empty() && diagnosis.notes.is_empty(), faults.is_empty());
+        let is_choice = |it: &crate::admin::why::Finding| it.cause == Cause::SingleReplica;
+        prop_assert_eq!(diagnosis.findings.iter().all(is_choice) && diagnosis.notes.is_empty(), faults.is_empty());
         prop_assert!(health.headline().to_lowercase().starts_with(health.status.name()));
         let counts = health.partitions.unwrap();
         prop_assert!(counts.offline + counts.under_replicated <= counts.total);
