@@ -241,7 +241,8 @@ fn a_node_with_a_new_disk_is_judged_by_the_metadata_of_the_brokers() {
         let (file, data) = (work.path().join("file"), work.path().join("data"));
         let settings = format!(
             "node.id={id}\nprocess.roles=broker\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}\n\
-             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={address}\n",
+             controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={address}\n\
+             offsets.topic.replication.factor=3\n",
             data.display()
         );
         fs::write(&file, settings).unwrap();

@@ -11,9 +11,10 @@ use tempfile::TempDir;
 
 use crate::server::{self, Server, binary, overrides};
 
-/// A server that runs in `directory`.
+/// A server that runs in `directory`, and may format relative paths.
 fn command(directory: &TempDir, settings: &[&str]) -> Command {
     let mut command = server::command(directory.path(), "127.0.0.1:0");
+    command.args(overrides(["ottla.storage.auto.format=true"]));
     command.args(overrides(settings));
     command.current_dir(directory);
     command

@@ -17,8 +17,8 @@ pub(crate) struct Model {
     pub(crate) offsets: BTreeMap<(String, TopicPartition), i64>,
     /// The topic and the principal of each ACL.
     pub(crate) readers: BTreeSet<(String, String)>,
-    /// The groups with `share.isolation.level=read_committed`.
-    pub(crate) isolated_groups: BTreeSet<String>,
+    /// The groups with `share.isolation.level=read_uncommitted`.
+    pub(crate) configured_groups: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]

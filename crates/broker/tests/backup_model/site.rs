@@ -140,8 +140,8 @@ impl Site {
             model
                 .offsets
                 .extend(offsets.map(|(name, it)| ((id.clone(), name), it.offset)));
-            if self.settings(group(&id), &[ISOLATION]).await[ISOLATION] == "read_committed" {
-                model.isolated_groups.insert(id);
+            if self.settings(group(&id), &[ISOLATION]).await[ISOLATION] == "read_uncommitted" {
+                model.configured_groups.insert(id);
             }
         }
         let acls = self

@@ -258,11 +258,11 @@ impl Workload {
                 .unwrap();
             model.readers.clear();
         }
-        let change = if model.isolated_groups.remove(id) {
+        let change = if model.configured_groups.remove(id) {
             AlterConfig::delete(ISOLATION)
         } else {
-            model.isolated_groups.insert(id.to_owned());
-            AlterConfig::set(ISOLATION, "read_committed")
+            model.configured_groups.insert(id.to_owned());
+            AlterConfig::set(ISOLATION, "read_uncommitted")
         };
         admin.alter_configs(&group(id), &[change]).await.unwrap();
     }

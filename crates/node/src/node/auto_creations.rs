@@ -132,6 +132,9 @@ impl Node {
         if internal.is_none() && is_reserved || !self.auto_creations.begin(name) {
             return;
         }
+        if internal.is_some() {
+            self.growth.note_creation(name);
+        }
         let topic = internal.unwrap_or_else(|| self.default_topic(name));
         out.push(creation(topic, client));
     }

@@ -14,7 +14,7 @@ use ottla_metadata::{
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{
     BrokerId, ErrorCode, Mono, Saturate, TopicId, cluster_mirror,
-    system_topics::{CATALOGUE_TOPIC, COORDINATOR_TOPICS, OWNER, REGISTRY},
+    system_topics::{CATALOGUE_TOPIC, COORDINATOR_TOPICS, OWNER, SystemTopic},
     text::Escaped,
 };
 use parking_lot::Mutex;
@@ -96,14 +96,21 @@ pub(super) struct Growth(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// The topics that have lacked no replica at some time since this broker joined.
-    settled: BTreeSet<TopicId>,
+    has_joined: bool,
+    /// The topics that may lack replicas: those that existed when this broker joined, and those that it has created, since
+    /// its metadata may have lacked a broker then.
+    due: BTreeSet<String>,
     next_request: Mono,
     /// The topics for which this broker has requested replicas.
     grown: BTreeSet<TopicId>,
 }
 
 impl Growth {
+    /// Notes that this broker is creating the internal topic `name`.
+    pub(super) fn note_creation(&self, name: &str) {
+        self.0.lock().due.insert(name.to_owned());
+    }
+
     /// Processes the controller's reply to a request for replicas.
     pub(super) fn reassigned(&self, now: Mono, topics: &[ElectedLeaders], error: ErrorCode) {
         let outcomes = topics.iter().flat_map(|it| &it.1);
@@ -153,12 +160,19 @@ impl Node {
         let mut state = self.growth.0.lock();
         let (image, config) = (self.image(), self.static_config());
         let own = image.cluster().broker(self.node_id());
-        let has_joined = own.is_some_and(|it| it.is_active() && it.epoch == self.broker_epoch());
-        if !has_joined || now < state.next_request {
+        let is_active = own.is_some_and(|it| it.is_active() && it.epoch == self.broker_epoch());
+        if !is_active || now < state.next_request {
+            return;
+        }
+        if !std::mem::replace(&mut state.has_joined, true) {
+            let names = fitted_topics(&image, config).map(|it| it.name.to_string());
+            state.due.extend(names);
+        }
+        if state.due.is_empty() {
             return;
         }
         for topic in fitted_topics(&image, config) {
-            if !state.settled.contains(&topic.id)
+            if state.due.contains(&*topic.name)
                 && let Some(command) = state.next_command(&image, config, topic)
             {
                 state.next_request = now + REQUEST_PAUSE;
@@ -173,7 +187,7 @@ impl Node {
 }
 
 impl State {
-    /// The next step for a topic that is not settled. `None` if it has to wait, or has just become settled.
+    /// The next step for a topic that is due. `None` if it has to wait, or lacks nothing.
     fn next_command(
         &mut self,
         image: &Image,
@@ -208,7 +222,7 @@ impl State {
         let command =
             raise_min_isr(image, config, topic).filter(|_| self.grown.contains(&topic.id));
         if command.is_none() {
-            self.settled.insert(topic.id);
+            self.due.remove(&*topic.name);
         }
         command
     }
@@ -220,13 +234,13 @@ fn fitted_topics<'a>(
     config: &'a BrokerConfig,
 ) -> impl Iterator<Item = &'a Topic> {
     let registry = &*config.admin.registry_topic;
-    let is_ours = image.configs().value(ConfigKind::TOPIC, registry, OWNER) == Some(REGISTRY);
     let names = COORDINATOR_TOPICS.iter().map(|it| it.name);
-    let names = names
-        .chain([CATALOGUE_TOPIC, cluster_mirror::STATE_TOPIC])
-        .chain(is_ours.then_some(registry));
+    let names = names.chain([CATALOGUE_TOPIC, cluster_mirror::STATE_TOPIC, registry]);
     names
         .filter(|name| Replicas::of(config, name).factor.is_none())
+        .filter(|name| {
+            SystemTopic::of(name, image.configs().value(ConfigKind::TOPIC, name, OWNER)).is_some()
+        })
         .filter_map(|name| image.topics().by_name(name))
         .map(|it| &**it)
 }

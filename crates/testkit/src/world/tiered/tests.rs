@@ -64,7 +64,13 @@ impl DerefMut for Script {
 
 impl Script {
     fn new(settings: &[(&str, &str)]) -> Self {
-        let catalogue = [("rlmm.config.remote.log.metadata.topic.num.partitions", "1")];
+        let catalogue = [
+            ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),
+            (
+                "rlmm.config.remote.log.metadata.topic.replication.factor",
+                "1",
+            ),
+        ];
         let mut cluster = Cluster::separate(3, 1, &[&SETTINGS, &catalogue[..], settings].concat());
         cluster.create_topic(METADATA_TOPIC, &[CATALOGUE_BROKER], &[]);
         Self(cluster)

@@ -17,7 +17,8 @@ use crate::{
 };
 
 /// The findings of a health check that say nothing about replication, or that the followers' progress replaces.
-const LEFT_OUT: [Cause; 15] = [
+const LEFT_OUT: [Cause; 16] = [
+    Cause::SingleReplica,
     Cause::ServiceFault,
     Cause::RequestsFail,
     Cause::ClockSkew,
