@@ -70,19 +70,7 @@ pub(crate) fn open_node(
         warn!(target: LOGGER, "Stopping serving logs in dir {path}");
     }
     if is_new {
-        let (paths, id) = (absolute_directories(config), &identity.cluster_id);
-        let version = MetadataVersion::DEFAULT;
-        if ottla_quorum::is_sole_voter(config) {
-            info!(
-                target: LOGGER,
-                "Formatting the log directories {paths} for a new cluster with id {id} and metadata.version {version}."
-            );
-        } else {
-            info!(
-                target: LOGGER,
-                "Formatting the log directories {paths} for cluster {id} with metadata.version {version}."
-            );
-        }
+        log_formatting(config, &identity.cluster_id);
     }
     let directories = Directories::new(
         fs,
@@ -171,6 +159,22 @@ pub fn absolute_directories(config: &BrokerConfig) -> String {
 }
 
 /// Logs what was recovered from a journal that the previous process had left.
+fn log_formatting(config: &BrokerConfig, id: &str) {
+    let paths = absolute_directories(config);
+    let version = MetadataVersion::DEFAULT;
+    if ottla_quorum::is_sole_voter(config) {
+        info!(
+            target: LOGGER,
+            "Formatting the log directories {paths} for a new cluster with id {id} and metadata.version {version}."
+        );
+    } else {
+        info!(
+            target: LOGGER,
+            "Formatting the log directories {paths} for cluster {id} with metadata.version {version}."
+        );
+    }
+}
+
 fn log_recovery(directory: &Path, recovered: &Recovered) {
     let directory = directory.display();
     let WrittenBack { logs, bytes } = recovered.content;

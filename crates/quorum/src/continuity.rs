@@ -158,7 +158,8 @@ impl Quorum {
 
     /// Refuses a leader whose log agrees with this one only up to `end`, or whose snapshot ends there, if that is before a committed
     /// change (H3).
-    pub(crate) fn keep_committed(&self, (epoch, end): LogEnd) -> Result<(), MetadataLogError> {
+    pub(crate) fn keep_committed(&self, new_end: LogEnd) -> Result<(), MetadataLogError> {
+        let (epoch, end) = new_end;
         let committed = self.continuity.committed_end.get().min(self.log.end().1);
         let last_epoch = self.log.log().epoch_at(committed.plus(-1));
         if end < committed || Some(epoch) < last_epoch {

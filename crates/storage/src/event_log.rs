@@ -128,7 +128,7 @@ impl EventLog {
             appended.map_err(|it| self.error(it))
         };
         let appended = match self.options.keep {
-            Keep::LatestPerKey => self.append_compacting((bytes, only_deletes), append)?,
+            Keep::LatestPerKey => self.append_compacting(bytes, only_deletes, append)?,
             _ => append()?,
         };
         self.appended.notify();

@@ -46,7 +46,7 @@ def run(name: str, apache: Apache, ottla: Path, work: Path, table: Table) -> Non
 def _copied_acls(source: Side) -> list[str]:
     """The source's ACLs as a link copies them: none on the cluster, and literal ones for each wildcard or prefix on topics or groups."""
     names = {"TOPIC": [name for name in source.do("topics") if not name.startswith("__")], "GROUP": source.do("groups")}
-    copied = set()
+    copied: set[str] = set()
     for acl in source.do("acls"):
         (kind, name, pattern), = re.findall(r"resourceType=(\w+), name=(.*?), patternType=(\w+)", acl)
         if kind in names and (name == "*" or pattern == "PREFIXED"):

@@ -13,6 +13,23 @@ pub(super) struct Agent<'a> {
     pub(super) file: &'a str,
 }
 
+/// Why Ottla cannot serve what an agent's file asks for. Each message is a predicate about the file.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FileError {
+    #[error("asks for TLS or a login")]
+    Protected,
+    #[error("may ask for TLS or a login, and cannot be read: {0}")]
+    Unreadable(io::Error),
+    #[error("has YAML in line {0} that Ottla cannot read")]
+    Syntax(usize),
+    #[error("is not a YAML mapping")]
+    NoMapping,
+    #[error("filters metrics by their names, which Ottla does not support")]
+    NameFilter,
+    #[error("has an invalid {0}")]
+    Invalid(&'static str),
+}
+
 impl<'a> Agent<'a> {
     /// The first such agent in the options of a JVM, or its argument if that has another form.
     pub(super) fn find(options: &'a str) -> Option<Result<Self, &'a str>> {
@@ -42,17 +59,12 @@ impl<'a> Agent<'a> {
     }
 
     /// The text of the agent's file; `None` if it is missing. Fails if the file protects the port, or may do so.
-    pub(super) fn read(&self) -> Result<Option<String>, String> {
-        let file = self.file;
-        match fs::read_to_string(file) {
-            Ok(text) if asks_for_protection(&text) => {
-                Err(format!("{file} asks for TLS or a login"))
-            }
+    pub(super) fn read(&self) -> Result<Option<String>, FileError> {
+        match fs::read_to_string(self.file) {
+            Ok(text) if asks_for_protection(&text) => Err(FileError::Protected),
             Ok(text) => Ok(Some(text)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(format!(
-                "{file} may ask for TLS or a login, and cannot be read: {error}"
-            )),
+            Err(error) => Err(FileError::Unreadable(error)),
         }
     }
 }

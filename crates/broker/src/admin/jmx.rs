@@ -13,7 +13,7 @@ use serde_json::Value;
 use tracing::warn;
 
 use self::mbeans::{Bean, Pattern};
-use super::exposure::names_in;
+use super::{agent::FileError, exposure::names_in};
 
 #[derive(Debug)]
 pub(super) struct Filters {
@@ -36,18 +36,17 @@ struct Rule {
 }
 
 impl Filters {
-    /// Reads the text of a file. An error is a predicate about the file.
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let file = yaml::parse(text)
-            .map_err(|line| format!("has YAML in line {line} that Ottla cannot read"))?;
+    /// Reads the text of a file.
+    pub(super) fn parse(text: &str) -> Result<Self, FileError> {
+        let file = yaml::parse(text).map_err(FileError::Syntax)?;
         if !file.is_object() && !file.is_null() {
-            return Err("is not a YAML mapping".to_owned());
+            return Err(FileError::NoMapping);
         }
         let mut by_name = [&file, &file["httpServer"]]
             .into_iter()
             .flat_map(|it| ["metricFilter", "metricNameFilter"].map(|key| it.get(key)));
         if by_name.any(|it| it.is_some()) {
-            return Err("filters metrics by their names, which Ottla does not support".to_owned());
+            return Err(FileError::NameFilter);
         }
         let [included, whitelist, excluded, blacklist] = [
             "includeObjectNames",
@@ -138,12 +137,12 @@ impl Rule {
 /// Reads the value of `key`, if the file has one.
 fn field<T>(
     file: &Value,
-    key: &str,
+    key: &'static str,
     read: impl Fn(&Value) -> Option<T>,
-) -> Result<Option<T>, String> {
+) -> Result<Option<T>, FileError> {
     let value = file
         .get(key)
-        .map(|it| read(it).ok_or_else(|| format!("has an invalid {key}")));
+        .map(|it| read(it).ok_or(FileError::Invalid(key)));
     value.transpose()
 }
 

@@ -13,7 +13,7 @@ use socket2::{Domain, Socket, Type};
 use tracing::{info, warn};
 
 use super::{
-    agent::{Agent, lost_names},
+    agent::{Agent, FileError, lost_names},
     exposure::{self, Nameless},
     jmx::Filters,
 };
@@ -97,11 +97,9 @@ fn bind_default<T>(config: &BrokerConfig, address: SocketAddr, listen: Listen<'_
 pub(super) type Samples = Option<Arc<dyn Filter>>;
 
 /// The samples that the agent's file selects. If the file is missing, a secured node serves no names.
-fn samples_of(agent: &Agent<'_>, config: &BrokerConfig) -> Result<Samples, String> {
+fn samples_of(agent: &Agent<'_>, config: &BrokerConfig) -> Result<Samples, FileError> {
     Ok(match agent.read()? {
-        Some(text) => Some(Arc::new(
-            Filters::parse(&text).map_err(|reason| format!("{} {reason}", agent.file))?,
-        )),
+        Some(text) => Some(Arc::new(Filters::parse(&text)?)),
         None if exposure::is_secured(config) => Some(Arc::new(Nameless)),
         None => None,
     })
@@ -120,7 +118,9 @@ pub(super) fn bind_agent<T>(
             );
             return Ok(None);
         }
-        Some(Ok(agent)) => samples_of(&agent, config).map(|samples| (agent, samples)),
+        Some(Ok(agent)) => samples_of(&agent, config)
+            .map_err(|reason| format!("{} {reason}", agent.file))
+            .map(|samples| (agent, samples)),
         Some(Err(argument)) => Err(format!(
             "its argument {} is not [HOST:]PORT:FILE",
             Quoted(&argument)

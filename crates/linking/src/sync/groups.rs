@@ -91,7 +91,7 @@ struct Plan {
 
 impl Plan {
     /// The offset to commit in a partition whose copy has the offsets `start` to `end` (G1).
-    fn clamped(&self, partition: &TopicPartition, offset: i64, (start, end): (i64, i64)) -> i64 {
+    fn clamped(&self, partition: &TopicPartition, offset: i64, start: i64, end: i64) -> i64 {
         let next = self.finished.get(partition).copied().unwrap_or(offset);
         next.min(end).max(start)
     }
@@ -100,7 +100,7 @@ impl Plan {
     fn note_pending(&mut self, ranges: &Ranges) {
         for (partition, offset) in &self.commits {
             let range = ranges.get(partition).and_then(|it| it.as_ref().ok());
-            let next = range.map(|it| self.clamped(partition, offset.offset, *it));
+            let next = range.map(|it| self.clamped(partition, offset.offset, it.0, it.1));
             if let Some(copied) = self.copied.get_mut(partition)
                 && next.is_some()
                 && next != copied.written
@@ -504,7 +504,7 @@ async fn commit(
         match ranges.get(partition) {
             Some(Ok(range)) => {
                 let mut clamped =
-                    CommittedOffset::new(plan.clamped(partition, offset.offset, *range));
+                    CommittedOffset::new(plan.clamped(partition, offset.offset, range.0, range.1));
                 clamped.metadata.clone_from(&offset.metadata);
                 wanted.insert(partition.clone(), clamped);
             }

@@ -59,7 +59,8 @@ impl EventLog {
     /// Appends to a compacted log. If the disk is full, compacts the log in its reserve, and tries again.
     pub(super) fn append_compacting(
         &self,
-        (bytes, only_deletes): (u64, bool),
+        bytes: u64,
+        only_deletes: bool,
         mut append: impl FnMut() -> Result<Appended, EventLogError>,
     ) -> Result<Appended, EventLogError> {
         let mut reserve = self.reserve.read();

@@ -1,5 +1,7 @@
 //! The checks of the replicas and of what consumers get. The invariants are listed in the parent module.
 
+use std::time::Duration;
+
 use ottla_protocol::{Records, Request, messages::FetchResponse};
 use ottla_storage::fs::FileSystem as _;
 use ottla_types::{BrokerId, ErrorCode, Saturate as _};
@@ -58,11 +60,29 @@ impl Stage {
         version: i16,
         request: &impl Request,
     ) -> Option<Response> {
-        let (world, place) = (&mut self.cluster.world, place_of(id));
-        let token = world.put(place, version, request)?;
-        match world.machines[place].node.as_mut()?.answer(token)? {
-            Answer::Response(response) => Some(response),
-            _ => None,
+        self.ask_within(0, id, version, request)
+    }
+
+    /// The response of a broker, if it gives one within `limit_ms`.
+    pub(super) fn ask_within(
+        &mut self,
+        limit_ms: u64,
+        id: i32,
+        version: i16,
+        request: &impl Request,
+    ) -> Option<Response> {
+        let (place, deadline) = (place_of(id), self.now() + Duration::from_millis(limit_ms));
+        let token = self.cluster.world.put(place, version, request)?;
+        loop {
+            match self.cluster.world.machines[place]
+                .node
+                .as_mut()?
+                .answer(token)
+            {
+                Some(Answer::Response(response)) => return Some(response),
+                None if self.now() < deadline => self.run_for(10),
+                _ => return None,
+            }
         }
     }
 

@@ -19,6 +19,9 @@ const DIRECTORY: &str = "/data/__consumer_offsets-0";
 /// Each group is named after the offset that it commits.
 const GROUPS: i64 = 16;
 
+/// The time in which a coordinator confirms with its followers that it still leads, or refuses the request.
+const CONFIRMATION_MS: u64 = 6000;
+
 impl Stage {
     pub(super) fn commit_offsets(&mut self) {
         let request = FindCoordinatorRequest {
@@ -78,7 +81,8 @@ impl Stage {
     fn fetch_offset(&mut self, offset: i64) -> Result<(), String> {
         let request = offset_fetch_request(offset.to_string(), 0);
         let leader = self.cluster.leader(OFFSETS);
-        let response = leader.and_then(|id| self.ask_now(id, OFFSET_FETCH, &request));
+        let response =
+            leader.and_then(|id| self.ask_within(CONFIRMATION_MS, id, OFFSET_FETCH, &request));
         match response.map(|it| fetched_offset(&it)) {
             Some(Ok(found)) if found == offset => Ok(()),
             Some(Ok(found)) => self.fail(&format!(
