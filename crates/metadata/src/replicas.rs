@@ -17,7 +17,7 @@ impl Image {
         all.filter(|it| !it.is_cordoned() && !self.configs().is_drained(it.id))
     }
 
-    /// One replica for each of [`Self::open_brokers`], but at least one and at most [`USUAL_REPLICAS`].
+    /// The replication factor that fits the cluster: the number of [`Self::open_brokers`], from 1 to [`USUAL_REPLICAS`].
     #[must_use]
     pub fn fitting_factor(&self) -> i16 {
         let brokers = self.open_brokers().take(USUAL_REPLICAS);

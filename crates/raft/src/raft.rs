@@ -66,7 +66,7 @@ pub struct Raft {
     halted: bool,
     /// Whether the quorum is known to have a log, although the local one may be empty.
     expects_log: bool,
-    /// What this node has learnt about an existing log while its own is empty.
+    /// The evidence of other nodes' logs, which keeps this node from beginning a second log.
     guard: first_election::Guard,
     /// Whether the local log may be an outdated one, until it has caught up with a leader.
     doubts_log: bool,

@@ -5,7 +5,7 @@
 //! on. So a client that has its response finds the change on this node. The logs of a large topic
 //! take seconds. Only the reply that creates the topic waits that long, and a change of leaders
 //! does not wait at all. If a disk is full, the thread tries again periodically to create the logs.
-//! It also applies changed limits of connections and TLS settings, and closes the connections of deleted users.
+//! The publisher also applies changed limits of connections and TLS settings, and closes the connections of deleted users.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},

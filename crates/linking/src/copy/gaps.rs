@@ -26,7 +26,7 @@ pub(super) enum Telling {
     #[default]
     Unknown,
     Yes,
-    /// It has not done so at this time, and never before.
+    /// The broker had never told its losses when it was last asked, at this time.
     Silent(Instant),
 }
 

@@ -34,7 +34,7 @@ const REQUEST_PAUSE: Duration = Duration::from_secs(2);
 /// The pause after the controller has refused a request.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(60);
 
-/// What a broker's settings say about the replicas of an internal topic. `None` stands for a key that is not set.
+/// The configured replication factor and `min.insync.replicas` of an internal topic. `None` stands for a key that is not set.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Replicas {
     pub(crate) factor: Option<i16>,

@@ -17,7 +17,7 @@ enum Verdict {
     Foreign,
     /// The last file of the chain belongs to another history.
     Replaces,
-    /// It is an intact copy of the last file of the chain, which has lost batches before its end.
+    /// The file is an intact copy of the chain's last file, which has lost batches before its end.
     Completes,
 }
 

@@ -119,7 +119,7 @@ fn check_restores(report: &mut Report, seen: &Observations) {
     );
 }
 
-/// One replica can be a choice, so the status stays healthy.
+/// Notes the topics with a single replica on a cluster of several brokers. That can be a choice, so the status stays healthy.
 fn check_single_replicas(report: &mut Report, seen: &Observations, states: &BrokerStates) {
     let single = seen
         .partitions()
