@@ -3,8 +3,8 @@
 //! A sample is served if the exporter would serve the MBean that it has in Apache Kafka. A metric without an MBean is
 //! served only if the file excludes nothing. The rules select samples, but do not rename them.
 
+mod file;
 mod mbeans;
-mod yaml;
 
 use ottla_metrics::{Filter, Metric, Name};
 use ottla_types::text::Quoted;
@@ -12,8 +12,9 @@ use regex::Regex;
 use serde_json::Value;
 use tracing::warn;
 
+pub(super) use self::file::{AgentFile, FileError};
 use self::mbeans::{Bean, Pattern};
-use super::{agent::FileError, exposure::names_in};
+use super::exposure::names_in;
 
 #[derive(Debug)]
 pub(super) struct Filters {
@@ -36,13 +37,9 @@ struct Rule {
 }
 
 impl Filters {
-    /// Reads the text of a file.
-    pub(super) fn parse(text: &str) -> Result<Self, FileError> {
-        let file = yaml::parse(text).map_err(FileError::Syntax)?;
-        if !file.is_object() && !file.is_null() {
-            return Err(FileError::NoMapping);
-        }
-        let mut by_name = [&file, &file["httpServer"]]
+    pub(super) fn of(file: &AgentFile) -> Result<Self, FileError> {
+        let file = &file.0;
+        let mut by_name = [file, &file["httpServer"]]
             .into_iter()
             .flat_map(|it| ["metricFilter", "metricNameFilter"].map(|key| it.get(key)));
         if by_name.any(|it| it.is_some()) {
@@ -54,21 +51,20 @@ impl Filters {
             "excludeObjectNames",
             "blacklistObjectNames",
         ]
-        .map(|key| field(&file, key, patterns));
+        .map(|key| field(file, key, patterns));
         let [included_attributes, excluded_attributes] =
             ["includeObjectNameAttributes", "excludeObjectNameAttributes"]
-                .map(|key| field(&file, key, attributes));
+                .map(|key| field(file, key, attributes));
         let serves_all = |rule: &Rule| {
             rule.shown.is_none() && matches!(rule.pattern.as_str(), "" | ".*" | "(.*)" | ".+")
         };
-        let is_true = |it: &Value| Some(!it.as_str()?.eq_ignore_ascii_case("false"));
         Ok(Self {
             included: included?.or(whitelist?),
             excluded: excluded?.into_iter().chain(blacklist?).flatten().collect(),
             included_attributes: included_attributes?.unwrap_or_default(),
             excluded_attributes: excluded_attributes?.unwrap_or_default(),
-            rules: field(&file, "rules", rules)?.filter(|it| !it.first().is_some_and(serves_all)),
-            excludes_jvm: field(&file, "excludeJvmMetrics", is_true)?.unwrap_or(false),
+            rules: field(file, "rules", rules)?.filter(|it| !it.first().is_some_and(serves_all)),
+            excludes_jvm: field(file, "excludeJvmMetrics", file::flag)?.unwrap_or(false),
         })
     }
 
@@ -174,7 +170,8 @@ fn attributes(map: &Value) -> Option<Vec<(Pattern, Vec<String>)>> {
 }
 
 fn rules(list: &Value) -> Option<Vec<Rule>> {
-    let mut rules = Vec::new();
+    // The exporter applies the first rule that matches, so a rule that is skipped may hide names from all later ones.
+    let (mut rules, mut may_show_names) = (Vec::new(), true);
     for rule in items(list)? {
         let text = rule
             .as_object()?
@@ -183,9 +180,11 @@ fn rules(list: &Value) -> Option<Vec<Rule>> {
         // In Java, these escapes are no word boundaries.
         let Ok(pattern) = Regex::new(&text.replace(r"\<", "<").replace(r"\>", ">")) else {
             warn!(
-                "The JMX exporter's rule {} selects no metrics, since Ottla supports no look-around and no back references.",
+                "The JMX exporter's rule {} selects no metrics, and later rules select none with names of topics or groups, \
+                 since Ottla supports no look-around and no back references.",
                 Quoted(text)
             );
+            may_show_names = false;
             continue;
         };
         let shown = rule.get("name").map(|name| {
@@ -196,6 +195,11 @@ fn rules(list: &Value) -> Option<Vec<Rule>> {
                 .filter_map(|it| it.split(|it: char| !it.is_ascii_digit()).next());
             numbers.filter_map(|it| it.parse().ok()).collect()
         });
+        let shown = if may_show_names {
+            shown
+        } else {
+            Some(Vec::new())
+        };
         rules.push(Rule { pattern, shown });
     }
     Some(rules)
@@ -212,10 +216,14 @@ mod tests {
 
     use super::*;
 
+    fn parse(text: &str) -> Result<Filters, FileError> {
+        Filters::of(&AgentFile::parse(text)?)
+    }
+
     /// The values of the samples that a file admits.
     fn served(file: &str) -> String {
         let mut scrape = Scrape::new("jmx,ottla".parse().unwrap())
-            .with_filter(Some(Arc::new(Filters::parse(file).unwrap())));
+            .with_filter(Some(Arc::new(parse(file).unwrap())));
         scrape.add(&topics::BYTES_IN, &[""], 1);
         scrape.add(&topics::BYTES_IN, &["public"], 2);
         scrape.add(&topics::BYTES_IN, &["Secret"], 3);
@@ -267,6 +275,10 @@ mod tests {
                 "15",
             ),
             ("rules:\n- pattern: topic=(?!Secret)", ""),
+            (
+                "rules:\n- pattern: topic=(?!public)\n  name: a\n- pattern: '.*'",
+                "15",
+            ),
         ] {
             assert_eq!(served(file), values, "{file}");
         }
@@ -282,7 +294,7 @@ mod tests {
             "rules: *all",
             "text",
         ] {
-            assert!(Filters::parse(file).is_err(), "{file}");
+            assert!(parse(file).is_err(), "{file}");
         }
     }
 }

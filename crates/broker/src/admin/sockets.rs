@@ -13,9 +13,9 @@ use socket2::{Domain, Socket, Type};
 use tracing::{info, warn};
 
 use super::{
-    agent::{Agent, FileError, lost_names},
+    agent::Agent,
     exposure::{self, Nameless},
-    jmx::Filters,
+    jmx::{AgentFile, FileError, Filters},
 };
 use crate::{
     admin_defaults::AdminDefaults,
@@ -98,11 +98,18 @@ pub(super) type Samples = Option<Arc<dyn Filter>>;
 
 /// The samples that the agent's file selects. If the file is missing, a secured node serves no names.
 fn samples_of(agent: &Agent<'_>, config: &BrokerConfig) -> Result<Samples, FileError> {
-    Ok(match agent.read()? {
-        Some(text) => Some(Arc::new(Filters::parse(&text)?)),
-        None if exposure::is_secured(config) => Some(Arc::new(Nameless)),
-        None => None,
-    })
+    let Some(file) = AgentFile::read(agent.file)? else {
+        return Ok(exposure::is_secured(config).then(|| Arc::new(Nameless) as _));
+    };
+    let filters = Filters::of(&file)?;
+    if let Some(reason) = file.lost_names() {
+        warn!(
+            "Dashboards and alerts on the metric names of {} get no data: {reason}. Change them to the names in \
+             reference/metrics.md. For Cruise Control, load cruise-control-rules.yml into Prometheus; see operate/monitoring.md.",
+            agent.file
+        );
+    }
+    Ok(Some(Arc::new(filters)))
 }
 
 pub(super) fn bind_agent<T>(
@@ -135,13 +142,6 @@ pub(super) fn bind_agent<T>(
             return Ok(None);
         }
     };
-    if let Some(reason) = lost_names(agent.file) {
-        warn!(
-            "Dashboards and alerts on the metric names of {} get no data: {reason}. Change them to the names in \
-             reference/metrics.md. For Cruise Control, load cruise-control-rules.yml into Prometheus; see operate/monitoring.md.",
-            agent.file
-        );
-    }
     let bound = bind(agent.host, agent.port, listen).map_err(|error| StartError::Admin {
         reason: format!("Port {} of the JMX exporter agent: {error}.", agent.port),
         io_error: Some(error.kind()),
