@@ -190,6 +190,9 @@ pub(crate) struct Round {
     pub(crate) offsets_changed_at: Option<Instant>,
     #[serde(default)]
     pub(crate) offsets_change_age: Option<u64>,
+    /// Whether a source topic was a copy itself when the link last looked.
+    #[serde(default)]
+    pub(crate) is_chained: Option<bool>,
 }
 
 impl Round {

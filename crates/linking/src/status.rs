@@ -116,6 +116,9 @@ pub struct LinkStatus {
     /// The milliseconds since the link may have changed the offset of a group.
     #[serde(skip)]
     pub(crate) offsets_change_age_ms: Option<u64>,
+    /// Whether a source topic was last seen as a copy itself.
+    #[serde(skip)]
+    pub(crate) is_chained: bool,
 }
 
 /// A group whose offsets are copied.
@@ -300,6 +303,7 @@ impl LinkStatus {
             excluded: round.map(|it| it.excluded.clone()).unwrap_or_default(),
             locked: round.map(|it| it.locked.clone()).unwrap_or_default(),
             listed_age_ms: round.and_then(|it| it.listed_age),
+            is_chained: round.and_then(|it| it.is_chained) == Some(true),
             // Without a report of the change, it may have been just now.
             offsets_change_age_ms: (groups.as_ref().is_none_or(|it| !it.is_empty()))
                 .then(|| round.and_then(|it| it.offsets_change_age).unwrap_or(0)),

@@ -76,6 +76,7 @@ pub(crate) async fn run(context: &Context<'_>, guard: &Guard) {
         memory.pace.count_round();
         let outcome = Box::pin(round::run(context, (&view, guard), &mut memory, &mut round)).await;
         round.listed_at = round.listed_at.or(complete.listed_at);
+        round.is_chained = round.is_chained.or(complete.is_chained);
         offsets_changed_at = offsets_changed_at.max(round.offsets_changed_at);
         round.offsets_changed_at = offsets_changed_at;
         round.late = round

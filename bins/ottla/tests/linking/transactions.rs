@@ -94,6 +94,21 @@ fn a_partition_without_any_record_of_a_transaction_needs_consent() {
 }
 
 #[test]
+fn a_transaction_from_a_source_that_is_a_copy_itself_needs_consent() {
+    let (first, second) = linked("");
+    let third = Side::of(builder());
+    third.link(&second, "");
+    second.mirrors("--pause --topics credit");
+    catch_up(&second, &third, &BOTH);
+    commit(&first, &begin(&first, &BOTH), &third, "debit");
+    wait::until("the link knows that its source is a copy", || {
+        let (_, output) = third.try_tool("cluster-mirrors --mirror dr --stop");
+        output.contains("copies themselves")
+    });
+    assert_needs_consent(&third, "copies themselves", "debit-0 has lost any records");
+}
+
+#[test]
 fn a_transaction_in_a_topic_that_the_link_has_not_seen_needs_consent() {
     let (mut source, target) = linked("sync.interval.ms=3600000");
     source.tool("topics --create --topic new");

@@ -322,6 +322,12 @@ impl Comparison<'_> {
             memory.settings_age = Some(0);
             memory.of_settings = settings::sync(context, source, topics).await;
             if !topics.is_empty() {
+                let names = Vec::from_iter(topics.keys().map(|it| &**it));
+                let states = source.mirror_states(&names).await;
+                let has_copy = states.iter().flatten().any(|it| it.is_copy());
+                // `settings::sync` has reported the topics whose settings cannot be read.
+                self.round.is_chained =
+                    (has_copy || states.iter().all(Result::is_ok)).then_some(has_copy);
                 let mut ids = configured_groups(context, source, rights).await;
                 ids.extend(listed.iter().map(|it| it.id.clone()));
                 let sides = sides(context, source, groups::Pass::Changes);

@@ -107,9 +107,10 @@ fn with_resource(acl: &Acl, name: &str, pattern: PatternType) -> Acl {
     )
 }
 
-/// A literal ACL for each of `names` that `acl` covers.
+/// A literal ACL for each of `names` that `acl` covers. A group can be named `*`, but its ACL would be a wildcard.
 fn narrowed<'a>(acl: &'a Acl, names: &'a Names) -> impl Iterator<Item = Acl> {
-    covered(acl, names).map(|it| with_resource(acl, it, PatternType::LITERAL))
+    let names = covered(acl, names).filter(|it| &***it != "*");
+    names.map(|it| with_resource(acl, it, PatternType::LITERAL))
 }
 
 /// Whether the names of `outer` include those of `inner`.
@@ -241,13 +242,31 @@ impl Facts {
         }));
         plan.wanted.extend(limits);
         plan.narrowed = wide.iter().copied().cloned().collect();
-        plan.note("These ACLs are copied only for the link's topics and groups. If an application creates new ones after the switch, grant its ACL here", wide);
+        self.note_narrowed(&wide, plan);
         let wildcards = whole
             .into_iter()
             .filter(|it| allows(it) && prefix(it) == Some("") && !self.is_targets(it));
         plan.note(
             "These wildcards are copied as they are, so they apply to this whole cluster",
             wildcards,
+        );
+    }
+
+    /// Names the narrowed ALLOW ACLs, and the DENY ACLs that an operator has to create with them.
+    fn note_narrowed(&self, narrowed: &[&Acl], plan: &mut Plan) {
+        let grants = Vec::from_iter(narrowed.iter().copied().filter(|it| allows(it)));
+        let denials = self.source.iter().filter(|it| !allows(it));
+        let limits = denials.flat_map(|deny| grants.iter().filter_map(move |it| limit(it, deny)));
+        let limits = Vec::from_iter(
+            limits.filter(|it| !plan.wanted.contains(it) && !self.present.contains(it)),
+        );
+        plan.note(
+            "These ACLs are copied only for the link's topics and groups. If an application creates new ones after the switch, grant its ACL here",
+            grants,
+        );
+        plan.note(
+            "Before you grant such an ACL, create the source's Deny ACLs that limit it",
+            &limits,
         );
     }
 
@@ -343,9 +362,13 @@ impl Facts {
             let is_others = *owner == AclOwner::Target
                 || self.of_other_links.contains(acl)
                 || prefix(acl).is_none() && covers_topic(acl, &self.topics.foreign);
+            // A moved application may have created topics under a prefix that an earlier release has copied whole.
+            let is_moved_prefix = acl.pattern_type == PatternType::PREFIXED
+                && allows(acl)
+                && plan.narrowed.contains(acl);
             if self.present.contains(acl) && !is_others {
                 if !is_on_topic(acl) && applies_to(acl, moved)
-                    || !is_copied && covers_topic(acl, &self.stopped)
+                    || (!is_copied || is_moved_prefix) && covers_topic(acl, &self.stopped)
                     || !allows(acl)
                         && (covers_topic(acl, &self.orphaned) || self.is_last_limit(acl, plan))
                 {

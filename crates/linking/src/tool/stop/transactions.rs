@@ -202,6 +202,11 @@ impl Evidence {
                 listed(&uncopied)
             ));
         }
+        if status.is_chained {
+            doubts.are_final = true;
+            let text = "The source's topics are copies themselves, so the source may have had only a part of a transaction.";
+            doubts.reasons.push(text.to_owned());
+        }
         if self.listed <= self.own_commit {
             let text = "It is unknown whether the newest transactions have written to new topics or partitions.";
             doubts.reasons.push(text.to_owned());

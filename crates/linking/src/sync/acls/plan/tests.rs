@@ -221,3 +221,35 @@ fn the_rights_that_stay_behind_are_named() {
         "{note}"
     );
 }
+
+#[test]
+fn a_copied_prefix_stays_once_one_of_its_topics_is_switched() {
+    let mut facts = with_copied("s.1 s.2", "topic s.+ a");
+    (facts.stopped, facts.topics.active) = (names("s.1"), names("s.2"));
+    facts.expect("", "topic s.+ a", "topic s.+ a, topic s.2 a");
+}
+
+#[test]
+fn a_group_named_like_the_wildcard_gets_no_acl() {
+    let mut facts = copying("t");
+    facts.groups = names("* g");
+    facts.expect("", "topic t a, group * a", "topic t a, group g a");
+}
+
+#[test]
+fn the_limits_of_a_narrowed_acl_are_named_as_such() {
+    let mut facts = copying("t hr.pay");
+    facts.source = acls("topic * a, topic hr.+ !a, topic secret.+ !a, topic x !b");
+    let notes = facts
+        .plan(&crate::settings::tests::parse("").unwrap())
+        .notes;
+    assert!(
+        notes[0].ends_with("grant its ACL here: User:a on topic *."),
+        "{notes:?}"
+    );
+    let limits = "Deny ACLs that limit it: User:a on topic hr.*, User:a on topic secret.*.";
+    assert!(
+        notes[1].replace(" and ", ", ").ends_with(limits),
+        "{notes:?}"
+    );
+}
