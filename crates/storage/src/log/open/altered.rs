@@ -8,6 +8,7 @@
 //! A2  a file is read whole only if its length contradicts the list, or its last index entry leads to no batch
 
 use std::{
+    collections::BTreeSet,
     io::{self, IoSlice},
     ops::Range,
     path::Path,
@@ -140,16 +141,25 @@ impl Opening {
         if self.list_state == ListState::Disabled {
             return Ok(());
         }
+        let lines = self.listing.list.entries.values();
+        let absent = lines.filter(|it| !it.is_start() && !self.listing.logs.contains_key(&it.base));
+        let absent_sizes = BTreeSet::from_iter(absent.map(|it| it.size));
         let mut has_changed = false;
         for (base, len) in self.listing.logs.clone() {
             let path = file_names::path(&self.dir, base, Kind::Log);
             let failed = |error| Fault::new("read", &path, error);
-            let Some(suspect) = self.suspect(base, len, &path).map_err(failed)? else {
+            let Some(suspect) = self
+                .suspect(base, len, &path, &absent_sizes)
+                .map_err(failed)?
+            else {
                 continue;
             };
             if let Some(first) = self.proper_base(&suspect) {
                 self.loosen(&path, first)?;
                 has_changed = true;
+                continue;
+            }
+            if suspect.line.is_some_and(|it| it.size == len) {
                 continue;
             }
             let gaps = self.find_lost_gaps(&suspect).map_err(failed)?;
@@ -166,8 +176,15 @@ impl Opening {
         Ok(())
     }
 
-    /// Opens a segment's file, unless it agrees with its line in the list, or else with the end of its index (A2).
-    fn suspect(&self, base: i64, len: u64, path: &Path) -> io::Result<Option<Suspect>> {
+    /// Opens a segment's file, unless it agrees with its line in the list, or else with the end of its index (A2). A file of
+    /// the listed length may still be a missing one under another name, if that had the same length.
+    fn suspect(
+        &self,
+        base: i64,
+        len: u64,
+        path: &Path,
+        absent_sizes: &BTreeSet<u64>,
+    ) -> io::Result<Option<Suspect>> {
         let lines = &self.listing.list.entries;
         let line = lines.get(&base).copied().filter(|it| !it.is_start());
         let around = lines
@@ -176,7 +193,9 @@ impl Opening {
             .filter(|it| base < it.1.next);
         let has_index = self.listing.indexes.get(&(base, Kind::OffsetIndex)) > Some(&0);
         let is_doubtful = match (line, around) {
-            (Some(line), _) => line.size != len && !line.is_replacing,
+            (Some(line), _) => {
+                (line.size != len || absent_sizes.contains(&len)) && !line.is_replacing
+            }
             (None, Some((_, around))) => !around.is_replacing,
             (None, None) => has_index,
         };

@@ -128,6 +128,24 @@ fn closed_segments_that_were_swapped_or_renamed_lose_nothing() {
     }
 }
 
+#[test]
+fn a_file_that_takes_the_name_of_an_equally_long_one_keeps_its_records() {
+    let fs = disk();
+    let (log, _) = open_with(&fs, config(false), OpenState::default());
+    for offset in 0..RECORDS {
+        let builder = BatchBuilder::new().base_offset(Offset(offset));
+        let batch = fill(builder.leader_epoch(EPOCH), &["equal"], offset);
+        log.append_as_follower(at(0), &batch, EPOCH).unwrap();
+    }
+    log.close_clean().unwrap();
+    let all = segments(&fs);
+    let moved = file(&fs, &all[2]);
+    assert_eq!(moved.len(), file(&fs, &all[1]).len());
+    fs.rename(&path(&all[2]), &path(&all[1])).unwrap();
+    drop(hosted(&fs, false, false, true));
+    assert_eq!(file(&fs, &all[2]), moved);
+}
+
 /// The log without one batch, and whether that was in the last segment.
 fn without_batch(fs: &MemoryFileSystem, offset: i64) -> (MemoryFileSystem, bool) {
     let (all, batch) = (segments(fs), placed(offset));
