@@ -99,6 +99,12 @@ pub struct PointMark {
 }
 
 impl PointMark {
+    /// Whether the mark only says that a topic is a link's copy with transactions. Every restore point of that copy has it.
+    #[must_use]
+    pub fn is_of_copy(&self) -> bool {
+        self.detail == crate::state::Mark::OF_COPY
+    }
+
     fn new(kind: &'static str, topic: Option<&TopicEntry>, detail: impl fmt::Display) -> Self {
         Self {
             kind,

@@ -67,7 +67,7 @@ pub fn respell<'a>(
             .map(String::as_str)
             .or_else(|| lookup::value(&words, "group"));
         let runs = !line.has("help") && !line.has_unknown;
-        if runs && group.is_none() {
+        if runs && group.is_none() && !line.has("status") {
             err.line("note: This covers only consumer groups. For the others, use `ottla share-groups` or `ottla streams-groups`.");
         }
         tool = group

@@ -250,6 +250,12 @@ impl Consumer {
         self.positions.values_mut().for_each(|it| *it = start);
     }
 
+    /// The partitions whose position no longer existed since the last call, each with that position. The consumer has
+    /// continued where [`AutoOffsetReset`] says, so it may have skipped records.
+    pub fn take_resets(&mut self) -> BTreeMap<TopicPartition, i64> {
+        std::mem::take(&mut self.fetcher.resets)
+    }
+
     /// The next records, as soon as there are any; an empty list if there are none within `limit`.
     /// The positions of the partitions move past the returned records.
     ///

@@ -257,10 +257,23 @@ async fn read(
     }
     if has_end(parsed) {
         let ends = Ends::look_up(admin.clone(), config, topics, limits);
-        print_until(ends, consumer, printer, parsed).await
+        print_until(ends, consumer, printer, parsed, &io.err).await
     } else {
-        print_all(growth, consumer, printer, parsed).await
+        print_all(growth, consumer, printer, parsed, &io.err).await
     }
+}
+
+/// Warns of each position that was deleted before the consumer had read it. Returns whether there was any.
+fn warn_of_resets(consumer: &mut Consumer, err: &Sink) -> bool {
+    let resets = consumer.take_resets();
+    // Apache Kafka's tool logs a reset only at the level INFO.
+    for (partition, offset) in resets.iter().filter(|_| err.is_ottla()) {
+        let text = format!(
+            "Offset {offset} of {partition} no longer exists, so records may be missing. Reading continues where auto.offset.reset says."
+        );
+        log(err, Level::Warn, &text, LOGGER);
+    }
+    !resets.is_empty()
 }
 
 /// The first offset of the log from `offset` on. Outside the log, a consumer would silently go to `auto.offset.reset`.
@@ -304,6 +317,7 @@ async fn print_all(
     consumer: &mut Consumer,
     printer: &mut Printer<'_>,
     parsed: &Parsed,
+    err: &Sink,
 ) -> Result<(), Ended> {
     let mut decompressor = Decompressor::new();
     while !printer.is_done() {
@@ -312,6 +326,7 @@ async fn print_all(
         }
         let fetched = consumer.poll(printer.patience().min(REVIEW_AFTER)).await;
         let fetched = fetched.map_err(|error| Ended::Stopped(error.into()))?;
+        warn_of_resets(consumer, err);
         if fetched.is_empty() && printer.patience().is_zero() {
             return Err(Ended::Idle);
         }
@@ -326,11 +341,13 @@ async fn print_until(
     consumer: &mut Consumer,
     printer: &mut Printer<'_>,
     parsed: &Parsed,
+    err: &Sink,
 ) -> Result<(), Ended> {
     let found = printer.unless_idle(Box::pin(lookup)).await;
     let mut ends = found.ok_or(Ended::Idle)?.map_err(Ended::Stopped)?;
     let mut decompressor = Decompressor::new();
     let mut quiet_since = Some(Instant::now());
+    let mut has_gap = false;
     while !printer.is_done() && ends.advance(consumer) {
         if printer.patience().is_zero() {
             return Err(Ended::Idle);
@@ -346,6 +363,7 @@ async fn print_until(
         quiet_since.get_or_insert_with(Instant::now);
         let fetched = consumer.poll(printer.patience().min(REVIEW_AFTER)).await;
         let fetched = fetched.map_err(|error| Ended::Stopped(error.into()))?;
+        has_gap |= warn_of_resets(consumer, err);
         print_fetched(
             &fetched,
             Some(&ends),
@@ -359,6 +377,10 @@ async fn print_until(
         } else {
             sleep(REFETCH_PAUSE).await;
         }
+    }
+    if has_gap {
+        let text = "The output is incomplete, because records were deleted before they were read.";
+        return Err(Ended::Stopped(Exception::kafka(text.to_owned())));
     }
     Ok(())
 }

@@ -109,7 +109,7 @@ pub enum BalanceError {
     /// A replica has nowhere to go.
     #[error(
         "{partition} has {replicas} replicas, but only {} can hold one. Add a broker, reopen a drained or cordoned one, or \
-         lower the replication factor.",
+         lower the replication factor of each such topic with `ottla balance --topics NAME --replication-factor {brokers} --execute`.",
         counted(*.brokers, "broker")
     )]
     TooFewBrokers {

@@ -143,6 +143,8 @@ pub(super) struct Fetcher {
     turn: u64,
     /// The error of a partition at a place, held back until the records that came with it are returned.
     deferred: Option<(TopicPartition, Place, ClientError)>,
+    /// The last position of each partition that was reset because it no longer existed.
+    pub(super) resets: BTreeMap<TopicPartition, i64>,
 }
 
 impl Fetcher {
@@ -158,6 +160,7 @@ impl Fetcher {
             stale: false,
             turn: 0,
             deferred: None,
+            resets: BTreeMap::new(),
         }
     }
 

@@ -30,7 +30,7 @@ impl Problems {
     /// Records that the offsets of `partition` from the last stable offset on are left out, if it has any.
     pub fn add_open_transaction(&mut self, partition: i32, bounds: Bounds) {
         if bounds.stable < bounds.end {
-            let text = "An open transaction hides the newest records, which were not read.";
+            let text = "An open transaction hides the newest records, which were not read. Start again once it has ended.";
             self.add(partition, text.to_owned());
         }
     }

@@ -64,7 +64,7 @@ pub(super) async fn run(options: &Options, io: &Io) -> Result<i32, Exception> {
 }
 
 /// The status, the exit code and the last line.
-const fn verdict(found: &Verification) -> (&'static str, i32, &'static str) {
+fn verdict(found: &Verification) -> (&'static str, i32, &'static str) {
     if !found.damaged.is_empty() {
         ("damaged", INCOMPLETE, "The restore point is damaged.")
     } else if !found.unchecked.is_empty() {
@@ -73,7 +73,7 @@ const fn verdict(found: &Verification) -> (&'static str, i32, &'static str) {
             FAILED,
             "The restore point could not be checked completely.",
         )
-    } else if !found.point.marks.is_empty() {
+    } else if found.point.marks.iter().any(|it| !it.is_of_copy()) {
         (
             "marked",
             INCOMPLETE,

@@ -157,6 +157,10 @@ impl Fetcher {
             self.back_off(asked);
             return Ok(Position::At(asked.place));
         }
+        if is_out_of_range && self.config.auto_offset_reset != AutoOffsetReset::None {
+            self.resets
+                .insert(asked.partition.clone(), asked.place.offset);
+        }
         match self.config.auto_offset_reset {
             _ if !is_out_of_range => Err(error),
             AutoOffsetReset::Earliest => Ok(Position::Reset(OffsetSpec::Earliest)),

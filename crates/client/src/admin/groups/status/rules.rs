@@ -160,7 +160,8 @@ impl State {
                 counted(*count, "record")
             ),
             Self::Skipped(count) => format!(
-                "The group has skipped up to {} of {id}, which were deleted before it committed them.",
+                "The group has skipped up to {} of {id}, which were deleted before it committed them. With \
+                 auto.offset.reset=latest, it has skipped the rest of the log too.",
                 counted(*count, "record")
             ),
         }

@@ -209,7 +209,12 @@ impl Facts {
         let open = producers.filter_map(|it| Some((it.transaction_start_offset?, it)));
         let (offset, producer) = open.min_by_key(|(offset, _)| *offset)?;
         let start = self.log_starts.get(partition.id).copied();
-        let next = partition.position.committed.or(start)?;
+        let position = partition.position;
+        let next = match (self.now.group.kind, position.end.zip(position.lag)) {
+            // The stored start offset of a share group can precede records that it has finished.
+            (GroupKind::Share, Some((end, lag))) => end - lag,
+            _ => position.committed.or(start)?,
+        };
         let has_moved = self
             .before(partition.id)
             .is_some_and(|it| it.committed != partition.position.committed);

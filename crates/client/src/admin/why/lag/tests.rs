@@ -325,3 +325,25 @@ fn a_record_that_is_only_in_the_store_is_never_to_be_skipped() {
     facts.now.partitions.get_mut(&id(0)).unwrap().committed = None;
     check(&facts, &[Cause::RemoteRead], "Offset 0 of t-0");
 }
+
+#[test]
+fn a_share_group_that_has_finished_the_records_before_an_open_transaction_waits_for_it() {
+    let mut facts = watched(&[(0, 8)], &[(0, 8)]);
+    facts.now.group.kind = GroupKind::Share;
+    let producer = ProducerState {
+        producer_id: 4,
+        producer_epoch: 0,
+        last_sequence: 0,
+        last_timestamp_ms: 0,
+        coordinator_epoch: Some(0),
+        transaction_start_offset: Some(6),
+    };
+    facts.producers.insert(id(0), vec![producer]);
+    check(&facts, &[Cause::Stalled], "Read its log");
+    facts
+        .now
+        .partitions
+        .values_mut()
+        .for_each(|it| it.lag = Some(2));
+    check(&facts, &[Cause::OpenTransaction], "producer 4");
+}
