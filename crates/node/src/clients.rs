@@ -246,6 +246,11 @@ impl Client {
         self.state.lock().role.is_some_and(Role::is_internal)
     }
 
+    /// The time at which the connection was opened.
+    pub(crate) const fn opened(&self) -> Mono {
+        self.opened
+    }
+
     /// Whether the connection is known to have fetched from `topic`.
     pub(crate) fn has_read(&self, topic: TopicId) -> bool {
         let state = self.state.lock();

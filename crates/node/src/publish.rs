@@ -139,6 +139,7 @@ impl Node {
         if has_changes {
             self.partitions().follow_rollback(now.mono, out);
             self.remote().notify(Event::MetadataChanged, out);
+            self.follow_internal_topics();
         }
         self.grow_internal_topics(now.mono, out);
         faults

@@ -14,7 +14,7 @@ use ottla_metadata::{
 };
 use ottla_raft::{ElectionState, FirstElection, LostRecords, Raft, RaftStart, ReplicaKey};
 use ottla_storage::fs::FileSystem;
-use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid};
+use ottla_types::{BrokerId, LeaderEpoch, Mono, Now, Offset, Saturate, Uuid, is_loopback};
 use tracing::{info, warn};
 
 use super::{
@@ -228,7 +228,7 @@ fn start_raft(
         timing: timing(config),
         seed: start.timer_seed(),
     };
-    let has_peers = !config.identity.roles.broker || !is_sole_voter(config);
+    let has_peers = may_have_peers(config);
     let mut raft = Raft::with_precautions(initial, lost, FirstElection::Guarded { has_peers });
     let has_run = lost.is_some() || raft.log_end() > Offset(0);
     if election.is_none() && has_run && raft.is_voter() && raft.voters().len() > 1 {
@@ -238,6 +238,16 @@ fn start_raft(
         raft.recover_lost_vote();
     }
     raft
+}
+
+/// Whether the configuration provides for other nodes: this node is no broker, it names other controllers, or its own
+/// controller has an address for other hosts.
+fn may_have_peers(config: &BrokerConfig) -> bool {
+    let voters = config.quorum.voters.iter().map(|it| it.host.as_str());
+    let advertised = config.listeners.advertised.iter();
+    let own = advertised.filter(|it| config.listeners.is_controller(&it.listener));
+    let mut hosts = voters.chain(own.filter_map(|it| it.host.as_deref()));
+    !config.identity.roles.broker || !is_sole_voter(config) || hosts.any(|it| !is_loopback(it))
 }
 
 /// Whether a log without a voter set is that of a cluster whose only controller is this node. Such a log was begun with

@@ -133,3 +133,19 @@ fn the_only_controller_begins_no_second_log_under_a_running_broker() {
     replaced.wait_for("other nodes already have the metadata log");
     assert_eq!(replaced.wait_for_exit().0, Some(1));
 }
+
+#[test]
+fn a_dedicated_controller_begins_no_cluster_by_itself() {
+    let directory = TempDir::new().unwrap();
+    let mut command = server::command(directory.path(), "127.0.0.1:0");
+    command.args(overrides([
+        "process.roles=controller",
+        "listeners=CONTROLLER://127.0.0.1:0",
+        "advertised.listeners=CONTROLLER://127.0.0.1:0",
+    ]));
+    assert_refused(
+        &mut command,
+        directory.path(),
+        "the controller of other nodes",
+    );
+}

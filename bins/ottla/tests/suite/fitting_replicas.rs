@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ottla_test_wait as wait;
 use tempfile::TempDir;
 
 use crate::server::{Server, tool};
@@ -63,7 +64,7 @@ fn topics_fit_a_growing_cluster() {
             && run(&node, "reassign-partitions --list").contains("No partition")
             && factors(&node, "__consumer_offsets") == [3].into()
     };
-    assert!((0..1000).any(|_| has_grown()));
+    wait::until("the internal topics have grown", has_grown);
     assert_eq!(factors(&node, "__transaction_state"), [3].into());
     assert_eq!(factors(&node, "orders"), [1].into());
     let health = run(&node, "health --verbose");
@@ -92,8 +93,35 @@ fn a_factor_that_is_set_stays() {
     use_coordinators(&node);
 
     let _second = join(&node, 2, &fixed);
-    assert!((0..1000).any(|_| factors(&node, "__transaction_state") == [2].into()));
+    wait::until("the other topic has grown", || {
+        factors(&node, "__transaction_state") == [2].into()
+    });
     assert_eq!(factors(&node, "__consumer_offsets"), [1].into());
     run(&node, "topics create later");
     assert_eq!(factors(&node, "later"), [1].into());
+}
+
+#[test]
+fn min_insync_replicas_follows_the_replicas_after_a_restart_and_a_reduction() {
+    let node = Server::start_with(TempDir::new().unwrap(), &SETTINGS);
+    let _others = [2, 3].map(|id| join(&node, id, &[]));
+    run(&node, "topics create orders");
+    use_coordinators(&node);
+    let has_min_isr = |value: u8| {
+        let settings = run(&node, "configs --describe --topic __transaction_state");
+        settings.contains(&format!("  min.insync.replicas={value} "))
+    };
+    // This is the state after a broker has stopped between its two requests.
+    run(
+        &node,
+        "topics set __transaction_state min.insync.replicas=1",
+    );
+    let _fourth = join(&node, 4, &[]);
+    wait::until("the value is raised", || has_min_isr(2));
+
+    run(
+        &node,
+        "balance --topics __transaction_state --replication-factor 2 --execute",
+    );
+    wait::until("the value is lowered", || has_min_isr(1));
 }

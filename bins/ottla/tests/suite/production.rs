@@ -65,7 +65,7 @@ fn each_risk_is_named_until_its_item_is_accepted() {
         "risk replication: These topics have fewer than three replicas: orders.",
         "a power failure can lose acknowledged records of these topics: orders.",
         "risk racks: These brokers have no rack",
-        "risk disks: A start may format empty directories",
+        "risk disks: ottla.storage.auto.format is not false",
         "risk backup: The backup is off",
         "met listeners\n",
         "met failover\n",

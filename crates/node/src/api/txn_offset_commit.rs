@@ -29,7 +29,7 @@ use crate::{
         groups::{Groups, RequestDetails},
     },
     messages::Question,
-    request::{Call, Reply, answer_when_complete},
+    request::{Call, Reply, answer_when_complete, confirm_coordinators},
 };
 
 /// First version whose offsets are added to the transaction.
@@ -205,6 +205,7 @@ fn commit(
     let mut topics: Vec<_> = topics.map(|topic| results(topic, Vec::new())).collect();
     let request = GroupRequest::TxnOffsetCommit(by_name(request));
     let pending = call_coordinator(call, coordinator, request, details);
+    let coordinator = Arc::clone(coordinator);
     answer_when_complete(call, vec![pending], |call, answers| {
         let Some(GroupReply::TxnOffsetCommit(reply)) = replies_of(answers).into_iter().next()
         else {
@@ -217,8 +218,31 @@ fn commit(
                 .partitions
                 .extend(partitions.map(|it| result(it.partition_index, it.error_code)));
         }
-        respond(call, topics, refused)
+        let results = topics.iter().flat_map(|it| &it.partitions);
+        if !results.map(|it| it.error_code).any(denies_membership) {
+            return respond(call, topics, refused);
+        }
+        confirm_coordinators(call, [Arc::clone(&coordinator)], move |call, confirmed| {
+            if !confirmed.includes(&coordinator) {
+                let results = topics.iter_mut().flat_map(|it| &mut it.partitions);
+                results.for_each(|it| it.error_code = ErrorCode::NOT_COORDINATOR);
+            }
+            respond(call, topics, refused)
+        })
     })
+}
+
+/// Whether an error says that the consumer is not a current member of its group, which makes the producer abort. A deposed
+/// coordinator gives these errors for members that have joined at its successor.
+const fn denies_membership(code: ErrorCode) -> bool {
+    matches!(
+        code,
+        ErrorCode::UNKNOWN_MEMBER_ID
+            | ErrorCode::ILLEGAL_GENERATION
+            | ErrorCode::STALE_MEMBER_EPOCH
+            | ErrorCode::FENCED_INSTANCE_ID
+            | ErrorCode::GROUP_ID_NOT_FOUND
+    )
 }
 
 /// The request in the form that the coordinator takes, which has no topic ids.

@@ -2,9 +2,10 @@
 //!
 //! A broker that has joined the cluster asks the controller for the missing replicas, since only brokers have these
 //! settings. Once a topic lacks none, the broker leaves it alone until its next start, so that it does not undo the
-//! reassignments of an operator who is shrinking the cluster.
+//! reassignments of an operator who is shrinking the cluster. `min.insync.replicas` follows the number of replicas, in both
+//! directions.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::{
@@ -97,18 +98,26 @@ pub(super) struct Growth(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     has_joined: bool,
-    /// The topics that may lack replicas: those that existed when this broker joined, and those that it has created, since
-    /// its metadata may have lacked a broker then.
-    due: BTreeSet<String>,
+    /// The topics that need a look, by name.
+    due: BTreeMap<String, Need>,
     next_request: Mono,
-    /// The topics for which this broker has requested replicas.
-    grown: BTreeSet<TopicId>,
+    /// The lowest number of replicas among each topic's partitions, in the last published metadata.
+    factors: BTreeMap<TopicId, usize>,
+}
+
+/// The next thing to compare for a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Need {
+    /// The topic existed when this broker joined, or this broker has created it with metadata that may have lacked a broker.
+    Replicas,
+    /// The topic has all the replicas that it will get, or their number has changed.
+    MinIsr,
 }
 
 impl Growth {
     /// Notes that this broker is creating the internal topic `name`.
     pub(super) fn note_creation(&self, name: &str) {
-        self.0.lock().due.insert(name.to_owned());
+        self.0.lock().due.insert(name.to_owned(), Need::Replicas);
     }
 
     /// Processes the controller's reply to a request for replicas.
@@ -155,7 +164,25 @@ impl Node {
         }
     }
 
-    /// Requests the replicas that internal topics lack.
+    /// Notes the internal topics whose number of replicas has changed in the published metadata.
+    pub(crate) fn follow_internal_topics(&self) {
+        let (mut state, image) = (self.growth.0.lock(), self.image());
+        for topic in fitted_topics(&image, self.static_config()) {
+            let factor = factor_of(topic);
+            if state
+                .factors
+                .insert(topic.id, factor)
+                .is_some_and(|it| it != factor)
+            {
+                state
+                    .due
+                    .entry(topic.name.to_string())
+                    .or_insert(Need::MinIsr);
+            }
+        }
+    }
+
+    /// Requests the replicas that internal topics lack, and the `min.insync.replicas` that suits them.
     pub(crate) fn grow_internal_topics(&self, now: Mono, out: &mut Vec<Output>) {
         let mut state = self.growth.0.lock();
         let (image, config) = (self.image(), self.static_config());
@@ -164,17 +191,19 @@ impl Node {
         if !is_active || now < state.next_request {
             return;
         }
-        if !std::mem::replace(&mut state.has_joined, true) {
-            let names = fitted_topics(&image, config).map(|it| it.name.to_string());
-            state.due.extend(names);
+        // A broker also joins when its cordon or drain ends.
+        let is_open = image.open_brokers().any(|it| it.id == self.node_id());
+        if !std::mem::replace(&mut state.has_joined, is_open) && is_open {
+            let topics = fitted_topics(&image, config);
+            state
+                .due
+                .extend(topics.map(|it| (it.name.to_string(), Need::Replicas)));
         }
         if state.due.is_empty() {
             return;
         }
         for topic in fitted_topics(&image, config) {
-            if state.due.contains(&*topic.name)
-                && let Some(command) = state.next_command(&image, config, topic)
-            {
+            if let Some(command) = state.next_command(&image, config, topic) {
                 state.next_request = now + REQUEST_PAUSE;
                 out.push(Output::Metadata(MetadataRequest {
                     token: None,
@@ -187,45 +216,61 @@ impl Node {
 }
 
 impl State {
-    /// The next step for a topic that is due. `None` if it has to wait, or lacks nothing.
+    /// The next step for a topic. `None` if it is not due, has to wait, or lacks nothing.
     fn next_command(
         &mut self,
         image: &Image,
         config: &BrokerConfig,
         topic: &Topic,
     ) -> Option<MetadataCommand> {
-        let brokers = Vec::from_iter(image.open_brokers().filter(|it| it.is_active()));
-        let partitions = topic.partitions.indexes().zip(topic.partitions.values());
-        let targets = Vec::from_iter(partitions.filter_map(|(index, partition)| {
-            let target = with_more_replicas(image, partition, &brokers, index.0.saturate())?;
-            Some((index, Some(target)))
-        }));
-        if !targets.is_empty() {
-            if self.grown.insert(topic.id) {
-                info!(
-                    "Adding replicas to the internal topic {}, since the cluster has more brokers now.",
-                    Escaped(&topic.name)
-                );
+        let need = self.due.get_mut(&*topic.name)?;
+        let partitions = || topic.partitions.values();
+        if *need == Need::Replicas {
+            if let Some(command) = add_replicas(image, topic) {
+                return Some(command);
             }
-            return Some(MetadataCommand::ReassignPartitions(ReassignPartitions {
-                topics: vec![(topic.name.to_string(), targets)],
-                allows_other_factor: true,
-            }));
+            if partitions().any(|it| it.is_reassigning() || awaits_leader(it)) {
+                return None;
+            }
+            *need = Need::MinIsr;
         }
-        if topic
-            .partitions
-            .values()
-            .any(|it| it.is_reassigning() || awaits_leader(it))
-        {
+        if partitions().any(Partition::is_reassigning) {
             return None;
         }
-        let command =
-            raise_min_isr(image, config, topic).filter(|_| self.grown.contains(&topic.id));
-        if command.is_none() {
+        let Some(min_isr) = better_min_isr(image, config, topic) else {
             self.due.remove(&*topic.name);
-        }
-        command
+            return None;
+        };
+        // An operator may have lowered the value to get through an outage.
+        let is_safe = min_isr == 1 || partitions().all(|it| it.isr.len() == it.replicas.len());
+        is_safe.then(|| set_min_isr(&topic.name, min_isr))
     }
+}
+
+/// The command that adds the replicas which a topic lacks; `None` if it can gain none.
+fn add_replicas(image: &Image, topic: &Topic) -> Option<MetadataCommand> {
+    let brokers = Vec::from_iter(image.open_brokers().filter(|it| it.is_active()));
+    let partitions = topic.partitions.indexes().zip(topic.partitions.values());
+    let targets = Vec::from_iter(partitions.filter_map(|(index, partition)| {
+        let target = with_more_replicas(image, partition, &brokers, index.0.saturate())?;
+        Some((index, Some(target)))
+    }));
+    (!targets.is_empty()).then(|| {
+        info!(
+            "Adding replicas to the internal topic {}, since the cluster has more brokers now.",
+            Escaped(&topic.name)
+        );
+        MetadataCommand::ReassignPartitions(ReassignPartitions {
+            topics: vec![(topic.name.to_string(), targets)],
+            allows_other_factor: true,
+        })
+    })
+}
+
+/// The lowest number of replicas among a topic's partitions.
+fn factor_of(topic: &Topic) -> usize {
+    let counts = topic.partitions.values().map(|it| it.replicas.len());
+    counts.min().unwrap_or(0)
 }
 
 /// The existing internal topics whose replication factor no setting names.
@@ -275,23 +320,30 @@ fn with_more_replicas(
     (target.len() > count).then_some(target)
 }
 
-/// The command that gives a topic which has reached three replicas the `min.insync.replicas` of one created with three.
-fn raise_min_isr(image: &Image, config: &BrokerConfig, topic: &Topic) -> Option<MetadataCommand> {
-    let name = &*topic.name;
-    let counts = topic.partitions.values().map(|it| it.replicas.len());
-    let replicas = Replicas::of(config, name);
-    let wanted = replicas.min_isr(counts.min()?.saturate());
-    let is_low = image.configs().value(ConfigKind::TOPIC, name, MIN_ISR) == Some("1");
-    (is_low && wanted > 1 && replicas.min_isr.is_none()).then(|| {
-        let change = ConfigChange {
-            name: MIN_ISR.to_owned(),
-            operation: ConfigOperation::Set,
-            value: Some(wanted.to_string()),
-        };
-        MetadataCommand::IncrementalAlterConfigs(IncrementalAlterConfigs {
-            resources: vec![(ConfigResource::topic(name), vec![change])],
-            refused: Vec::new(),
-            validate_only: false,
-        })
+/// The `min.insync.replicas` of a new topic with as many replicas as `topic`, if that has the value for another number.
+fn better_min_isr(image: &Image, config: &BrokerConfig, topic: &Topic) -> Option<i32> {
+    // This topic follows the default of all topics, so a value of its own is an operator's.
+    if &*topic.name == OFFSETS_TOPIC {
+        return None;
+    }
+    let replicas = Replicas::of(config, &topic.name);
+    let wanted = replicas.min_isr(factor_of(topic).saturate());
+    let stored = image
+        .configs()
+        .value(ConfigKind::TOPIC, &topic.name, MIN_ISR);
+    let is_outdated = matches!((stored, wanted), (Some("1"), 2) | (Some("2"), 1));
+    (is_outdated && replicas.min_isr.is_none()).then_some(wanted)
+}
+
+fn set_min_isr(topic: &str, min_isr: i32) -> MetadataCommand {
+    let change = ConfigChange {
+        name: MIN_ISR.to_owned(),
+        operation: ConfigOperation::Set,
+        value: Some(min_isr.to_string()),
+    };
+    MetadataCommand::IncrementalAlterConfigs(IncrementalAlterConfigs {
+        resources: vec![(ConfigResource::topic(topic), vec![change])],
+        refused: Vec::new(),
+        validate_only: false,
     })
 }

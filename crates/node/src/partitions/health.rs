@@ -95,7 +95,10 @@ impl HostedPartitions {
             let (effect, step) = match (swap, is_sealed) {
                 (Some(deleted::State::Closed), _) => (", so it refuses producers", "Run"),
                 (Some(_), false) if !is_held(&image, topic) => ("", "Run"),
-                (_, true) => (", so it refuses producers", "Use --cancel, or run"),
+                (_, true) => (
+                    ", so it refuses producers, and consumers may have to wait",
+                    "Use --cancel, or run",
+                ),
                 (_, false) => (
                     ", so its retention and compaction wait",
                     "Use --cancel, or stop its applications and run",

@@ -60,7 +60,8 @@ pub enum FormatError {
     },
     /// No directory is formatted, and the cluster id is unknown.
     #[error(
-        "No readable meta.properties files found. If the disk is not mounted, mount it. If it is new, run 'ottla \
+        "No readable meta.properties files found. If the disk is not mounted, mount it. If log.dirs is a relative path, \
+         check the working directory. If the disk is new, run 'ottla \
          storage format --cluster-id ID --config FILE' with the cluster.id from another node's meta.properties, \
          or with one id from 'ottla storage random-uuid' for all nodes of a new cluster."
     )]
@@ -69,7 +70,7 @@ pub enum FormatError {
     #[error(
         "No readable meta.properties files found, and this node does not begin a new cluster by itself, because {reason}. \
          If it has run before, {advice}. For a new cluster, start it once with '--override ottla.storage.auto.format=true', \
-         or run 'ottla storage format'."
+         or run 'ottla storage format' with its configuration file."
     )]
     NotTold {
         /// The reason, as a clause.
@@ -359,9 +360,16 @@ fn check_may_format(config: &BrokerConfig, cluster_id: Option<&str>) -> Result<(
             reason: format!("the log directory {} is a relative path", Quoted(path)),
             advice: "start it in the same working directory as then, or make the path absolute",
         })
-    } else if !is_told && cluster_id.is_none() && config.is_reachable() {
+    } else if !is_told
+        && cluster_id.is_none()
+        && (config.is_reachable() || !config.identity.roles.broker)
+    {
+        let reason = match config.is_reachable() {
+            true => "other hosts can reach it",
+            false => "it is the controller of other nodes",
+        };
         Err(FormatError::NotTold {
-            reason: "other hosts can reach it".to_owned(),
+            reason: reason.to_owned(),
             advice: "mount its disk, or correct log.dirs",
         })
     } else if has_dynamic_quorum && !names_only_itself(config) {

@@ -334,6 +334,41 @@ fn only_a_confirmed_coordinator_fails_a_producer() {
 }
 
 #[test]
+fn only_a_confirmed_coordinator_denies_the_membership_of_a_transaction() {
+    use m::txn_offset_commit_request::{
+        TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+    };
+    let _capture = capture();
+    let unverified = [("transaction.partition.verification.enable", "false")];
+    let mut cluster = Cluster::separate(2, 1, &unverified);
+    cluster.create_topic("t", &[1], &[]);
+    cluster.create_topic(OFFSETS_TOPIC, &[1, 2], &[]);
+    commit(&mut cluster, 7);
+    let commit_as_stranger = |cluster: &mut Cluster| {
+        let request = m::TxnOffsetCommitRequest {
+            transactional_id: "x".into(),
+            group_id: "joined-elsewhere".into(),
+            generation_id: 3,
+            member_id: "member".into(),
+            topics: vec![TxnOffsetCommitRequestTopic {
+                name: "t".into(),
+                partitions: vec![TxnOffsetCommitRequestPartition::default()],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let response = cluster.ask(1, 3, &request);
+        response.read(m::TxnOffsetCommitResponse::decode).topics[0].partitions[0].error_code
+    };
+    assert_eq!(
+        commit_as_stranger(&mut cluster),
+        ErrorCode::ILLEGAL_GENERATION
+    );
+    cluster.stall_fetchers(2);
+    assert_eq!(commit_as_stranger(&mut cluster), ErrorCode::NOT_COORDINATOR);
+}
+
+#[test]
 fn committed_offsets_are_served_with_too_few_replicas() {
     let _capture = capture();
     let mut cluster = Cluster::separate(2, 1, &[]);

@@ -93,3 +93,63 @@ fn a_skip_is_reported_after_the_next_commit_and_only_for_its_group() {
         "{health}"
     );
 }
+
+#[test]
+fn an_export_that_misses_deleted_records_fails() {
+    let server = server();
+    let client = client(server.address());
+    let tool = |line: &str| {
+        run(
+            server.address(),
+            &format!("{line} --bootstrap-server {{B}}"),
+        )
+    };
+    block_on(async {
+        create(&client, NewTopic::new("t")).await;
+        produce(&client, "t", 1, "first").await;
+        let mut export = join(&client, "export");
+        catch_up(&mut export, "first").await;
+        export.close().await;
+        for value in ["deleted", "last"] {
+            produce(&client, "t", 1, value).await;
+        }
+        let admin = Admin::new(client.clone());
+        let deleted = admin.delete_records(&[(partition(), 2)]).await;
+        assert!(deleted.into_values().all(|it| it.is_ok()));
+    });
+    let export = tool("consume t --group export --until-end");
+    assert_eq!(
+        (export.code, &*export.out),
+        (Some(1), "last\n"),
+        "{}",
+        export.err
+    );
+    assert!(
+        export.err.contains("Offset 1 of t-0 no longer exists"),
+        "{}",
+        export.err
+    );
+}
+
+#[test]
+fn a_new_reader_of_a_second_trimmed_partition_has_missed_nothing() {
+    let server = server();
+    let client = client(server.address());
+    block_on(async {
+        create(&client, NewTopic::new("t").partitions(2)).await;
+        let admin = Admin::new(client.clone());
+        let mut consumer = Consumer::new(client.clone(), reader(None));
+        for value in ["a", "b", "c"] {
+            produce(&client, "t", 2, value).await;
+        }
+        for partition in [0, 1].map(|index| TopicPartition::new("t", index)) {
+            let deleted = admin.delete_records(&[(partition.clone(), 2)]).await;
+            assert!(deleted.into_values().all(|it| it.is_ok()));
+            consumer.assign([partition.clone()]);
+            consumer.seek(&partition, 0);
+            while consumer.poll(POLL).await.unwrap().is_empty() {}
+        }
+    });
+    let health = run(server.address(), "health --bootstrap-server {B}").out;
+    assert!(!health.contains("has missed"), "{health}");
+}

@@ -20,13 +20,18 @@ pub(super) fn note<T>(
     read: &Result<T, ErrorCode>,
 ) {
     let is_consumer = reader.replica_id < 0 && !reader.is_lookup;
+    if is_consumer && offset == 0 && read.is_ok() {
+        partition.note_read_at_zero(call.now.mono);
+    }
     if !is_consumer || !matches!(read, Err(ErrorCode::OFFSET_OUT_OF_RANGE)) {
         return;
     }
     let client = call.connection.client;
     // Programs ask for offset 0 to begin with the oldest record. The REST proxy's callers share connections.
     let has_read = call.client_id != client_ids::REST_PROXY
-        && client.is_some_and(|it| it.has_read(partition.topic_id()));
+        && client.is_some_and(|it| {
+            it.has_read(partition.topic_id()) && partition.was_read_at_zero_since(it.opened())
+        });
     let is_beginning = offset == 0 && !has_read;
     let is_tool = call.client_id == CONSOLE_CONSUMER || client.is_some_and(|it| it.is_internal());
     let skipper = match is_beginning || is_tool {

@@ -51,18 +51,22 @@ struct Skip {
 
 /// The recent skips in a partition, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Skips(Mutex<Vec<Skip>>);
+pub(super) struct Skips {
+    all: Mutex<Vec<Skip>>,
+    /// The last time at which a consumer fetched at offset 0, while the log still began there.
+    read_at_zero: Mutex<Option<Mono>>,
+}
 
 impl Skips {
     fn recent(&self, now: Mono) -> Vec<Skip> {
-        let mut all = self.0.lock();
+        let mut all = self.all.lock();
         all.retain(|it| now < it.at + MEMORY);
         all.clone()
     }
 
     /// Returns the number of offsets that were not known yet. A reader may repeat its request.
     fn add(&self, skip: Skip) -> i64 {
-        let mut all = self.0.lock();
+        let mut all = self.all.lock();
         all.retain(|it| skip.at < it.at + MEMORY);
         let is_same =
             |it: &&mut Skip| it.reader == skip.reader && it.offsets.start == skip.offsets.start;
@@ -83,6 +87,15 @@ impl Skips {
 }
 
 impl Partition {
+    pub(crate) fn note_read_at_zero(&self, now: Mono) {
+        *self.skips.read_at_zero.lock() = Some(now);
+    }
+
+    /// Whether a consumer that has been connected since `time` may have been reading at offset 0 before it was deleted.
+    pub(crate) fn was_read_at_zero_since(&self, time: Mono) -> bool {
+        *self.skips.read_at_zero.lock() >= Some(time)
+    }
+
     /// Notes that `reader` stands at `from`, and has finished `finished` of the offsets between it and the log start. Does
     /// nothing unless this broker leads the partition and those offsets held records. It may read the log.
     #[cold]
@@ -95,8 +108,8 @@ impl Partition {
         match self.inspect_log(|log| log.deleted_records(from)) {
             Ok(DeletedRecords::Some) => {}
             Ok(DeletedRecords::None) => return,
-            // A consumer that has read everything often stands before a transaction marker.
-            _ if count == 1 => return,
+            // A consumer that has read everything often stands before the last markers of the transactional producers.
+            _ if count <= self.transactional_producers().max(1) => return,
             _ => {}
         }
         let skip = Skip {
@@ -111,6 +124,14 @@ impl Partition {
             self.counters().skipped_offsets.add(added.saturate());
             warn!("{text}");
         }
+    }
+
+    fn transactional_producers(&self) -> i64 {
+        let producers = self.log().producers().into_iter();
+        producers
+            .filter(|(_, it)| it.coordinator_epoch >= 0)
+            .count()
+            .saturate()
     }
 
     /// The time and the offsets of each recent skip.

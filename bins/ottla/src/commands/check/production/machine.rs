@@ -36,7 +36,7 @@ pub(super) fn disks(review: &mut Review<'_>) {
     }
     if review.config.auto_format() != Some(false) {
         review.risk(
-            "A start may format empty directories, so a node whose disks are not mounted can start without its data.",
+            "ottla.storage.auto.format is not false, so a node whose disks are not mounted can start without its data if it has CLUSTER_ID, runs in the image, or listens only on loopback.",
             "Set ottla.storage.auto.format=false once the node is formatted.",
         );
     }
