@@ -208,8 +208,10 @@ fn clients_names_stay_label_values_and_leave_with_them() {
 
     Client::of(&cluster, 1).call(1, 12, &produce_request(1, "t", &three_records()));
     drop(client);
-    let samples = Samples::when(broker, |it| connections(it).is_none() && queued(it) == 0.0);
-    assert_eq!(parked(&samples), Some(0.0));
+    // The three gauges fall one after another while the connection closes.
+    Samples::when(broker, |it| {
+        connections(it).is_none() && queued(it) == 0.0 && parked(it) == Some(0.0)
+    });
     cluster.stop().unwrap();
 }
 
