@@ -252,7 +252,7 @@ class Shell(manual.Shell):
         self._outputs.mkdir(parents=True)
         binaries.mkdir(parents=True)
         (binaries / "ottla").symlink_to(ottla)
-        process.run([ottla, "links", binaries], 60)
+        process.run([ottla, "install-scripts", binaries], 60)
         env = {"HOME": str(home), "PATH": f"{binaries}{os.pathsep}{os.environ['PATH']}", "LANG": "C.UTF-8"}
         argv = [*UNSHARE, "sh", "-ec", "ip link set lo up; exec bash -o pipefail"]
         self._bash = process.start(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=home, env=env)

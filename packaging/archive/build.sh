@@ -17,7 +17,7 @@ home=$work/$name
 install -D -m 755 "$binary" "$home/bin/ottla"
 
 # Scripts instead of links, so that `sh bin/kafka-topics.sh` works too.
-run "$binary" links "$work/links" >/dev/null
+run "$binary" install-scripts "$work/links" >/dev/null
 for link in "$work"/links/*; do
   sed "s/@NAME@/${link##*/}/" "$here/script.sh" >"$home/bin/${link##*/}"
 done

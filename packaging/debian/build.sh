@@ -46,7 +46,7 @@ if [[ $(readelf --section-headers --wide "$binary") == *.symtab* ]]; then
   command -v "$strip" >/dev/null || { echo "$strip is missing: install binutils-${machine/_/-}-linux-gnu, or give a stripped binary" >&2; exit 1; }
   "$strip" --remove-section=.comment $root/usr/bin/ottla
 fi
-run "$binary" links links >/dev/null
+run "$binary" install-scripts links >/dev/null
 for link in links/*; do
   ln -s ../../../bin/ottla "$root/usr/lib/ottla/bin/${link##*/}"
 done

@@ -164,7 +164,7 @@ fn run(typed: &str, script: Option<&str>, mut arguments: Vec<OsString>, io: Io) 
         }
         mirror::NAME | "connect-mirror-maker" => return mirror::run(script, arguments, &io),
         test_broker::NAME => return test_broker::run(&arguments, &io),
-        "install-scripts" | "links" => links::run(&parse(arguments), &io),
+        "install-scripts" => links::run(&parse(arguments), &io),
         "completions" => completion::script(&parse(arguments), &io),
         completion::REQUEST => return completion::answer(&arguments, &io),
         "man" => manual::man(&parse(arguments), &io),

@@ -176,7 +176,6 @@
 pub mod admin;
 mod clock;
 mod cluster;
-mod compat;
 mod config;
 mod connection;
 mod connector;
@@ -196,8 +195,6 @@ pub use admin::{
     TopicListing, TopicResult,
 };
 pub use cluster::Cluster;
-#[expect(deprecated, reason = "names from earlier releases")]
-pub use compat::{AutoReset, Consumed};
 pub use config::{ClientConfig, Notice, Notices, host_and_port};
 pub use connection::{ApiVersionRange, Connection, Reply, failure::ConnectionFailure};
 pub use connector::Connector;

@@ -52,8 +52,6 @@ pub use messages::Message;
 pub use node::MirrorReporter;
 pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
 pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
-#[expect(deprecated, reason = "a name from an earlier release")]
-pub use ottla_quorum::RaftCall;
 pub use ottla_quorum::{
     LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,
     OpaqueCommand, Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, VoterChange,

@@ -6,7 +6,6 @@
 
 mod auto_creations;
 mod backup;
-mod compat;
 mod config_check;
 mod coordinator_moves;
 mod error_counts;

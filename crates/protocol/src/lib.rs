@@ -187,7 +187,6 @@ mod any;
 mod api_key;
 #[doc(hidden)]
 pub mod client_report;
-mod compat;
 #[doc(hidden)]
 pub mod deleted_topics;
 #[doc(hidden)]
@@ -236,8 +235,6 @@ pub use any::{AnyRequest, AnyResponse};
 pub use api_key::ApiKey;
 #[doc(no_inline)]
 pub use bytes::Bytes;
-#[cfg_attr(not(api_check), doc(hidden))]
-pub use compat::Fault;
 pub use frame::{
     Request, Response, encode_request, encode_response, parse_request, parse_response,
 };

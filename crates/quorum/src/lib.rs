@@ -17,7 +17,6 @@ mod active_controller;
 pub mod alter_partition;
 mod command;
 mod committed_end;
-mod compat;
 mod continuity;
 mod decisions;
 mod end_mark;
@@ -58,8 +57,6 @@ mod turn;
 mod voters;
 
 pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
-#[expect(deprecated, reason = "a name from an earlier release")]
-pub use compat::RaftCall;
 #[doc(hidden)]
 pub use end_mark::had_metadata_records;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};

@@ -16,7 +16,6 @@ use ottla_storage::{fs::FileSystem, snapshot};
 use ottla_types::{BrokerId, LeaderEpoch, Offset, Uuid, WallMs};
 use ottla_wire::Writer;
 
-pub use crate::compat::Form;
 use crate::log::MetadataLogError;
 
 /// Name of the file, in the directory of the metadata log.

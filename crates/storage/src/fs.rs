@@ -153,13 +153,6 @@ pub trait File: Debug + Send + Sync {
     /// Tells the system that these bytes are not needed in memory soon, so that it begins to write them
     /// to disk. This does not make them durable.
     fn advise_unneeded(&self, offset: u64, len: u64) {
-        #[expect(deprecated, reason = "older implementations override it")]
-        self.let_go(offset, len);
-    }
-
-    /// The former name of [`Self::advise_unneeded`], whose default implementation calls it.
-    #[deprecated(note = "renamed to `advise_unneeded`")]
-    fn let_go(&self, offset: u64, len: u64) {
         let _ = (offset, len);
     }
 

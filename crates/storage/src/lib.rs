@@ -31,7 +31,6 @@
 //!
 //! The modules are for brokers and their tools. [`partition`] has the engine below `EventLog`.
 
-mod compat;
 pub mod directory;
 mod event_log;
 mod fault;

@@ -145,8 +145,6 @@ pub use ottla_types::{
 #[doc(inline)]
 pub use ottla_wire::Chunk;
 
-#[expect(deprecated, reason = "names from earlier releases")]
-pub use crate::compat::{FirstBatch, Full, Origin, Pace, Slice, filthiest, put_on_file_together};
 pub use crate::log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
     LocalRetention, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError,

@@ -68,9 +68,6 @@ pub use progress::{FAILURES_KEPT, Failure, FailurePoint, Progress};
 pub use promises::{DiskFailed, Promises};
 pub use state::{Cut, StateId, StateIdError};
 
-#[expect(deprecated, reason = "names from earlier releases")]
-pub use crate::compat::{Ended, Kind, Place, drawn_scenarios};
-
 /// A sequence of actions that use a disk, and what must be on the disk after a power cut.
 pub trait Scenario: Send + Sync {
     /// The data that must be on the disk, and the data that may be.
@@ -166,11 +163,6 @@ pub trait Explore: Send + Sync {
     fn scenario(&self) -> String;
     /// The actions of the scenario.
     fn describe(&self) -> String;
-    /// The former name of [`Self::describe`].
-    #[deprecated(note = "renamed to `describe`")]
-    fn story(&self) -> String {
-        self.describe()
-    }
     /// Tests power cuts at each step.
     fn explore(&self, options: &Options, progress: &Progress);
     /// Tests one crash state. Returns `false` if there is no such state.

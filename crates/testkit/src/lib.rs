@@ -22,7 +22,6 @@
 
 mod answer;
 mod client;
-mod compat;
 pub mod crash;
 pub mod history;
 #[cfg(test)]

@@ -159,7 +159,7 @@ class Shell:
         self._outputs.mkdir(parents=True)
         binaries.mkdir()
         (binaries / "ottla").symlink_to(ottla)
-        process.run([ottla, "links", binaries], 60)
+        process.run([ottla, "install-scripts", binaries], 60)
         env = os.environ | {"PATH": f"{binaries}{os.pathsep}{os.environ['PATH']}"}
         self._bash = process.start(["bash", "-o", "pipefail"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=work, env=env)
         self.commands = 0

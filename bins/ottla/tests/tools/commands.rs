@@ -201,7 +201,7 @@ fn links_run_their_tools_and_replace_nothing_unasked() {
     let script = |name: &str| directory.path().join(name);
     let links = |options: &str| {
         finish(
-            command("", &format!("links {options}")).arg(directory.path()),
+            command("", &format!("install-scripts {options}")).arg(directory.path()),
             "",
         )
     };

@@ -6,8 +6,6 @@
 
 #[cfg(feature = "console")]
 mod admin;
-mod compat;
-mod compat_node;
 mod embedded;
 mod hanging_disk;
 #[cfg(feature = "console")]

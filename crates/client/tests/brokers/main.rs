@@ -581,31 +581,3 @@ async fn a_producer_refreshes_old_metadata() {
             .is_ok()
     );
 }
-
-#[tokio::test]
-#[expect(deprecated, reason = "tests the deprecated names")]
-async fn the_names_of_commit_06610d8_still_work() {
-    use std::ops::ControlFlow;
-
-    use ottla_client::{AutoReset::Earliest, Consumed, Decompressor};
-
-    let (_, client) = sole_leader(FakeBroker::default());
-    let cluster = Cluster::new(client.clone());
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
-    assert!(cluster.any(deadline, "test").await.unwrap().is_open());
-
-    let config = ConsumerConfig {
-        auto_offset_reset: Earliest,
-        ..ConsumerConfig::default()
-    };
-    let mut consumer = Consumer::new(client, config);
-    consumer.assign([TopicPartition::new(TOPIC, 0)]);
-    let polled = consumer.poll(Duration::from_secs(20)).await.unwrap();
-    let mut offsets = Vec::new();
-    let each = |Consumed { record, .. }: Consumed<'_>| {
-        offsets.push(record.offset.0);
-        ControlFlow::Continue(())
-    };
-    polled[0].for_each(&mut Decompressor::new(), each).unwrap();
-    assert_eq!(offsets, [0]);
-}

@@ -200,7 +200,6 @@ sections! {
         follower_throttled_rate: i64 = "follower.replication.throttled.rate" via follower_throttled_rate,
         quota_samples: i32 = "replication.quota.window.num",
         quota_sample_seconds: i32 = "replication.quota.window.size.seconds",
-        selector_class: Option<String> = "replica.selector.class",
         nearest_replica: bool = "replica.selector.class" via nearest_replica,
     }
 

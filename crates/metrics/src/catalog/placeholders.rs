@@ -1,11 +1,5 @@
 //! Names that dashboards need, and for which Ottla has nothing to measure.
 
-// These were placeholders in earlier releases.
-pub use super::tiering::{
-    PARTITION_SIZE as TIER_SIZE, PROBLEM_PARTITIONS as TIER_FAILED_PARTITIONS,
-    TOTAL_COPY_BYTES as TIER_UPLOADED_BYTES, TOTAL_COPY_ERRORS as TIER_RETRIES,
-    TOTAL_COPY_LAG as TIER_LAG,
-};
 use crate::metric::declare;
 
 declare! {

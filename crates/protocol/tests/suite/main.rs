@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod any;
-mod compat;
 mod corpus;
 mod golden;
 mod json;

@@ -54,9 +54,6 @@ pub enum MetadataLogError {
     ClusterExists,
     #[error("Shutting down because couldn't communicate offline log dir {0} with controllers")]
     DirectoryNotReported(ottla_types::Uuid),
-    #[deprecated(note = "never returned: a quorum may have several voters")]
-    #[error("the controller quorum has several voters: {}", ottla_types::text::joined(.0))]
-    ManyVoters(Vec<ottla_types::BrokerId>),
     #[error("quorum-state: {0}")]
     QuorumState(#[from] QuorumStateError),
     #[error("a record of the metadata log cannot be written: {0}")]

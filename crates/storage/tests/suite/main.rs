@@ -4,6 +4,5 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod apache;
-mod compat;
 mod corpus;
 mod fetches;
