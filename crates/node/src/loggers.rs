@@ -6,9 +6,9 @@
 //!
 //! A logger has the name of the module that logs, such as `ottla_net::connection`. As in log4j, a logger
 //! without its own level inherits that of its parent (`ottla_net`), and finally that of the root logger.
-//! Common logger names of Apache Kafka set the levels of the modules that do the same work, and so do the former
-//! names of modules that have moved. `kafka-configs.sh` refuses a key with a colon, and one that the broker does not
-//! list, so each module also has a dotted name: `ottla_net.connection`.
+//! Common logger names of Apache Kafka set the levels of the modules that do the same work. `kafka-configs.sh`
+//! refuses a key with a colon, and one that the broker does not list, so each module also has a dotted name:
+//! `ottla_net.connection`.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -16,7 +16,6 @@ use ottla_metadata::{ConfigChange, ConfigOperation, Refusal};
 use ottla_types::ErrorCode;
 use parking_lot::RwLock;
 
-mod former_names;
 mod kafka_names;
 
 /// The level of a log line, or the lowest level that a logger writes.
@@ -115,9 +114,6 @@ impl Loggers {
         if !self.levels.read().own.contains_key(name) {
             let mut levels = self.levels.write();
             levels.own.entry(name.to_owned()).or_default();
-            if let Some(former) = former_names::of(name) {
-                levels.own.entry(former).or_default();
-            }
         }
     }
 
@@ -168,11 +164,7 @@ impl Levels {
     fn level_of(&self, name: &str) -> LogLevel {
         let own = |name: &str| self.own.get(name).copied().flatten();
         // Of several Kafka loggers for one module, the most verbose applies.
-        let direct = |module| {
-            own(module)
-                .or_else(|| own(&former_names::of(module)?))
-                .or_else(|| kafka_names::of(module).filter_map(own).max())
-        };
+        let direct = |module| own(module).or_else(|| kafka_names::of(module).filter_map(own).max());
         let of_package = |module| {
             kafka_names::of(module)
                 .filter_map(|name| with_parents(name).find_map(own))
@@ -246,10 +238,6 @@ fn with_parents(name: &str) -> impl Iterator<Item = &str> {
 
 /// The parent of a logger; `None` if it is the root logger.
 fn parent(name: &str) -> Option<&str> {
-    if name == "ottla_quorum" {
-        // The quorum is a part of the node, although it is a crate of its own.
-        return Some("ottla_node");
-    }
     let end = name.rfind([':', '.'])?;
     Some(name.get(..end)?.trim_end_matches(':'))
 }
@@ -290,55 +278,6 @@ mod tests {
         assert_eq!(change(manager, ConfigOperation::Delete, ""), LogLevel::Warn);
         assert_eq!(change("ottla_node", set, "TRACE"), LogLevel::Trace);
         assert_eq!(change(manager, set, "DEBUG"), LogLevel::Debug);
-    }
-
-    #[test]
-    fn former_names_set_the_levels_of_modules_that_have_moved() {
-        for (module, former) in [
-            ("ottla_quorum::peers", "ottla_node"),
-            ("ottla_quorum::peers", "ottla_node::quorum"),
-            ("ottla_quorum::peers", "ottla_node::quorum::peers"),
-            ("ottla_node::publish::configs", "ottla_node::apply"),
-            (
-                "ottla_node::publish::log_messages::isr",
-                "ottla_node::announce::isr",
-            ),
-            (
-                "ottla_node::partitions::log_creation",
-                "ottla_node::creations",
-            ),
-            ("ottla_broker::services::balancer", "ottla_broker::admin"),
-            (
-                "ottla_broker::services::backup::notices",
-                "ottla_broker::admin::backup",
-            ),
-            ("ottla_broker::threads::disks", "ottla_broker::disk_threads"),
-            ("ottla_broker::network::peers::login", "ottla_broker::peers"),
-            (
-                "ottla_storage::log::recovery::replay",
-                "ottla_storage::log::replay",
-            ),
-        ] {
-            let loggers = Loggers::default();
-            loggers.set(former, LogLevel::Trace);
-            assert_eq!(loggers.level_of(module), LogLevel::Trace, "{former}");
-            assert_eq!(loggers.level_of("ottla_net"), LogLevel::Info);
-            loggers.set(module, LogLevel::Error);
-            assert_eq!(loggers.level_of(module), LogLevel::Error, "{former}");
-        }
-    }
-
-    #[test]
-    fn clients_can_name_a_logger_by_its_former_name() {
-        let loggers = Loggers::default();
-        loggers.register("ottla_quorum::peers");
-        let change = ConfigChange {
-            name: "ottla_node::quorum::peers".to_owned(),
-            operation: ConfigOperation::Set,
-            value: Some("DEBUG".to_owned()),
-        };
-        loggers.change(&[change], false).unwrap();
-        assert_eq!(loggers.level_of("ottla_quorum::peers"), LogLevel::Debug);
     }
 
     #[test]
