@@ -14,7 +14,7 @@ use std::{
 };
 
 use ottla_config::{BrokerConfig, ConfigMap};
-use ottla_metadata::{Image, supported_features};
+use ottla_metadata::{Image, state::supported_features};
 use ottla_node::open_storage;
 use ottla_quorum::{METADATA_DIRECTORY, check_feature_level};
 use ottla_storage::{

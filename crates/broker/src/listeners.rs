@@ -6,7 +6,7 @@ mod check;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use ottla_config::{BrokerConfig, Endpoint};
-use ottla_metadata::Endpoint as AdvertisedEndpoint;
+use ottla_metadata::state::Endpoint as AdvertisedEndpoint;
 use ottla_net::{LimitWatch, Listener, ResponseMemory, Server};
 use ottla_node::health::{HealthSource, Problem, Severity};
 use ottla_types::Mono;

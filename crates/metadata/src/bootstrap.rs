@@ -7,7 +7,11 @@ use std::collections::BTreeMap;
 
 use ottla_protocol::metadata::{FeatureLevelRecord, MetadataRecord};
 
-use crate::{Feature, KRAFT_VERSION, MetadataVersion, VersionedRecord, features::default_features};
+use crate::{
+    MetadataVersion, VersionedRecord,
+    features::default_features,
+    state::{Feature, KRAFT_VERSION},
+};
 
 /// The records that the first active controller appends: the metadata version, other feature levels, and
 /// further ones, such as SCRAM credentials.

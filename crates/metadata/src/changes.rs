@@ -19,7 +19,11 @@ use ottla_types::{
     rollback::{Rollback, parse_time},
 };
 
-use crate::{ConfigKind, ConfigMap, Consent, Image, VersionedRecord, image::config_record};
+use crate::{
+    Consent, Image, VersionedRecord,
+    image::config_record,
+    state::{ConfigKind, ConfigMap},
+};
 
 /// The times of the first and the last change of one active controller.
 pub(crate) type Period = RangeInclusive<WallMs>;

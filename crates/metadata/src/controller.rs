@@ -89,7 +89,10 @@ use sessions::Sessions;
 pub use topic_name::check_topic_name;
 pub use update_features::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 
-use crate::{ConfigKind, Image, Position, Refusal, ReplayFault, Topic, VersionedRecord};
+use crate::{
+    Image, Position, Refusal, ReplayFault, VersionedRecord,
+    state::{ConfigKind, Topic},
+};
 
 /// The most records that one decision may write.
 pub const MAX_RECORDS_PER_DECISION: usize = 10_000;
@@ -345,7 +348,7 @@ impl Controller {
 
     /// Applies the dynamic broker configuration of the image to that of the node.
     fn refresh_effective_config(&mut self) {
-        let none = crate::ConfigMap::new();
+        let none = crate::state::ConfigMap::new();
         let configs = self.image.configs();
         let shared = configs.broker_default().map_or(&none, |map| map);
         let own = configs

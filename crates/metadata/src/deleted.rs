@@ -27,7 +27,11 @@ use ottla_types::{
 };
 
 pub use self::fields::{Source, rank, settings, source};
-use crate::{ConfigKind, ConfigMap, Image, PartitionEpoch, VersionedRecord, image::config_record};
+use crate::{
+    Image, VersionedRecord,
+    image::config_record,
+    state::{ConfigKind, ConfigMap, PartitionEpoch},
+};
 
 /// The stage of a deleted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

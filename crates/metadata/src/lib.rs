@@ -57,7 +57,7 @@ mod version;
 pub use bootstrap::{Bootstrap, BootstrapFault};
 pub use consent::Consent;
 pub use controller::{Command, Controller, ControllerConfig, Decision, Moment};
-#[cfg_attr(not(api_check), doc(hidden))]
+#[doc(hidden)]
 pub use controller::{Draft, UNREACHABLE_DIRECTORY, WITHDRAWN_DIRECTORY, withdrawal_floor};
 pub use fault::ReplayFault;
 pub use image::Image;
@@ -98,10 +98,6 @@ pub mod state {
         TopicPartitions, Topics, config_changes, topic_changes,
     };
 }
-
-// The released paths of the items in both modules.
-#[cfg_attr(not(api_check), doc(hidden))]
-pub use self::{commands::*, state::*};
 
 /// Runs the program in the README as a doctest.
 #[cfg(doctest)]

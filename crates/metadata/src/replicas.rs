@@ -3,7 +3,7 @@
 use ottla_config::BrokerConfig;
 use ottla_types::Saturate;
 
-use crate::{Broker, Image};
+use crate::{Image, state::Broker};
 
 /// The number of replicas that such a topic gets in a cluster with enough brokers.
 pub const USUAL_REPLICAS: usize = 3;

@@ -7,7 +7,10 @@ use ottla_types::{
     text::Escaped,
 };
 
-use crate::{ConfigKind, ConfigMap, Image, Topic};
+use crate::{
+    Image,
+    state::{ConfigKind, ConfigMap, Topic},
+};
 
 /// A difference between a system topic and the shape that its owner needs.
 #[derive(Clone, Debug, PartialEq, Eq)]

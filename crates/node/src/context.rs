@@ -11,7 +11,10 @@ use std::sync::{
 use arc_swap::ArcSwap;
 use ottla_config::{BrokerConfig, ConfigMap, Described};
 use ottla_links::Address;
-use ottla_metadata::{Broker, ConfigKind, Image};
+use ottla_metadata::{
+    Image,
+    state::{Broker, ConfigKind},
+};
 use ottla_records::OutputLimit;
 use ottla_security::acl::Authorizer;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset, Saturate};

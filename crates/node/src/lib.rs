@@ -1,7 +1,7 @@
 //! The broker logic of one Ottla process: API handlers, partitions, coordinators and parked requests.
 //!
 //! [`Node`] answers requests ([`Node::handle`]) from the metadata image, and from the partitions and coordinators of
-//! this process. The images come from the [`Quorum`] of `ottla_quorum`. Neither has sockets, threads, a clock or
+//! this process. The images come from [`ottla_quorum::Quorum`]. Neither has sockets, threads, a clock or
 //! entropy: time and random seeds are arguments, and every task for the calling program, such as syncing a log or
 //! waking a request, is returned as an [`Output`].
 //!
@@ -51,12 +51,6 @@ pub use messages::Message;
 #[doc(hidden)]
 pub use node::MirrorReporter;
 pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
-pub use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
-pub use ottla_quorum::{
-    LogCut, METADATA_DIRECTORY, MetadataCommand, MetadataLogError, MetadataReply, MetadataRequest,
-    OpaqueCommand, Quorum, QuorumOutput, QuorumReplica, QuorumStart, QuorumStatus, VoterChange,
-    is_sole_voter, metadata_directory, quorum_state,
-};
 #[doc(hidden)]
 pub use partitions::MirrorPosition;
 pub use partitions::{

@@ -12,7 +12,10 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ottla_metadata::{ConfigChange, ConfigOperation, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::{ConfigChange, ConfigOperation},
+};
 use ottla_types::ErrorCode;
 use parking_lot::RwLock;
 

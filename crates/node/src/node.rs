@@ -33,7 +33,10 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
-use ottla_metadata::{ConfigKind, Image, LevelRange, ReportLogs, supported_features};
+use ottla_metadata::{
+    Image, ReportLogs,
+    state::{ConfigKind, LevelRange, supported_features},
+};
 use ottla_protocol::ApiKey;
 use ottla_quorum::{MetadataCommand, MetadataReply, MetadataRequest};
 use ottla_types::{BrokerEpoch, BrokerId, Now, RequestToken, Saturate};
@@ -66,7 +69,7 @@ use crate::{
 /// One broker or controller, without sockets and threads. All methods can be called from several threads.
 ///
 /// The program that runs it passes requests to [`Self::handle_each`], and continues parked ones with
-/// [`Self::resume`]. For each image of the [`Quorum`](crate::Quorum) it calls [`Self::prepare`],
+/// [`Self::resume`]. For each image of the [`Quorum`](ottla_quorum::Quorum) it calls [`Self::prepare`],
 /// [`Self::make_partitions`] and [`Self::publish`], in this order. Most methods add [`Output`]s to `out`; each
 /// output names the method to call next.
 #[derive(Debug)]

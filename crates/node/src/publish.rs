@@ -9,7 +9,10 @@ mod log_messages;
 
 use std::sync::Arc;
 
-use ottla_metadata::{ConfigResource, Image, TopicChanges, config_changes, deleted, topic_changes};
+use ottla_metadata::{
+    Image, deleted,
+    state::{ConfigResource, TopicChanges, config_changes, topic_changes},
+};
 use ottla_types::Now;
 
 use crate::{

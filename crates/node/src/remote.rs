@@ -26,7 +26,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::{Image, Topic, deleted};
+use ottla_metadata::{Image, deleted, state::Topic};
 use ottla_tiering::{StoreCall, StoreReply, StoreRequest};
 use ottla_types::{Mono, PartitionIndex, TopicId};
 use parking_lot::{Mutex, RwLock};

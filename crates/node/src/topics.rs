@@ -1,7 +1,10 @@
 //! Topics: the internal ones, the partition of each coordinator in them, and the description of a new topic.
 
 pub use ottla_groups::OFFSETS_TOPIC;
-use ottla_metadata::{Image, ManualAssignment, NewTopic};
+use ottla_metadata::{
+    Image,
+    commands::{ManualAssignment, NewTopic},
+};
 use ottla_protocol::{
     hash::coordinator_partition, messages::create_topics_request::CreatableTopic,
 };

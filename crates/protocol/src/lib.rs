@@ -220,7 +220,7 @@ mod records;
 pub mod resignation;
 #[doc(hidden)]
 pub mod saved_offsets;
-#[cfg_attr(not(api_check), doc(hidden))]
+#[doc(hidden)]
 pub mod scrub_report;
 mod splitter;
 #[doc(hidden)]

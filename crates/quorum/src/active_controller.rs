@@ -3,7 +3,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_metadata::{Activate, Command, Controller, Decision, Moment, Position, RegisterBroker};
+use ottla_metadata::{
+    Command, Controller, Decision, Moment, Position,
+    commands::{Activate, RegisterBroker},
+};
 use ottla_raft::Input;
 use ottla_types::{ErrorCode, LeaderEpoch, Mono, Now, Offset, Saturate, SplitMix64};
 use tracing::info;

@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 
 use ottla_metadata::{
-    AlterPartitions, AlteredPartition, IsrMember, IsrOutcome, IsrProposal, LeaderRecoveryState,
-    PartitionEpoch, Refusal,
+    Refusal,
+    commands::{AlterPartitions, AlteredPartition, IsrMember, IsrOutcome, IsrProposal},
+    state::{LeaderRecoveryState, PartitionEpoch},
 };
 use ottla_protocol::messages::{
     AlterPartitionRequest, AlterPartitionResponse,

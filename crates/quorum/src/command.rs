@@ -1,11 +1,14 @@
 //! Commands for the active controller, and its replies.
 
 use ottla_metadata::{
-    AllocateProducerIds, AlterConfigs, AlterPartitions, AssignReplicasToDirs, BrokerHeartbeat,
-    ConfigResource, CreatePartitions, CreateTopics, DeleteTopics, DeletedTopic, ElectLeaders,
-    ElectedLeaders, HeartbeatReply, IncrementalAlterConfigs, IsrOutcome, ProducerIdBlock,
-    ReassignPartitions, Refusal, RegisterBroker, RegisterController, TopicOutcome,
-    UnregisterBroker, UpdateFeatures,
+    Refusal,
+    commands::{
+        AllocateProducerIds, AlterConfigs, AlterPartitions, AssignReplicasToDirs, BrokerHeartbeat,
+        CreatePartitions, CreateTopics, DeleteTopics, DeletedTopic, ElectLeaders, ElectedLeaders,
+        HeartbeatReply, IncrementalAlterConfigs, IsrOutcome, ProducerIdBlock, ReassignPartitions,
+        RegisterBroker, RegisterController, TopicOutcome, UnregisterBroker, UpdateFeatures,
+    },
+    state::ConfigResource,
 };
 use ottla_protocol::ApiKey;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, RequestToken};

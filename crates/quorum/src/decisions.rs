@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_metadata::{Controller, Image, topic_changes};
+use ottla_metadata::{Controller, Image, state::topic_changes};
 use ottla_types::{BrokerId, text::counted};
 use tracing::{info, warn};
 

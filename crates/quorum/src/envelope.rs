@@ -5,7 +5,7 @@
 use std::{fmt, net::IpAddr, panic::RefUnwindSafe, sync::Arc};
 
 use ottla_links::{OutgoingRequest, RawResponse};
-use ottla_metadata::CreateTopics;
+use ottla_metadata::commands::CreateTopics;
 use ottla_protocol::{
     ApiKey, EncodeError, Reader, Request, Writer,
     messages::{

@@ -8,7 +8,8 @@ use std::{collections::BTreeSet, time::Duration};
 
 use ottla_links::silence::PULSE;
 use ottla_metadata::{
-    BrokerHeartbeat, Consent, Dependents, Image, LostContact, RegisterBroker, SilentBroker,
+    Consent, Image,
+    commands::{BrokerHeartbeat, Dependents, LostContact, RegisterBroker, SilentBroker},
 };
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, text::counted};
 use tracing::warn;

@@ -1,6 +1,6 @@
 //! The check that this release supports the feature levels of the cluster.
 
-use ottla_metadata::{Image, supported_features};
+use ottla_metadata::{Image, state::supported_features};
 
 use super::MetadataLogError;
 

@@ -7,7 +7,9 @@
 //! Spec: KIP-853.
 
 use ottla_metadata::{
-    FeatureUpdate, FeatureUpdateKind, KRAFT_VERSION, Position, Refusal, UpdateFeatures,
+    Position, Refusal,
+    commands::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures},
+    state::KRAFT_VERSION,
 };
 use ottla_protocol::messages::{VotersRecord, voters_record::Voter};
 use ottla_raft::{Input, ReplicaKey};

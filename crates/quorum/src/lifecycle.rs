@@ -9,7 +9,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_metadata::{BrokerHeartbeat, Consent, Endpoint, HeartbeatReply, RegisterBroker};
+use ottla_metadata::{
+    Consent,
+    commands::{BrokerHeartbeat, HeartbeatReply, RegisterBroker},
+    state::Endpoint,
+};
 use ottla_types::{BrokerEpoch, Mono, Offset, Uuid};
 
 /// The end of the incarnation ids of brokers that send a heartbeat as soon as they have lost a connection or found a new

@@ -13,7 +13,7 @@ use std::{
 };
 
 use ottla_config::MetadataLog as MetadataLogConfig;
-use ottla_metadata::{FinalizedFeatures, VersionedRecord};
+use ottla_metadata::{VersionedRecord, state::FinalizedFeatures};
 use ottla_raft::{EpochStart, LogState};
 use ottla_records::{BatchBuilder, BatchView, Decompressor, RecordDraft, batches};
 use ottla_storage::{

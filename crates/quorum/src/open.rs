@@ -10,7 +10,8 @@ use std::{
 use ottla_config::{BrokerConfig, FastFailover};
 use ottla_links::{Address, Links};
 use ottla_metadata::{
-    Bootstrap, Consent, ControllerConfig, Image, RegisterBroker, RegisterController,
+    Bootstrap, Consent, ControllerConfig, Image,
+    commands::{RegisterBroker, RegisterController},
 };
 use ottla_raft::{ElectionState, FirstElection, LostRecords, Raft, RaftStart, ReplicaKey};
 use ottla_storage::fs::FileSystem;

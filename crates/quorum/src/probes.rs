@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ottla_config::SecurityProtocol;
 use ottla_links::{Address, OutgoingRequest, RequestResult};
-use ottla_metadata::{Broker, Consent, LostContact};
+use ottla_metadata::{Consent, commands::LostContact, state::Broker};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Now, Saturate};
 
 use super::{

@@ -7,7 +7,7 @@ use std::{
 
 use ottla_config::FastFailover;
 use ottla_links::{Address, LinkEvent, LinkId, LinkOrder, Links};
-use ottla_metadata::{Controller, ControllerConfig, Image, RegisterController};
+use ottla_metadata::{Controller, ControllerConfig, Image, commands::RegisterController};
 use ottla_protocol::messages::voters_record;
 use ottla_raft::{Fault as RaftFault, Raft, RequestId};
 use ottla_storage::fs::FileSystem;
@@ -196,7 +196,7 @@ impl Quorum {
     }
 
     /// Registers other listeners for this broker. Call [`Self::turn`] afterwards.
-    pub fn advertise(&mut self, listeners: Vec<ottla_metadata::Endpoint>) {
+    pub fn advertise(&mut self, listeners: Vec<ottla_metadata::state::Endpoint>) {
         if let Some(lifecycle) = &mut self.lifecycle {
             lifecycle.advertise(listeners);
         }

@@ -7,8 +7,12 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
 use ottla_links::OutgoingRequest;
 use ottla_metadata::{
-    AssignReplicasToDirs, CreateTopics, CreatedTopic, Endpoint, HeartbeatReply, LevelRange,
-    NewTopic, ProducerIdBlock, Refusal, ReportLogs, TopicOutcome,
+    Refusal, ReportLogs,
+    commands::{
+        AssignReplicasToDirs, CreateTopics, CreatedTopic, HeartbeatReply, NewTopic,
+        ProducerIdBlock, TopicOutcome,
+    },
+    state::{Endpoint, LevelRange},
 };
 use ottla_protocol::resignation::Resignation;
 use ottla_protocol::{

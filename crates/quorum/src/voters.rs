@@ -5,7 +5,7 @@
 use std::{borrow::Cow, time::Duration};
 
 use ottla_links::RequestResult;
-use ottla_metadata::{KRAFT_VERSION, Refusal};
+use ottla_metadata::{Refusal, state::KRAFT_VERSION};
 use ottla_protocol::messages::{VotersRecord, voters_record};
 use ottla_raft::ReplicaKey;
 use ottla_types::{BrokerId, ErrorCode, LeaderEpoch, Now, Offset, Uuid};

@@ -4,7 +4,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_metadata::Partition;
+use ottla_metadata::state::Partition;
 use ottla_types::{BrokerId, Uuid};
 
 use super::{Shared, health::readiness};

@@ -3,7 +3,10 @@
 use std::net::SocketAddr;
 
 use ottla_config::{BrokerConfig, Endpoint};
-use ottla_metadata::{RegisterBroker, RegisterController, supported_features};
+use ottla_metadata::{
+    commands::{RegisterBroker, RegisterController},
+    state::supported_features,
+};
 use ottla_node::Directories;
 use ottla_types::{BrokerEpoch, Uuid};
 

@@ -12,7 +12,7 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_backup::{BackupId, Job, ListedTopic, Outcome};
 use ottla_client::Admin;
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_node::BackupReport;
 use ottla_objects::{Bucket, StoreSettings};
 use ottla_tiering::METADATA_TOPIC;

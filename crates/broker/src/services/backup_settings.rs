@@ -10,7 +10,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use ottla_client::{Admin, AlterConfig, ConfigResource, relay::producer_floor::producer_floor};
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_node::{
     Node,
     health::{Problem, Severity},

@@ -12,7 +12,7 @@ use ottla_client::{
     },
 };
 use ottla_config::{BrokerConfig, Value};
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_types::{BrokerId, Saturate, extensions::client_ids, text::Escaped};
 use tokio::time::sleep;
 use tracing::{info, warn};

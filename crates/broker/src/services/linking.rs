@@ -12,7 +12,7 @@ use std::{
 };
 
 use ottla_linking::{Service, Subject};
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_node::{MirrorReporter, Resource};
 use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};
 use tokio::time::sleep;

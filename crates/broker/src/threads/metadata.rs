@@ -44,7 +44,7 @@ pub(crate) enum MetadataMessage {
     /// The log directory of this id has failed.
     DirectoryFailed(Uuid),
     /// The listeners that the broker advertises from now on.
-    Advertise(Vec<ottla_metadata::Endpoint>),
+    Advertise(Vec<ottla_metadata::state::Endpoint>),
     /// The publisher thread has published the newest image, or changed the cordoned log directories.
     Published,
     /// An event of a connection to another node.

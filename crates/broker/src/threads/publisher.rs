@@ -20,7 +20,7 @@ use std::{
 
 use crossbeam_channel::{Receiver, Sender, after, never, unbounded};
 use ottla_config::{BrokerConfig, ConfigMap, Network};
-use ottla_metadata::{Image, topic_changes};
+use ottla_metadata::{Image, state::topic_changes};
 use ottla_node::{ApplyFault, Node, Output};
 use ottla_quorum::{QuorumOutput, Summary};
 use ottla_types::{Mono, Offset, Uuid, text::counted};

@@ -1,7 +1,10 @@
 //! The feature levels of releases and the dependencies between features, as `storage` and `features` print
 //! them. Errors are messages in the words of Apache Kafka.
 
-use ottla_metadata::{FEATURES, Feature, MetadataVersion};
+use ottla_metadata::{
+    MetadataVersion,
+    state::{FEATURES, Feature},
+};
 use serde_json::{Value, json};
 
 use crate::{

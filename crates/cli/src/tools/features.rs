@@ -8,7 +8,7 @@ use ottla_client::{
     Admin, ClientError,
     admin::cluster::{FeatureUpdate, UpdateKind},
 };
-use ottla_metadata::{FEATURES, MetadataVersion};
+use ottla_metadata::{MetadataVersion, state::FEATURES};
 use serde_json::json;
 
 use crate::{

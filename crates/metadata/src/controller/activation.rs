@@ -9,7 +9,11 @@ use ottla_protocol::metadata::{
 use ottla_types::{Mono, Saturate};
 
 use super::{Command, Controller, ControllerConfig, Draft, MIN_ISR};
-use crate::{ConfigKind, ELR_VERSION, VersionedRecord, image::config_record};
+use crate::{
+    VersionedRecord,
+    image::config_record,
+    state::{ConfigKind, ELR_VERSION},
+};
 
 /// The controller has become the leader and has applied the log up to its own epoch.
 ///

@@ -18,8 +18,9 @@ use super::{
     protection::keep_highest_id, restore::release_held, topic_name::check_topic_name,
 };
 use crate::{
-    ConfigKind, ConfigMap, ConfigResource, Refusal, VersionedRecord,
+    Refusal, VersionedRecord,
     image::{config_record, numbers},
+    state::{ConfigKind, ConfigMap, ConfigResource},
 };
 
 /// Changes some keys of resources and leaves the others. Reply: the outcome per resource.

@@ -9,7 +9,10 @@ use super::{
     elections::BrokerChange,
     partition_change::{Election, PartitionChange},
 };
-use crate::{Partition, Refusal, Topic};
+use crate::{
+    Refusal,
+    state::{Partition, Topic},
+};
 
 /// A broker reports in which log directories its replicas are. Reply: the outcome per replica, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]

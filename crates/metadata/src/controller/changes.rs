@@ -5,8 +5,9 @@ use ottla_types::{WallMs, rollback::Rollback, system_topics::HIGHEST_SCHEMA_ID};
 
 use super::{Controller, Draft};
 use crate::{
-    ConfigKind, VersionedRecord,
+    VersionedRecord,
     changes::{lacks, period_record, periods, reported_loss},
+    state::ConfigKind,
 };
 
 /// The number of periods beyond which the oldest two are merged.

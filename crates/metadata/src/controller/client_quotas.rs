@@ -14,7 +14,11 @@ use ottla_protocol::messages::{
 use ottla_types::ErrorCode;
 
 use super::{Command, Controller, Draft};
-use crate::{ClientQuotas, QuotaEntity, Refusal, VersionedRecord, image::quota_record};
+use crate::{
+    Refusal, VersionedRecord,
+    image::quota_record,
+    state::{ClientQuotas, QuotaEntity},
+};
 
 const IP: &str = "ip";
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Saturate};
 
 use super::{Command, Controller, Draft, MAX_RECORDS_PER_DECISION};
-use crate::{Partition, Refusal};
+use crate::{Refusal, state::Partition};
 
 /// Adds partitions to topics. Reply: the outcome per topic.
 #[derive(Clone, Debug, PartialEq, Eq)]

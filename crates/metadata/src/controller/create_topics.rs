@@ -16,8 +16,12 @@ use super::{
     topic_name::check_topic_name,
 };
 use crate::{
-    Broker, ConfigKind, ConfigMap, ConfigResource, LeaderRecoveryState, Partition, PartitionEpoch,
-    Refusal, VersionedRecord, image::config_record,
+    Refusal, VersionedRecord,
+    image::config_record,
+    state::{
+        Broker, ConfigKind, ConfigMap, ConfigResource, LeaderRecoveryState, Partition,
+        PartitionEpoch,
+    },
 };
 
 /// Creates topics. Each is created or refused on its own; those created appear together.

@@ -9,7 +9,7 @@ use ottla_security::Principal;
 use ottla_types::ErrorCode;
 
 use super::{Command, Controller, Draft};
-use crate::{DelegationToken, VersionedRecord, image::token_record};
+use crate::{VersionedRecord, image::token_record, state::DelegationToken};
 
 const MAX_LIFETIME: &str = "delegation.token.max.lifetime.ms";
 const EXPIRY_TIME: &str = "delegation.token.expiry.time.ms";

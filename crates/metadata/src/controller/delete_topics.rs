@@ -6,7 +6,7 @@ use ottla_protocol::metadata::{MetadataRecord, RemoveTopicRecord};
 use ottla_types::{ErrorCode, TopicId};
 
 use super::{Command, Controller, Draft};
-use crate::{Refusal, Topic, VersionedRecord};
+use crate::{Refusal, VersionedRecord, state::Topic};
 
 /// Deletes topics, by name or by id.
 #[derive(Clone, Debug, PartialEq, Eq)]

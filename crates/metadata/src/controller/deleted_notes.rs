@@ -7,9 +7,10 @@ use ottla_types::{LeaderEpoch, Mono, Saturate, TopicId, WallMs, system_topics::S
 
 use super::{Controller, Draft};
 use crate::{
-    ConfigKind, Consent, PartitionEpoch, Topic, changes,
+    Consent, changes,
     deleted::{self, Note, State, fields, has_note, stored_notes},
     deleted_remains::save_offset_topics,
+    state::{ConfigKind, PartitionEpoch, Topic},
 };
 
 /// The most kept topics, and the most partitions in them. Beyond that the oldest are purged.

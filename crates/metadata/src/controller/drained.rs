@@ -6,7 +6,7 @@
 use ottla_types::BrokerId;
 
 use super::{Controller, Draft};
-use crate::{ConfigResource, image::config_record};
+use crate::{image::config_record, state::ConfigResource};
 
 impl Controller {
     /// The text for a refusal because of the broker `id`, if it is drained.

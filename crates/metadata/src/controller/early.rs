@@ -9,7 +9,10 @@ use std::{collections::BTreeSet, time::Duration};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, PartitionIndex, TopicId, Uuid, extensions::ids};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
-use crate::{Consent, Partition, Topic};
+use crate::{
+    Consent,
+    state::{Partition, Topic},
+};
 
 /// The directory id with which a broker asks to take a replica out of its ISR and its leadership, if the partition can
 /// do without it (E2). The controller records the `LOST` id, as for a full disk, or refuses with `NOT_ENOUGH_REPLICAS`.

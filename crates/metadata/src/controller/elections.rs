@@ -6,7 +6,10 @@ use super::{
     Command, Controller, Draft,
     partition_change::{Election, PartitionChange, Rules},
 };
-use crate::{Broker, Partition, Refusal, Topic, VersionedRecord};
+use crate::{
+    Refusal, VersionedRecord,
+    state::{Broker, Partition, Topic},
+};
 
 /// A change of one broker that is decided together with the changes of its partitions, and so is not in the
 /// image yet.

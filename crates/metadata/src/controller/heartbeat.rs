@@ -19,8 +19,9 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Offset, Uuid};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
 use crate::{
-    Broker, Partition, Refusal, VersionedRecord,
+    Refusal, VersionedRecord,
     image::{FENCE, IN_CONTROLLED_SHUTDOWN, UNFENCE},
+    state::{Broker, Partition},
 };
 
 /// A heartbeat: the broker is alive, and reports its metadata offset, its log directories, and whether it

@@ -12,7 +12,10 @@ use super::{
     elections::BrokerChange,
     partition_change::{Election, PartitionChange},
 };
-use crate::{LeaderRecoveryState, Partition, PartitionEpoch, Refusal, Topic};
+use crate::{
+    Refusal,
+    state::{LeaderRecoveryState, Partition, PartitionEpoch, Topic},
+};
 
 /// A broker proposes in-sync sets for partitions that it leads.
 #[derive(Clone, Debug, PartialEq, Eq)]

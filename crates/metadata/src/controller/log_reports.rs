@@ -24,8 +24,8 @@ use super::{
     partition_change::PartitionChange,
 };
 use crate::{
-    Broker, Consent, LogCondition, LogReport, Partition, Refusal, ReportLogs, Topic,
-    VersionedRecord,
+    Consent, LogCondition, LogReport, Refusal, ReportLogs, VersionedRecord,
+    state::{Broker, Partition, Topic},
 };
 
 type Id = (TopicId, PartitionIndex);

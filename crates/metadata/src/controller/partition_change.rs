@@ -16,8 +16,9 @@ use ottla_protocol::metadata::{MetadataRecord, PartitionChangeRecord};
 use ottla_types::{BrokerId, PartitionIndex, TopicId, Uuid};
 
 use crate::{
-    LeaderRecoveryState, MetadataVersion, Partition, VersionedRecord,
+    MetadataVersion, VersionedRecord,
     image::{LEADER_UNCHANGED, leader_number, numbers},
+    state::{LeaderRecoveryState, Partition},
 };
 
 /// The kind of an election, which determines the replicas that may win.

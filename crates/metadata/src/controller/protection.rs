@@ -16,8 +16,9 @@ use ottla_types::{
 
 use super::Controller;
 use crate::{
-    ConfigKind, ConfigMap, Refusal, VersionedRecord,
+    Refusal, VersionedRecord,
     image::config_record,
+    state::{ConfigKind, ConfigMap},
     system_topics::{find, is_configurable, value_in_effect},
 };
 

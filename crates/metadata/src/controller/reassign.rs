@@ -13,7 +13,10 @@ use super::{
     elections::{BrokerChange, ElectedLeaders},
     partition_change::PartitionChange,
 };
-use crate::{Partition, Refusal, Topic, VersionedRecord};
+use crate::{
+    Refusal, VersionedRecord,
+    state::{Partition, Topic},
+};
 
 /// Starts or cancels reassignments. Reply: each topic with the outcome per partition.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
 use super::{Command, Controller, Draft, elections::BrokerChange};
 use crate::{
-    Broker, Consent, Endpoint, LevelRange, MetadataVersion, Refusal, RegisteredController,
-    VersionedRecord,
+    Consent, MetadataVersion, Refusal, VersionedRecord,
+    state::{Broker, Endpoint, LevelRange, RegisteredController},
 };
 
 /// A broker registers. Reply: its broker epoch.
@@ -101,8 +101,9 @@ impl Command for UnregisterBroker {
             return Err(Refusal::new(ErrorCode::BROKER_ID_NOT_REGISTERED, message));
         };
         draft.allow_splitting();
-        let holds =
-            |p: &crate::Partition| p.isr.contains(&id) || p.eligible_leader_replicas.contains(&id);
+        let holds = |p: &crate::state::Partition| {
+            p.isr.contains(&id) || p.eligible_leader_replicas.contains(&id)
+        };
         controller.change_partitions(BrokerChange::remove(id), holds, draft);
         let record = UnregisterBrokerRecord {
             broker_id: id.0,
@@ -271,7 +272,7 @@ impl Controller {
         let named = request
             .features
             .iter()
-            .filter(|(name, _)| *name != crate::KRAFT_VERSION);
+            .filter(|(name, _)| *name != crate::state::KRAFT_VERSION);
         let named = named.map(|(name, range)| (name.as_str(), *range));
         let unnamed = finalized
             .iter()

@@ -13,9 +13,10 @@ use ottla_types::{
 
 use super::{Controller, Draft};
 use crate::{
-    ConfigKind, ConfigMap, Refusal, Topic,
+    Refusal,
     deleted::{self, Note},
     image::config_record,
+    state::{ConfigKind, ConfigMap, Topic},
 };
 
 /// A topic that a copy may replace, and the settings that the copy then has.

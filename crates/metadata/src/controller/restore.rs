@@ -6,7 +6,11 @@ use ottla_types::{
 };
 
 use super::Controller;
-use crate::{ConfigMap, ConfigResource, Refusal, VersionedRecord, image::producer_ids_record};
+use crate::{
+    Refusal, VersionedRecord,
+    image::producer_ids_record,
+    state::{ConfigMap, ConfigResource},
+};
 
 /// Removes the `altered` keys from the settings that a restored topic gets when its retention is enabled. The operator's
 /// value then stays, even if it equals the one that the restore has set. Returns whether a key was removed.

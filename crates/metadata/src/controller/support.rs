@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_types::ErrorCode;
 
 use super::Controller;
-use crate::{ConfigMap, Consent, Refusal};
+use crate::{Consent, Refusal, state::ConfigMap};
 
 impl Controller {
     /// Checks that all registered brokers and voters have a feature.

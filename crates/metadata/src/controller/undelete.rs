@@ -20,12 +20,13 @@ use ottla_types::{
 
 use super::{Command, Controller, Draft, MAX_ATOMIC_RECORDS};
 use crate::{
-    ConfigKind, ConfigMap, Consent, Partition, PartitionEpoch, Refusal, VersionedRecord,
+    Consent, Refusal, VersionedRecord,
     deleted::{
         self, Note, Source, State,
         fields::{self, Placement},
     },
     image::config_record,
+    state::{ConfigKind, ConfigMap, Partition, PartitionEpoch},
 };
 
 impl Command for Change {

@@ -6,8 +6,9 @@ use ottla_types::ErrorCode;
 
 use super::{Command, Controller, Draft};
 use crate::{
-    ELR_VERSION, Feature, KRAFT_VERSION, LevelRange, MetadataVersion, Refusal,
-    bootstrap::feature_level, supported_features,
+    MetadataVersion, Refusal,
+    bootstrap::feature_level,
+    state::{ELR_VERSION, Feature, KRAFT_VERSION, LevelRange, supported_features},
 };
 
 /// Finalizes new levels of features. If one update is refused, none is made.

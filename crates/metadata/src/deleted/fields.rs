@@ -6,7 +6,10 @@ use ottla_types::{
 };
 
 use super::{record, shard, with_prefix};
-use crate::{ConfigMap, Image, Partition, Topic, VersionedRecord};
+use crate::{
+    Image, VersionedRecord,
+    state::{ConfigMap, Partition, Topic},
+};
 
 /// The most bytes in one record, so that a full batch of them stays below Apache Kafka's limit of 8 MiB.
 const PIECE_BYTES: usize = 4000;

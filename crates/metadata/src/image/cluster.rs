@@ -9,7 +9,7 @@ use ottla_protocol::metadata::{
 };
 use ottla_types::{BrokerEpoch, BrokerId, Uuid};
 
-use crate::{LevelRange, MetadataVersion, ReplayFault, VersionedRecord};
+use crate::{MetadataVersion, ReplayFault, VersionedRecord, state::LevelRange};
 
 /// Where a node listens.
 #[derive(Clone, Debug, PartialEq, Eq)]

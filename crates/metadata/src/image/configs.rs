@@ -265,7 +265,7 @@ pub(crate) fn config_record(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AlterConfigs, ConfigChange, ConfigOperation};
+    use crate::commands::{AlterConfigs, ConfigChange, ConfigOperation};
 
     #[test]
     fn debug_output_has_no_password_of_a_broker() {

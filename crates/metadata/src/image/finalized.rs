@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use ottla_protocol::metadata::FeatureLevelRecord;
 
 use crate::{
-    ELR_VERSION, KRAFT_VERSION, MetadataVersion, VersionedRecord, bootstrap::feature_level,
+    MetadataVersion, VersionedRecord,
+    bootstrap::feature_level,
+    state::{ELR_VERSION, KRAFT_VERSION},
 };
 
 /// The finalized level of every feature, `metadata.version` among them.

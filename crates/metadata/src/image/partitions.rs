@@ -101,7 +101,7 @@ mod tests {
     use ottla_types::{BrokerId, LeaderEpoch, Uuid};
 
     use super::*;
-    use crate::{LeaderRecoveryState, PartitionEpoch};
+    use crate::state::{LeaderRecoveryState, PartitionEpoch};
 
     fn led_by(leader: i32) -> Partition {
         Partition {

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_metadata::{
-    Image, LeaderRecoveryState, Partition, ProducerIdBlock, TopicChanges, topic_changes,
+    Image,
+    commands::ProducerIdBlock,
+    state::{LeaderRecoveryState, Partition, TopicChanges, topic_changes},
 };
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_types::{BrokerId, PartitionIndex, Uuid};

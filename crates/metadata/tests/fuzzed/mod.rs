@@ -6,12 +6,15 @@ use std::time::Duration;
 
 use history::{History, check_available, check_settled, check_unclean_restart};
 use ottla_metadata::{
-    AllocateProducerIds, AlterPartitions, AssignReplicasToDirs, Command, ConfigChange,
-    ConfigOperation, ConfigResource, CreatePartitions, CreateTopics, DeleteTopics,
-    DirectoryAssignment, ELR_VERSION, ElectLeaders, ElectionKind, FeatureUpdate, FeatureUpdateKind,
-    IncrementalAlterConfigs, IsrMember, IsrProposal, LostContact, ManualAssignment,
-    MetadataVersion, MorePartitions, NewTopic, Partition, ReassignPartitions, Refusal, Topic,
-    TopicSelector, UnregisterBroker, UpdateFeatures,
+    Command, MetadataVersion, Refusal,
+    commands::{
+        AllocateProducerIds, AlterPartitions, AssignReplicasToDirs, ConfigChange, ConfigOperation,
+        CreatePartitions, CreateTopics, DeleteTopics, DirectoryAssignment, ElectLeaders,
+        ElectionKind, FeatureUpdate, FeatureUpdateKind, IncrementalAlterConfigs, IsrMember,
+        IsrProposal, LostContact, ManualAssignment, MorePartitions, NewTopic, ReassignPartitions,
+        TopicSelector, UnregisterBroker, UpdateFeatures,
+    },
+    state::{ConfigResource, ELR_VERSION, Partition, Topic},
 };
 use ottla_types::{BrokerEpoch, BrokerId, PartitionIndex, Uuid};
 

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use ottla_metadata::{
-    Consent, CreateTopics, DeleteTopics, MetadataVersion, NewTopic, RegisterBroker, TopicSelector,
-    deleted, deleted_remains::lost_offset_topics,
+    Consent, MetadataVersion,
+    commands::{CreateTopics, DeleteTopics, NewTopic, RegisterBroker, TopicSelector},
+    deleted,
+    deleted_remains::lost_offset_topics,
 };
 use ottla_protocol::deleted_topics::{Action, Change, Undelete};
 use ottla_types::{ErrorCode, PartitionIndex, TopicId, Uuid, WallMs, system_topics::OFFSETS_TOPIC};

@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use ottla_metadata::{
-    AssignReplicasToDirs, ConfigChange, ConfigOperation, ConfigResource, CreateTopics,
-    DirectoryAssignment, IncrementalAlterConfigs, MetadataVersion, NewTopic, Partition,
-    RegisterBroker, UnregisterBroker,
+    MetadataVersion,
+    commands::{
+        AssignReplicasToDirs, ConfigChange, ConfigOperation, CreateTopics, DirectoryAssignment,
+        IncrementalAlterConfigs, NewTopic, RegisterBroker, UnregisterBroker,
+    },
+    state::{ConfigResource, Partition},
 };
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, PartitionIndex, TopicId, Uuid};
 

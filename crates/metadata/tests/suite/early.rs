@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use ottla_metadata::{
-    AlterPartitions, AssignReplicasToDirs, CreateTopics, DirectoryAssignment, IsrMember,
-    IsrProposal, ManualAssignment, MetadataVersion, NewTopic, Partition, SilentBroker,
-    WITHDRAWN_DIRECTORY,
+    MetadataVersion, WITHDRAWN_DIRECTORY,
+    commands::{
+        AlterPartitions, AssignReplicasToDirs, CreateTopics, DirectoryAssignment, IsrMember,
+        IsrProposal, ManualAssignment, NewTopic, SilentBroker,
+    },
+    state::Partition,
 };
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex, Uuid};
 

@@ -1,9 +1,12 @@
 //! Features that are enabled in a running cluster.
 
 use ottla_metadata::{
-    ConfigChange, ConfigKind, ConfigOperation, ConfigResource, CreateAcls, ELR_VERSION,
-    FeatureUpdate, FeatureUpdateKind, IncrementalAlterConfigs, RegisterController,
-    UnregisterController, UpdateFeatures, VersionedRecord, supported_features,
+    VersionedRecord,
+    commands::{
+        ConfigChange, ConfigOperation, CreateAcls, FeatureUpdate, FeatureUpdateKind,
+        IncrementalAlterConfigs, RegisterController, UnregisterController, UpdateFeatures,
+    },
+    state::{ConfigKind, ConfigResource, ELR_VERSION, supported_features},
 };
 use ottla_security::{
     Principal,

@@ -1,8 +1,9 @@
 //! The settings of share groups that only some nodes support.
 
 use ottla_metadata::{
-    ConfigChange, ConfigKind, ConfigOperation, ConfigResource, Consent, IncrementalAlterConfigs,
-    MetadataVersion, RegisterBroker,
+    Consent, MetadataVersion,
+    commands::{ConfigChange, ConfigOperation, IncrementalAlterConfigs, RegisterBroker},
+    state::{ConfigKind, ConfigResource},
 };
 use ottla_types::Uuid;
 

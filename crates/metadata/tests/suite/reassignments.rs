@@ -1,9 +1,12 @@
 //! Partitions that get other replicas.
 
 use ottla_metadata::{
-    AlterPartitions, ConfigChange, ConfigOperation, ConfigResource, CreateTopics,
-    IncrementalAlterConfigs, IsrMember, IsrProposal, LogCondition, LogReport, MetadataVersion,
-    NewTopic, Partition, ReassignPartitions, ReportLogs,
+    LogCondition, LogReport, MetadataVersion, ReportLogs,
+    commands::{
+        AlterPartitions, ConfigChange, ConfigOperation, CreateTopics, IncrementalAlterConfigs,
+        IsrMember, IsrProposal, NewTopic, ReassignPartitions,
+    },
+    state::{ConfigResource, Partition},
 };
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};
 
@@ -179,11 +182,11 @@ fn a_cordoned_broker_keeps_its_replicas_and_gets_no_new_one() {
 
 #[test]
 fn a_stored_cordon_counts_before_the_heartbeat_that_reports_it() {
-    use ottla_metadata::{AlterConfigs, ConfigResource};
+    use ottla_metadata::{commands::AlterConfigs, state::ConfigResource};
     let store = |world: &mut World, value: &str| {
         let entry = ("cordoned.log.dirs".to_owned(), Some(value.to_owned()));
         let resource = ConfigResource {
-            kind: ottla_metadata::ConfigKind::BROKER,
+            kind: ottla_metadata::state::ConfigKind::BROKER,
             name: "3".into(),
         };
         let decided = world.decide(AlterConfigs {

@@ -2,8 +2,10 @@
 
 use ottla_config::{Scope, Sources, keys};
 use ottla_metadata::{
-    AlterConfigs, ConfigKind, ConfigResource, CreateTopics, DeleteTopics, MetadataVersion,
-    NewTopic, TopicSelector, system_topics::deviations,
+    MetadataVersion,
+    commands::{AlterConfigs, CreateTopics, DeleteTopics, NewTopic, TopicSelector},
+    state::{ConfigKind, ConfigResource},
+    system_topics::deviations,
 };
 use ottla_types::system_topics::{
     CATALOGUE_TOPIC, HIGHEST_SCHEMA_ID, Identity, OWNER, OwnSetting, REGISTRY, RELEASED,

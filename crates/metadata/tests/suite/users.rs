@@ -1,6 +1,9 @@
 //! The lifetime of SCRAM users, and of their delegation tokens.
 
-use ottla_metadata::{CreateDelegationToken, MAX_RECORDS_PER_DECISION, MetadataVersion};
+use ottla_metadata::{
+    MetadataVersion,
+    commands::{CreateDelegationToken, MAX_RECORDS_PER_DECISION},
+};
 use ottla_protocol::messages::{
     AlterUserScramCredentialsRequest,
     alter_user_scram_credentials_request::{ScramCredentialDeletion, ScramCredentialUpsertion},

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use ottla_config::{BrokerConfig, Properties, Sources};
 use ottla_metadata::{
-    Activate, Bootstrap, Broker, BrokerHeartbeat, Command, Controller, ControllerConfig, Decision,
-    Endpoint, HeartbeatReply, Image, MetadataVersion, Moment, Position, Refusal, RegisterBroker,
-    Tick, VersionedRecord, supported_features,
+    Bootstrap, Command, Controller, ControllerConfig, Decision, Image, MetadataVersion, Moment,
+    Position, Refusal, VersionedRecord,
+    commands::{Activate, BrokerHeartbeat, HeartbeatReply, RegisterBroker, Tick},
+    state::{Broker, Endpoint, supported_features},
 };
 use ottla_types::{BrokerEpoch, BrokerId, LeaderEpoch, Mono, Now, Offset, Uuid, WallMs};
 

@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, ops::Deref, sync::atomic::AtomicU64};
 
-use ottla_metadata::{ConfigKind, Refusal};
+use ottla_metadata::{Refusal, state::ConfigKind};
 use ottla_protocol::ApiKey;
 use ottla_security::{
     Principal,

@@ -11,7 +11,7 @@ use std::{
 };
 
 use ottla_config::BrokerConfig;
-use ottla_metadata::{ClientQuotas, QuotaEntity};
+use ottla_metadata::state::{ClientQuotas, QuotaEntity};
 use ottla_security::quota::{Client, Limiter, Limits, Name, Rate, TokenBucket, Usage, Window};
 use ottla_types::{Mono, Saturate};
 use parking_lot::Mutex;

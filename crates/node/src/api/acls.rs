@@ -5,7 +5,10 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ottla_metadata::{CreateAcls, DeleteAcls, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::{CreateAcls, DeleteAcls},
+};
 use ottla_protocol::messages::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
     DescribeAclsRequest, DescribeAclsResponse,

@@ -2,7 +2,7 @@
 //!
 //! KIPs: 546.
 
-use ottla_metadata::{QuotaEntity, Refusal, quota_entity};
+use ottla_metadata::{Refusal, commands::quota_entity, state::QuotaEntity};
 use ottla_protocol::messages::{
     AlterClientQuotasRequest, AlterClientQuotasResponse,
     alter_client_quotas_response::{EntityData, EntryData},

@@ -10,8 +10,9 @@ mod own;
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_metadata::{
-    AlterConfigs, ConfigChange, ConfigKind, ConfigOperation, ConfigResource,
-    IncrementalAlterConfigs, Refusal as ControllerRefusal,
+    Refusal as ControllerRefusal,
+    commands::{AlterConfigs, ConfigChange, ConfigOperation, IncrementalAlterConfigs},
+    state::{ConfigKind, ConfigResource},
 };
 use ottla_protocol::messages::{
     AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest,

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::ReassignPartitions;
+use ottla_metadata::commands::ReassignPartitions;
 use ottla_protocol::messages::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
     alter_partition_reassignments_response::{

@@ -6,7 +6,7 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::KRAFT_VERSION;
+use ottla_metadata::state::KRAFT_VERSION;
 use ottla_protocol::{
     ApiKey,
     messages::v4_4::{

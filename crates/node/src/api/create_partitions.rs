@@ -4,7 +4,10 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{CreatePartitions, MorePartitions, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::{CreatePartitions, MorePartitions},
+};
 use ottla_protocol::messages::{
     CreatePartitionsRequest, CreatePartitionsResponse,
     create_partitions_response::CreatePartitionsTopicResult,

@@ -5,7 +5,10 @@
 use std::borrow::Cow;
 
 use ottla_config::ConfigMap;
-use ottla_metadata::{CreateTopics, Refusal, TopicOutcome};
+use ottla_metadata::{
+    Refusal,
+    commands::{CreateTopics, TopicOutcome},
+};
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse,
     create_topics_request::CreatableTopic,

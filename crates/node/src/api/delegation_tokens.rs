@@ -5,7 +5,10 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{ChangeTokenExpiry, CreateDelegationToken, DelegationToken};
+use ottla_metadata::{
+    commands::{ChangeTokenExpiry, CreateDelegationToken},
+    state::DelegationToken,
+};
 use ottla_protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
     DescribeDelegationTokenResponse, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,

@@ -7,7 +7,11 @@ mod deleted;
 
 use std::borrow::Cow;
 
-use ottla_metadata::{DeleteTopics, DeletedTopic, Image, Refusal, TopicSelector, system_topics};
+use ottla_metadata::{
+    Image, Refusal,
+    commands::{DeleteTopics, DeletedTopic, TopicSelector},
+    system_topics,
+};
 use ottla_protocol::deleted_topics::{Change, Message};
 use ottla_protocol::messages::{
     DeleteTopicsRequest, DeleteTopicsResponse, delete_topics_request::DeleteTopicState,

@@ -5,7 +5,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ottla_metadata::{ClientQuotas, QuotaEntity};
+use ottla_metadata::state::{ClientQuotas, QuotaEntity};
 use ottla_protocol::messages::{
     DescribeClientQuotasRequest, DescribeClientQuotasResponse,
     describe_client_quotas_request::ComponentData,

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 
 use ottla_config::{ConfigMap, ConfigSource, Described};
-use ottla_metadata::{ConfigKind, Image, check_topic_name};
+use ottla_metadata::{Image, commands::check_topic_name, state::ConfigKind};
 use ottla_protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse,
     describe_configs_request::DescribeConfigsResource,

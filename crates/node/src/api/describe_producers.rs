@@ -4,7 +4,7 @@
 
 use std::{borrow::Cow, collections::BTreeSet};
 
-use ottla_metadata::check_topic_name;
+use ottla_metadata::commands::check_topic_name;
 use ottla_protocol::messages::{
     DescribeProducersRequest, DescribeProducersResponse,
     describe_producers_request::TopicRequest,

@@ -5,7 +5,11 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{Image, Partition, Topic, check_topic_name};
+use ottla_metadata::{
+    Image,
+    commands::check_topic_name,
+    state::{Partition, Topic},
+};
 use ottla_protocol::messages::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
     describe_topic_partitions_request::TopicRequest,

@@ -5,7 +5,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ottla_metadata::ScramCredentials;
+use ottla_metadata::state::ScramCredentials;
 use ottla_protocol::messages::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
     describe_user_scram_credentials_response::{

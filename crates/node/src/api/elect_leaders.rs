@@ -4,7 +4,10 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{ElectLeaders, ElectedLeaders, ElectionKind, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::{ElectLeaders, ElectedLeaders, ElectionKind},
+};
 use ottla_protocol::messages::{
     ElectLeadersRequest, ElectLeadersResponse,
     elect_leaders_request::TopicPartitions,

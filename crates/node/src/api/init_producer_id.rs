@@ -3,7 +3,7 @@
 //! KIPs: 98, 360 (a producer that recovers), 730 (ids in blocks). The id of a transactional producer comes from the
 //! coordinator of its transactional id.
 
-use ottla_metadata::AllocateProducerIds;
+use ottla_metadata::commands::AllocateProducerIds;
 use ottla_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse};
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_transactions::{Producer, Reply as Answer, Request};

@@ -4,7 +4,7 @@
 
 use std::{borrow::Cow, collections::BTreeSet};
 
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_protocol::messages::{
     ListConfigResourcesRequest, ListConfigResourcesResponse,
     list_config_resources_response::ConfigResource,

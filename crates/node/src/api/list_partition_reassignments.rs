@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{ListReassignments, Partition};
+use ottla_metadata::{commands::ListReassignments, state::Partition};
 use ottla_protocol::messages::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
     list_partition_reassignments_response::{

@@ -8,9 +8,12 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_metadata::{
-    AllocateProducerIds, AssignReplicasToDirs, BrokerHeartbeat, DirectoryAssignment, Endpoint,
-    LevelRange, Refusal, RegisterBroker, RegisterController, ReportLogs, UnregisterBroker,
-    UnregisterController,
+    Refusal, ReportLogs,
+    commands::{
+        AllocateProducerIds, AssignReplicasToDirs, BrokerHeartbeat, DirectoryAssignment,
+        RegisterBroker, RegisterController, UnregisterBroker, UnregisterController,
+    },
+    state::{Endpoint, LevelRange},
 };
 use ottla_protocol::messages::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AssignReplicasToDirsRequest,

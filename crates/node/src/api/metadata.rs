@@ -6,7 +6,11 @@
 
 use std::{borrow::Cow, collections::BTreeSet};
 
-use ottla_metadata::{Image, Partition, Topic, check_topic_name};
+use ottla_metadata::{
+    Image,
+    commands::check_topic_name,
+    state::{Partition, Topic},
+};
 use ottla_protocol::messages::{
     MetadataRequest, MetadataResponse,
     metadata_request::MetadataRequestTopic,

@@ -8,7 +8,7 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use ottla_groups::{GroupReply, GroupRequest, starts_forced_reset};
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse,
     offset_commit_request::OffsetCommitRequestTopic,

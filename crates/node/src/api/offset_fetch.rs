@@ -9,7 +9,7 @@ use std::{
 };
 
 use ottla_groups::{GroupReply, GroupRequest};
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_protocol::messages::{
     OffsetFetchRequest, OffsetFetchResponse,
     offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics},

@@ -26,7 +26,7 @@ const TIMEOUT_MS: i32 = 30_000;
 
 const REFUSED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 
-/// Passes the request to this node's [`Quorum`](crate::Quorum).
+/// Passes the request to this node's [`Quorum`](ottla_quorum::Quorum).
 fn ask(
     call: &mut Call<'_>,
     request: Admitted<(Request, usize)>,

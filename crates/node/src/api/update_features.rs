@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use ottla_metadata::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
+use ottla_metadata::commands::{FeatureUpdate, FeatureUpdateKind, UpdateFeatures};
 use ottla_protocol::messages::{
     UpdateFeaturesRequest, UpdateFeaturesResponse, update_features_response::UpdatableFeatureResult,
 };

@@ -17,7 +17,7 @@ use ottla_groups::{
     RegexMatches, ShareCallId, ShareStateCall, ShareStateRequest, ShareStateResult, TopicFilter,
     Topics, Transaction, WriteId,
 };
-use ottla_metadata::CreateTopics;
+use ottla_metadata::commands::CreateTopics;
 use ottla_protocol::{
     RecordError,
     group::GroupKey,

@@ -9,7 +9,7 @@ use std::{
     sync::atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
-use ottla_metadata::{ConfigKind, Image, ProducerIdBlock, Refusal};
+use ottla_metadata::{Image, Refusal, commands::ProducerIdBlock, state::ConfigKind};
 use ottla_types::{ProducerId, system_topics::PRODUCER_ID_FLOOR};
 use parking_lot::Mutex;
 use tracing::{info, warn};

@@ -5,7 +5,10 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::{CreateTopics, NewTopic, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::{CreateTopics, NewTopic},
+};
 use ottla_quorum::{ForwardedClient, MetadataCommand, MetadataRequest};
 use ottla_tiering::METADATA_TOPIC;
 use ottla_types::{

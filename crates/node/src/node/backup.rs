@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_types::{BrokerId, Now, WallMs, extensions::cluster_settings::BACKUP_BROKERS};
 
 use super::Node;

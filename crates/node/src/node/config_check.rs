@@ -7,7 +7,7 @@ use ottla_config::{
     BrokerConfig, ConfigMap, Mistake, Scope, SkippedKey, entries_to_validate,
     validate_dynamic_broker,
 };
-use ottla_metadata::{ConfigKind, Refusal};
+use ottla_metadata::{Refusal, state::ConfigKind};
 use ottla_types::ErrorCode;
 
 use super::Node;

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::TopicChanges;
+use ottla_metadata::state::TopicChanges;
 use ottla_types::{LeaderEpoch, Mono, PartitionIndex, ProducerId};
 use parking_lot::Mutex;
 

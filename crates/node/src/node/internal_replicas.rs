@@ -9,8 +9,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::{
-    Broker, ConfigChange, ConfigKind, ConfigOperation, ConfigResource, ElectedLeaders, Image,
-    IncrementalAlterConfigs, Partition, ReassignPartitions, Refusal, Topic, USUAL_REPLICAS,
+    Image, Refusal, USUAL_REPLICAS,
+    commands::{
+        ConfigChange, ConfigOperation, ElectedLeaders, IncrementalAlterConfigs, ReassignPartitions,
+    },
+    state::{Broker, ConfigKind, ConfigResource, Partition, Topic},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_metadata::AllocateProducerIds;
+use ottla_metadata::commands::AllocateProducerIds;
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::Now;
 

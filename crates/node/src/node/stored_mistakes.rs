@@ -1,7 +1,7 @@
 //! The part of the health report about stored settings that this release refuses in a change.
 
 use ottla_config::{Scope, dynamic_mistakes, invalid_keys};
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_types::text::Quoted;
 
 use super::Node;

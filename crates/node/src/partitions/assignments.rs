@@ -13,9 +13,9 @@ use std::{
 };
 
 use ottla_metadata::{
-    AssignReplicasToDirs, ConfigKind, Consent, DirectoryAssignment, Image,
-    Partition as PartitionRecord, PartitionEpoch, Refusal, TopicChanges, UNREACHABLE_DIRECTORY,
-    WITHDRAWN_DIRECTORY,
+    Consent, Image, Refusal, UNREACHABLE_DIRECTORY, WITHDRAWN_DIRECTORY,
+    commands::{AssignReplicasToDirs, DirectoryAssignment},
+    state::{ConfigKind, Partition as PartitionRecord, PartitionEpoch, TopicChanges},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_types::{

@@ -12,7 +12,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_types::{BrokerId, Saturate, TopicId, Uuid};
 use parking_lot::Mutex;
 use tracing::warn;

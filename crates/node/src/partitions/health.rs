@@ -3,7 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::TopicConfig;
-use ottla_metadata::{ConfigKind, ConfigMap, Image, deleted};
+use ottla_metadata::{
+    Image, deleted,
+    state::{ConfigKind, ConfigMap},
+};
 use ottla_types::{
     Mono, TopicId, held_retention,
     repartition::{self, Role},

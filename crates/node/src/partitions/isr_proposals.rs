@@ -8,7 +8,9 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_metadata::{
-    AlterPartitions, Image, IsrMember, IsrOutcome, IsrProposal as Proposal, PartitionEpoch, Refusal,
+    Image, Refusal,
+    commands::{AlterPartitions, IsrMember, IsrOutcome, IsrProposal as Proposal},
+    state::PartitionEpoch,
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_replication::IsrProposal;

@@ -26,7 +26,10 @@ use std::{
     time::Duration,
 };
 
-use ottla_metadata::{Image, Partition as PartitionRecord, Topic};
+use ottla_metadata::{
+    Image,
+    state::{Partition as PartitionRecord, Topic},
+};
 use ottla_replication::LeaderUpdate;
 use ottla_storage::{ReplicaState, directory::PartitionDirectory};
 use ottla_types::{

@@ -3,7 +3,8 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ottla_metadata::{
-    Consent, Image, LogCondition, LogReport, Partition as PartitionRecord, ReportLogs, TopicChanges,
+    Consent, Image, LogCondition, LogReport, ReportLogs,
+    state::{Partition as PartitionRecord, TopicChanges},
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::directory::inventory::ReplicaId;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_types::{ErrorCode, PartitionIndex, TopicId};
 
 use super::{HostedPartitions, partition::Partition};

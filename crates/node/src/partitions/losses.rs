@@ -19,7 +19,10 @@ use std::{
 };
 
 use ottla_metadata::{
-    ConfigChange, ConfigOperation, ConfigResource, Image, IncrementalAlterConfigs, Refusal, deleted,
+    Image, Refusal,
+    commands::{ConfigChange, ConfigOperation, IncrementalAlterConfigs},
+    deleted,
+    state::ConfigResource,
 };
 use ottla_protocol::scrub_report::OpenLoss;
 use ottla_quorum::{MetadataCommand, MetadataRequest};

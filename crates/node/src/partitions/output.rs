@@ -35,10 +35,10 @@ pub enum Output {
     /// A partition is to be moved to another log directory: see [`Node::take_move`](crate::Node::take_move).
     Move,
     /// A log directory was taken offline. Tell the quorum with
-    /// [`Quorum::directory_failed`](crate::Quorum::directory_failed), or end the process if it is fatal.
+    /// [`Quorum::directory_failed`](ottla_quorum::Quorum::directory_failed), or end the process if it is fatal.
     DirectoryFailed(FailedDirectory),
     /// A command for the active controller, or a request to the metadata quorum: pass it to the thread that
-    /// runs the [`Quorum`](crate::Quorum).
+    /// runs the [`Quorum`](ottla_quorum::Quorum).
     Metadata(MetadataRequest),
     /// Load the coordinator of this partition of an internal topic, off the request path, with
     /// [`Node::load_coordinator`](crate::Node::load_coordinator).

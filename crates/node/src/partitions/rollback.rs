@@ -10,7 +10,10 @@ use std::{
 };
 
 use ottla_metadata::{
-    ConfigChange, ConfigOperation, ConfigResource, Image, IncrementalAlterConfigs, changes, deleted,
+    Image, changes,
+    commands::{ConfigChange, ConfigOperation, IncrementalAlterConfigs},
+    deleted,
+    state::ConfigResource,
 };
 use ottla_quorum::{MetadataCommand, MetadataRequest};
 use ottla_storage::{StorageError, directory::inventory::ReplicaId};

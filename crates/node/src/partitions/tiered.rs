@@ -7,7 +7,10 @@
 
 use std::sync::Arc;
 
-use ottla_metadata::{ConfigKind, ConfigResource, Image, TopicChanges};
+use ottla_metadata::{
+    Image,
+    state::{ConfigKind, ConfigResource, TopicChanges},
+};
 use ottla_types::{
     system_topics::{CATALOGUE_TOPIC, SystemTopic},
     text::counted,

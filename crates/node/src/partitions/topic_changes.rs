@@ -4,7 +4,8 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ottla_config::TopicConfig;
 use ottla_metadata::{
-    ConfigKind, Image, Partition as PartitionRecord, Topic, TopicChanges, deleted,
+    Image, deleted,
+    state::{ConfigKind, Partition as PartitionRecord, Topic, TopicChanges},
 };
 use ottla_replication::LeaderUpdate;
 use ottla_storage::LogConfig;

@@ -14,7 +14,10 @@ use std::{
     sync::Arc,
 };
 
-use ottla_metadata::{ConfigKind, Image, Topic, TopicChanges};
+use ottla_metadata::{
+    Image,
+    state::{ConfigKind, Topic, TopicChanges},
+};
 use ottla_protocol::use_report;
 use ottla_storage::directory::inventory::topic_use::{StoredUse, TopicUse};
 use ottla_types::{

@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, sync::Arc};
 use ottla_config::{
     ConfigMap, Scope, SkippedKey, invalid_keys, no_dynamic_effect, resolve_group_lenient,
 };
-use ottla_metadata::{ConfigKind, ConfigResource, Image};
+use ottla_metadata::{
+    Image,
+    state::{ConfigKind, ConfigResource},
+};
 use ottla_types::extensions::subscriptions;
 
 use crate::{

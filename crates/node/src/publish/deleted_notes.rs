@@ -1,8 +1,9 @@
 //! Applies the changes of the controller's notes about deleted topics.
 
 use ottla_metadata::{
-    ConfigResource, Image,
+    Image,
     deleted::{self, Note, State},
+    state::ConfigResource,
 };
 use tracing::{info, warn};
 

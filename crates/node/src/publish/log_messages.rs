@@ -4,7 +4,10 @@
 
 mod isr;
 
-use ottla_metadata::{Image, Partition as PartitionRecord, Topic, TopicChanges};
+use ottla_metadata::{
+    Image,
+    state::{Partition as PartitionRecord, Topic, TopicChanges},
+};
 use ottla_types::{PartitionIndex, text::counted};
 use tracing::info;
 

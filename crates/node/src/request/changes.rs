@@ -5,7 +5,7 @@
 
 use std::fmt::Display;
 
-use ottla_metadata::{ConfigKind, ConfigOperation, Image};
+use ottla_metadata::{Image, commands::ConfigOperation, state::ConfigKind};
 use ottla_protocol::{
     deleted_topics::{Action, Change, Message},
     messages as m,

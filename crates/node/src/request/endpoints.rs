@@ -1,6 +1,6 @@
 //! The addresses of brokers as responses give them to clients.
 
-use ottla_metadata::{Broker, Image};
+use ottla_metadata::{Image, state::Broker};
 use ottla_types::BrokerId;
 
 use super::call::Call;

@@ -3,7 +3,7 @@
 //! The command deletes the copy, checks that the topic has no readers, and then undeletes the copy in the topic's place. A consumer
 //! that got an offset of the original after that check would use it in the new partitions.
 
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_types::{
     extensions::client_ids,
     repartition::{Role, STATE},

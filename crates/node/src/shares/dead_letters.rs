@@ -13,7 +13,10 @@ mod route;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ottla_metadata::{ConfigKind, ConfigResource, Image};
+use ottla_metadata::{
+    Image,
+    state::{ConfigKind, ConfigResource},
+};
 use ottla_shares::{DeliveryState, Reply, SharePartition};
 use ottla_types::{ErrorCode, Mono, Saturate, text::Quoted};
 use tracing::{error, info, warn};

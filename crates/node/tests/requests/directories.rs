@@ -65,7 +65,7 @@ fn described(node: &mut TestNode) -> BTreeMap<String, Result<Vec<(String, i32)>,
 fn assigned(node: &TestNode, topic: &str) -> Vec<Uuid> {
     let image = node.node().image();
     let topic = image.topics().by_name(topic).expect("a topic");
-    let directory = |partition: &ottla_metadata::Partition| {
+    let directory = |partition: &ottla_metadata::state::Partition| {
         partition.directory_of(node.node().node_id()).expect("ours")
     };
     topic.partitions.values().map(directory).collect()

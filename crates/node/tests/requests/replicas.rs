@@ -3,8 +3,9 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::Image;
-use ottla_node::{LinkEvent, LinkId, LinkOrder, Node, PeerClient, ReplicaFetchers};
+use ottla_node::{Node, PeerClient, ReplicaFetchers};
 use ottla_protocol::{
     ApiKey, Records, Response, encode_response,
     messages::{

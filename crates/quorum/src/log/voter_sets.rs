@@ -1,6 +1,6 @@
 //! Tracks the voter sets in the control records of the metadata log and its snapshots.
 
-use ottla_metadata::KRAFT_VERSION;
+use ottla_metadata::state::KRAFT_VERSION;
 use ottla_protocol::messages::{KRaftVersionRecord, VotersRecord};
 use ottla_records::{BatchView, Decompressor, control::ControlType};
 use ottla_types::Offset;

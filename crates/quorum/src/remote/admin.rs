@@ -8,9 +8,13 @@ use std::borrow::Cow;
 
 use ottla_links::OutgoingRequest;
 use ottla_metadata::{
-    AlterConfigs, ConfigKind, ConfigOperation, ConfigResource, CreatePartitions, DeleteTopics,
-    DeletedTopic, ElectLeaders, ElectionKind, FeatureUpdateKind, IncrementalAlterConfigs,
-    ReassignPartitions, Refusal, TopicSelector, UpdateFeatures,
+    Refusal,
+    commands::{
+        AlterConfigs, ConfigOperation, CreatePartitions, DeleteTopics, DeletedTopic, ElectLeaders,
+        ElectionKind, FeatureUpdateKind, IncrementalAlterConfigs, ReassignPartitions,
+        TopicSelector, UpdateFeatures,
+    },
+    state::{ConfigKind, ConfigResource},
 };
 use ottla_protocol::{
     Reader,

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use ottla_node::quorum_state::{self, FileVersion};
+use ottla_quorum::quorum_state::{self, FileVersion};
 use ottla_raft::{ElectionState, ReplicaKey};
 use ottla_storage::{
     fs::FileSystem,

@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, path::Path};
 
-use ottla_metadata::{AlterConfigs, ConfigResource};
+use ottla_metadata::{commands::AlterConfigs, state::ConfigResource};
 use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_quorum::{
     Envelope, ForwardedClient, METADATA_DIRECTORY, MetadataCommand, MetadataRequest, OpaqueCommand,

@@ -7,10 +7,13 @@ use std::{
 
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_metadata::{
-    AlterConfigs, ConfigChange, ConfigKind, ConfigOperation, ConfigResource, CreatePartitions,
-    DeleteTopics, ElectLeaders, ElectionKind, FeatureUpdate, FeatureUpdateKind,
-    IncrementalAlterConfigs, MorePartitions, ReassignPartitions, Refusal, TopicSelector,
-    UnregisterBroker, UpdateFeatures,
+    Refusal,
+    commands::{
+        AlterConfigs, ConfigChange, ConfigOperation, CreatePartitions, DeleteTopics, ElectLeaders,
+        ElectionKind, FeatureUpdate, FeatureUpdateKind, IncrementalAlterConfigs, MorePartitions,
+        ReassignPartitions, TopicSelector, UnregisterBroker, UpdateFeatures,
+    },
+    state::{ConfigKind, ConfigResource},
 };
 use ottla_node::{Admission, Answered, ConnectionFacts, Operation, Resource};
 use ottla_protocol::{ApiKey, Request, messages as m};

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use ottla_config::SecurityProtocol::{self, Plaintext, SaslPlaintext, SaslSsl, Ssl};
 use ottla_links::{LinkEvent, LinkOrder};
-use ottla_metadata::{BrokerHeartbeat, Endpoint, RegisterBroker, supported_features};
+use ottla_metadata::{
+    commands::{BrokerHeartbeat, RegisterBroker},
+    state::{Endpoint, supported_features},
+};
 use ottla_protocol::{
     ApiKey, encode_response,
     messages::{ApiVersionsResponse, api_versions_response::ApiVersion},

@@ -10,7 +10,10 @@ use std::{
 };
 
 use ottla_config::{BrokerConfig, ConfigError, Sources};
-use ottla_metadata::{Endpoint, RegisterBroker, RegisterController, supported_features};
+use ottla_metadata::{
+    commands::{RegisterBroker, RegisterController},
+    state::{Endpoint, supported_features},
+};
 use ottla_node::{
     ConnectionFacts, Directories, DirectoryError, FormatError, Messenger, Node, open_storage,
 };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_metadata::{Image, Partition};
+use ottla_metadata::{Image, state::Partition};
 use ottla_protocol::{Request, messages::ProduceResponse};
 use ottla_records::{BatchBuilder, RecordDraft};
 use ottla_storage::fs::MemoryFileSystem;

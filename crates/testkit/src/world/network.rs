@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use ottla_node::{LinkEvent, LinkId, LinkOrder, ReplicaFetchers};
+use ottla_links::{LinkEvent, LinkId, LinkOrder};
+use ottla_node::ReplicaFetchers;
 use ottla_protocol::{ApiKey, parse_request};
 use ottla_types::{BrokerEpoch, BrokerId, Mono, RequestToken, SplitMix64};
 

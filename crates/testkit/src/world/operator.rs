@@ -8,7 +8,7 @@ mod undelete;
 
 use std::time::Duration;
 
-use ottla_metadata::Partition;
+use ottla_metadata::state::Partition;
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_types::BrokerId;
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use ottla_metadata::{Image, Partition};
+use ottla_metadata::{Image, state::Partition};
 use ottla_types::{BrokerId, Mono};
 
 use super::{clients::TOPIC, outage::Outage};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ottla_config::{
     BrokerConfig, ConfigMap, Scope, dynamic_mistakes, invalid_keys, no_dynamic_effect,
 };
-use ottla_metadata::{ConfigKind, Image, MetadataVersion};
+use ottla_metadata::{Image, MetadataVersion, state::ConfigKind};
 use ottla_types::{
     TopicId,
     cluster_mirror::{MirrorState, STATE},
@@ -53,7 +53,7 @@ impl Stored {
         let copy = |map: Option<&std::sync::Arc<ConfigMap>>| {
             map.map(|it| ConfigMap::clone(it)).unwrap_or_default()
         };
-        let topic = |it: &std::sync::Arc<ottla_metadata::Topic>| {
+        let topic = |it: &std::sync::Arc<ottla_metadata::state::Topic>| {
             let topic = Topic {
                 id: it.id,
                 settings: copy(configs.topic(&it.name)),

@@ -7,7 +7,10 @@ use std::{
 };
 
 use ottla_linking::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View};
-use ottla_metadata::{ConfigKind, Consent, Image, Topic};
+use ottla_metadata::{
+    Consent, Image,
+    state::{ConfigKind, Topic},
+};
 use ottla_node::{Node, Partition};
 use ottla_storage::ReadError;
 use ottla_types::{

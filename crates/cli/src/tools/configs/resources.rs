@@ -180,7 +180,7 @@ fn check_name(entity_type: EntityType, name: &str) -> Result<(), Exception> {
     if entity_type != EntityType::Topics {
         return Ok(());
     }
-    ottla_metadata::check_topic_name(name)
+    ottla_metadata::commands::check_topic_name(name)
         .map_err(|refusal| ClientError::api_with(refusal.code, refusal.message.as_deref()).into())
 }
 

@@ -5,9 +5,11 @@ use std::{collections::BTreeMap, fmt::Display};
 use jiff::Timestamp;
 use ottla_config::Value;
 use ottla_metadata::{
-    AccessControlEntry, Broker, DelegationToken, Endpoint, Image, LeaderRecoveryState, LevelRange,
-    MetadataVersion, Partition, Position, QuotaEntity, RegisteredController, ScramCredential,
-    Topic,
+    Image, MetadataVersion, Position,
+    state::{
+        AccessControlEntry, Broker, DelegationToken, Endpoint, LeaderRecoveryState, LevelRange,
+        Partition, QuotaEntity, RegisteredController, ScramCredential, Topic,
+    },
 };
 use ottla_security::acl::{AclOperation, PatternType, Permission, ResourceType};
 

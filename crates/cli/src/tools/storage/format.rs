@@ -8,7 +8,8 @@ use std::{
 
 use ottla_config::BrokerConfig;
 use ottla_metadata::{
-    Bootstrap, BootstrapFault, Feature, KRAFT_VERSION, MetadataVersion, VersionedRecord,
+    Bootstrap, BootstrapFault, MetadataVersion, VersionedRecord,
+    state::{Feature, KRAFT_VERSION},
 };
 use ottla_protocol::metadata::MetadataRecord;
 use ottla_storage::{
@@ -199,7 +200,7 @@ fn metadata_version(
 }
 
 fn unsupported(name: &str) -> ToolError {
-    let mut known: Vec<_> = ottla_metadata::FEATURES
+    let mut known: Vec<_> = ottla_metadata::state::FEATURES
         .iter()
         .map(|feature| feature.name)
         .collect();

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
-use ottla_metadata::ClientQuotas;
+use ottla_metadata::state::ClientQuotas;
 use ottla_security::quota::{Client, Limits, Name, Rate, Window};
 use ottla_types::{Mono, text::Quoted};
 use parking_lot::Mutex;

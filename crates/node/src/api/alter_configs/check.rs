@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ottla_metadata::{ConfigKind, ConfigResource, Refusal};
+use ottla_metadata::{
+    Refusal,
+    state::{ConfigKind, ConfigResource},
+};
 use ottla_types::{BrokerId, ErrorCode};
 
 /// A configuration key of a request.

@@ -2,7 +2,11 @@
 //! value alone, since it does not know the static settings of other nodes.
 
 use ottla_config::{AlterOp, Alteration, ConfigMap, Scope, apply_alterations, is_same_dir};
-use ottla_metadata::{ConfigKind, ConfigOperation, ConfigResource, Refusal};
+use ottla_metadata::{
+    Refusal,
+    commands::ConfigOperation,
+    state::{ConfigKind, ConfigResource},
+};
 use ottla_protocol::messages::{alter_configs_request, incremental_alter_configs_request};
 use ottla_types::ErrorCode;
 

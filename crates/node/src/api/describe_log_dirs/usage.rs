@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ottla_metadata::{Image, Topic};
+use ottla_metadata::{Image, state::Topic};
 use ottla_protocol::{
     client_report::ClientReport,
     messages::{DescribeLogDirsRequest, DescribeLogDirsResponse},

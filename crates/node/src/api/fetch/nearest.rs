@@ -4,7 +4,7 @@
 //!
 //! Spec: KIP-392 (`replica.selector.class`, `broker.rack`, `client.rack`).
 
-use ottla_metadata::Broker;
+use ottla_metadata::state::Broker;
 use ottla_protocol::messages::FetchRequest;
 use ottla_types::BrokerId;
 

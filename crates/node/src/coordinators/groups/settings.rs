@@ -16,7 +16,10 @@ use ottla_groups::{
     OwnSettings, ShareGroupConfig, ShareGroupSettings, StreamsGroupConfig, StreamsGroupSettings,
     Topic, Topics,
 };
-use ottla_metadata::{Image, Topic as TopicRecord, deleted, topic_changes};
+use ottla_metadata::{
+    Image, deleted,
+    state::{Topic as TopicRecord, topic_changes},
+};
 use ottla_types::{BrokerId, Offset, Saturate, TopicId};
 use parking_lot::Mutex;
 

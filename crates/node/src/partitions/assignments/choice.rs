@@ -11,7 +11,7 @@
 //! A4  a replica that can follow but not lead reports the `LOST` id only as the leader, and only if enough in-sync replicas
 //!     remain. So disks that fill together leave a partition with a redundant ISR
 
-use ottla_metadata::{Partition as PartitionRecord, withdrawal_floor};
+use ottla_metadata::{state::Partition as PartitionRecord, withdrawal_floor};
 use ottla_types::{BrokerId, Uuid};
 
 /// The state of a replica whose log is open.

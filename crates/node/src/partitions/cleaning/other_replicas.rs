@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use ottla_metadata::{Broker, Consent, Image};
+use ottla_metadata::{Consent, Image, state::Broker};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{BrokerEpoch, BrokerId, Mono, Offset, Saturate};
 

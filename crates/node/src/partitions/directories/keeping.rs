@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use ottla_config::{BrokerConfig, TopicConfig};
 use ottla_metadata::{
-    Image, Topic,
+    Image,
     deleted::{self, Note, Source, State},
+    state::Topic,
 };
 use ottla_storage::{
     Log, LogSummary, OpenState, StorageError,

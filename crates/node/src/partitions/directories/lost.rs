@@ -14,7 +14,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_metadata::{ConfigKind, Image, Partition as PartitionRecord};
+use ottla_metadata::{
+    Image,
+    state::{ConfigKind, Partition as PartitionRecord},
+};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{BrokerId, TopicId, TopicPartition, Uuid, extensions::ids};
 use tracing::error;

@@ -9,7 +9,7 @@ use std::{
 };
 
 use ottla_config::is_same_dir;
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_storage::{
     Log, LogConfig, OpenState,
     directory::{DirectoryError as StorageDirectoryError, PartitionDirectory, Role},

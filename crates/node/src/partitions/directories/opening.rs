@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use ottla_metadata::{Topic, deleted::Source};
+use ottla_metadata::{deleted::Source, state::Topic};
 use ottla_storage::{
     ChangedFiles, Evidence, Fault, Log, LogConfig, OpenState, ReplicaState, StorageError,
     directory::{

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_storage::{StorageError, directory::PartitionDirectory};
 use ottla_types::{TopicId, TopicPartition, Uuid};
 

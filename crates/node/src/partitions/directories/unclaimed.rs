@@ -10,7 +10,7 @@
 
 use std::{collections::BTreeMap, error::Error, path::PathBuf};
 
-use ottla_metadata::{Image, Topic};
+use ottla_metadata::{Image, state::Topic};
 use ottla_quorum::Removals;
 use ottla_storage::{
     LogSummary,

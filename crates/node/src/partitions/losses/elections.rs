@@ -2,7 +2,10 @@
 
 use std::{cell::LazyCell, ops::Range, sync::Arc};
 
-use ottla_metadata::{Image, LeaderRecoveryState, Partition as PartitionRecord};
+use ottla_metadata::{
+    Image,
+    state::{LeaderRecoveryState, Partition as PartitionRecord},
+};
 use ottla_storage::directory::inventory::ReplicaId;
 use ottla_types::{
     LeaderEpoch, Mono, Now, Offset,

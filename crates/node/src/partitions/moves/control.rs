@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_storage::directory::PartitionDirectory;
 use ottla_types::{ErrorCode, TopicPartition, Uuid, text::Quoted};
 use parking_lot::Mutex;

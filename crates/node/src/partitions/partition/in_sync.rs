@@ -2,7 +2,7 @@
 
 mod confirmation;
 
-use ottla_metadata::AlteredPartition;
+use ottla_metadata::commands::AlteredPartition;
 use ottla_replication::{FollowerFetch, IsrProposal, IsrRefusal};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Mono, Offset};
 

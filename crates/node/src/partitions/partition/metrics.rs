@@ -1,6 +1,6 @@
 //! The counters and the state of a replica, for monitoring.
 
-use ottla_metadata::Partition as PartitionRecord;
+use ottla_metadata::state::Partition as PartitionRecord;
 use ottla_records::{
     BatchError,
     validate::{RecordErrorKind, Refusal},

@@ -12,7 +12,7 @@ use ottla_links::{
     Address,
     silence::{MIN_SILENCE, PULSE},
 };
-use ottla_metadata::{Image, topic_changes};
+use ottla_metadata::{Image, state::topic_changes};
 use ottla_types::{BrokerId, Mono, TopicPartition};
 
 use super::Purpose;

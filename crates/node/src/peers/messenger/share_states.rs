@@ -10,7 +10,7 @@ use std::{
 };
 
 use ottla_links::{OutgoingRequest, RawResponse, RequestResult};
-use ottla_metadata::Topic;
+use ottla_metadata::state::Topic;
 use ottla_protocol::messages::{
     DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, InitializeShareGroupStateRequest,
     InitializeShareGroupStateResponse, ReadShareGroupStateRequest, ReadShareGroupStateResponse,

@@ -1,7 +1,7 @@
 //! Records the id of the bucket in a cluster-wide broker setting, which Apache Kafka's controllers keep too.
 
 use ottla_links::{OutgoingRequest, RequestResult};
-use ottla_metadata::ConfigKind;
+use ottla_metadata::state::ConfigKind;
 use ottla_protocol::messages::{
     IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
     incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig},

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_metadata::{Image, Partition as PartitionRecord, TopicChanges};
+use ottla_metadata::{
+    Image,
+    state::{Partition as PartitionRecord, TopicChanges},
+};
 use ottla_types::{BrokerId, Saturate, text::counted};
 use tracing::{info, warn};
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_config::{TopicConfig, Value};
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_types::{PartitionIndex, Saturate};
 
 use super::shared_of;

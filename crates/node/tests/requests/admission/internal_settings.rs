@@ -42,7 +42,10 @@ fn tenant(further: &[Grant]) -> TestNode {
 }
 
 fn value(node: &TestNode, key: &str) -> Option<String> {
-    let (image, kind) = (node.node().image(), ottla_metadata::ConfigKind::TOPIC);
+    let (image, kind) = (
+        node.node().image(),
+        ottla_metadata::state::ConfigKind::TOPIC,
+    );
     image.configs().value(kind, "orders", key).map(Into::into)
 }
 

@@ -2,7 +2,7 @@
 
 use std::{hash::Hasher as _, ops::Range, time::Duration};
 
-use ottla_metadata::Partition;
+use ottla_metadata::state::Partition;
 use ottla_storage::OffsetMap;
 use ottla_types::{Mono, PartitionIndex, Saturate as _, SplitMix64};
 

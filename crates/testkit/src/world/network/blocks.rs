@@ -113,7 +113,7 @@ impl Blocks {
 
 #[cfg(test)]
 mod tests {
-    use ottla_node::LinkId;
+    use ottla_links::LinkId;
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_metadata::Partition;
+use ottla_metadata::state::Partition;
 use ottla_types::{BrokerId, ErrorCode, PartitionIndex};
 
 use super::{STEP_TIMEOUT, changes, expect_health, replace_disk};

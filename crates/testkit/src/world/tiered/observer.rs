@@ -5,7 +5,7 @@ use std::{
     ops::Range,
 };
 
-use ottla_metadata::{ConfigKind, Image};
+use ottla_metadata::{Image, state::ConfigKind};
 use ottla_node::Partition;
 use ottla_records::{Decompressor, batches};
 use ottla_tiering::{Catalogue, METADATA_TOPIC, RemoteSegment, SegmentState};

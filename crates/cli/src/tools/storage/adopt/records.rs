@@ -4,8 +4,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ottla_config::ConfigMap;
 use ottla_metadata::{
-    Bootstrap, ConfigKind, LeaderRecoveryState, MetadataVersion, PRODUCER_ID_BLOCK_LEN, Partition,
-    PartitionEpoch, VersionedRecord,
+    Bootstrap, MetadataVersion, VersionedRecord,
+    commands::PRODUCER_ID_BLOCK_LEN,
+    state::{ConfigKind, LeaderRecoveryState, Partition, PartitionEpoch},
 };
 use ottla_protocol::metadata::{ConfigRecord, MetadataRecord, ProducerIdsRecord, TopicRecord};
 use ottla_types::{BrokerId, LeaderEpoch, ProducerId, TopicId};
