@@ -387,7 +387,7 @@ impl Node {
             let event = GroupEvent::TopicsDecided(outcomes.collect());
             self.machines.coordinators.groups.tell_all(&event, out);
         }
-        if token.is_none() && matches!(reply, MetadataReply::Raft(_)) {
+        if token.is_none() && matches!(reply, MetadataReply::Generic(_)) {
             let outcome = reply.into_generic::<ReportLogs>().flatten();
             return self.partitions.logs_reported(now.mono, outcome, out);
         }

@@ -17,7 +17,6 @@ use super::{
     decisions::log_decision,
     features,
     forwarding::Requester,
-    opaque::OpaqueCall,
     problems::{Subject, explain},
     quorum::{Leading, UncommittedDecision},
     reserve::with_reserve,
@@ -89,16 +88,14 @@ impl Quorum {
             }
             MetadataCommand::ChangeVoters(change) => self.change_voters(now, change, requester),
             MetadataCommand::LostContact(broker, epoch) => self.lost_connection(now, broker, epoch),
-            MetadataCommand::Raft(call) => match call.0 {
-                OpaqueCall::Generic(it) => self.append_decision(
-                    now,
-                    |controller, at| it.decide(controller, at),
-                    requester,
-                    Some,
-                ),
-                // `submit` has dealt with these.
-                OpaqueCall::Member(_) | OpaqueCall::Enveloped(..) => Ok(()),
-            },
+            MetadataCommand::Generic(it) => self.append_decision(
+                now,
+                |controller, at| it.decide(controller, at),
+                requester,
+                Some,
+            ),
+            // `submit` has dealt with these.
+            MetadataCommand::Member(_) | MetadataCommand::Enveloped(_) => Ok(()),
         }
     }
 

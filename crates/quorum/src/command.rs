@@ -1,5 +1,8 @@
 //! Commands for the active controller, and its replies.
 
+use std::sync::Arc;
+
+use ottla_links::Address;
 use ottla_metadata::{
     Refusal,
     commands::{
@@ -14,7 +17,9 @@ use ottla_protocol::ApiKey;
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, RequestToken};
 
 use super::{
-    opaque::{OpaqueAnswer, OpaqueCommand, RaftAnswer},
+    envelope::{Envelope, ForwardedResponse},
+    generic::{GenericCommand, GenericReply},
+    raft_wire::MemberAnswer,
     status::QuorumStatus,
     voters::VoterChange,
 };
@@ -58,9 +63,23 @@ pub enum MetadataCommand {
     UpdateFeatures(UpdateFeatures),
     UnregisterBroker(UnregisterBroker),
     ChangeVoters(VoterChange),
-    /// A request of the quorum protocol, which any member answers; or the result of [`Self::generic`] or
-    /// [`Self::in_envelope`].
-    Raft(Box<OpaqueCommand>),
+    /// Any other command of the controller.
+    Generic(Arc<dyn GenericCommand>),
+    /// A command with the client's request, which is sent instead if the active controller is on another node.
+    Enveloped(Box<(Self, Envelope)>),
+    /// A request of the quorum protocol, which any member answers.
+    Member(Box<MemberCall>),
+}
+
+/// A request of another quorum member, which [`raft_wire`](crate::raft_wire) has decoded.
+#[derive(Clone, Debug)]
+pub struct MemberCall {
+    /// The request.
+    pub request: ottla_raft::Request,
+    /// Most bytes of records that the answer may have.
+    pub max_bytes: usize,
+    /// The leader and its address, if the request names them.
+    pub leader_at: Option<(BrokerId, Address)>,
 }
 
 /// The reply to a [`MetadataCommand`].
@@ -84,11 +103,33 @@ pub enum MetadataReply {
     Heartbeat(Result<HeartbeatReply, Refusal>),
     /// The reply to commands that return nothing but an error.
     Done(Result<(), Refusal>),
-    /// `None` if there was no answer in time.
-    Raft(Option<Box<RaftAnswer>>),
+    Generic(Result<Arc<dyn GenericReply>, ErrorCode>),
+    /// The response of a controller on another node to a command in an envelope.
+    Forwarded(Box<ForwardedResponse>),
+    Member(Box<MemberAnswer>),
+    /// The refusal of a request whose response comes from the quorum protocol or from another node.
+    Unanswered,
 }
 
 impl MetadataCommand {
+    /// Adds the client's request, which is sent instead of this command if the active controller is on another node.
+    /// The reply then is [`MetadataReply::Forwarded`].
+    #[must_use]
+    pub fn in_envelope(self, envelope: Envelope) -> Self {
+        Self::Enveloped(Box::new((self, envelope)))
+    }
+
+    /// Undoes [`Self::in_envelope`].
+    pub(crate) fn unpack(self) -> (Self, Option<Envelope>) {
+        match self {
+            Self::Enveloped(parts) => {
+                let (command, envelope) = *parts;
+                (command.unpack().0, Some(envelope))
+            }
+            command => (command, None),
+        }
+    }
+
     /// The reply that refuses every part of this command with `code`.
     #[must_use]
     pub fn refuse(&self, code: ErrorCode) -> MetadataReply {
@@ -165,7 +206,9 @@ impl MetadataCommand {
             | Self::UpdateFeatures(_)
             | Self::UnregisterBroker(_)
             | Self::ChangeVoters(_) => MetadataReply::Done(Err(refusal())),
-            Self::Raft(call) => call.refuse(code),
+            Self::Generic(_) => MetadataReply::Generic(Err(code)),
+            Self::Enveloped(parts) => parts.0.refuse(code),
+            Self::Member(_) => MetadataReply::Unanswered,
         }
     }
 }
@@ -175,20 +218,15 @@ impl MetadataReply {
     /// topics or configurations.
     #[must_use]
     pub const fn is_independent(&self) -> bool {
-        if let Self::Raft(Some(answer)) = self {
-            return match &answer.0 {
-                OpaqueAnswer::Member(_) => true,
-                OpaqueAnswer::Generic(_) => false,
-                OpaqueAnswer::Forwarded(response) => {
-                    matches!(response.api, ApiKey::DESCRIBE_QUORUM)
-                }
-            };
+        if let Self::Forwarded(response) = self {
+            return matches!(response.api, ApiKey::DESCRIBE_QUORUM);
         }
         matches!(
             self,
             Self::ProducerIds(_)
                 | Self::Quorum(_)
-                | Self::Raft(_)
+                | Self::Member(_)
+                | Self::Unanswered
                 | Self::Heartbeat(_)
                 | Self::RegisteredBroker(_)
         )
@@ -223,12 +261,8 @@ impl MetadataReply {
             Self::RegisteredBroker(outcome) => outcome.as_ref().err(),
             Self::Heartbeat(outcome) => outcome.as_ref().err(),
             Self::Done(outcome) => outcome.as_ref().err(),
-            Self::Raft(_) => {
-                return matches!(
-                    self.opaque(),
-                    Some(OpaqueAnswer::Generic(Err(ErrorCode::NOT_CONTROLLER)))
-                );
-            }
+            Self::Generic(outcome) => return matches!(outcome, Err(ErrorCode::NOT_CONTROLLER)),
+            Self::Forwarded(_) | Self::Member(_) | Self::Unanswered => None,
         };
         refused.is_some_and(says_so)
     }
@@ -273,10 +307,8 @@ impl MetadataReply {
             Self::RegisteredBroker(outcome) => *outcome = Err(refusal()),
             Self::Heartbeat(outcome) => *outcome = Err(refusal()),
             Self::Done(outcome) => *outcome = Err(refusal()),
-            Self::Raft(Some(answer)) if matches!(answer.0, OpaqueAnswer::Generic(_)) => {
-                answer.0 = OpaqueAnswer::Generic(Err(code));
-            }
-            Self::Raft(answer) => *answer = None,
+            Self::Generic(outcome) => *outcome = Err(code),
+            Self::Forwarded(_) | Self::Member(_) | Self::Unanswered => return Self::Unanswered,
         }
         self
     }

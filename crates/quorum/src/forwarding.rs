@@ -20,7 +20,6 @@ use super::{
     Envelope, MetadataLogError, Quorum, QuorumOutput,
     command::{MetadataCommand, MetadataReply, MetadataRequest},
     lifecycle::BrokerRequest,
-    opaque::{OpaqueAnswer, OpaqueCall},
     probes::Probe,
     problems::{Subject, explain},
     quorum::Purpose,
@@ -90,11 +89,9 @@ impl Quorum {
         self.advance_clock(now.mono);
         let requester = Requester::Client(token);
         let (command, envelope) = command.unpack();
-        if let MetadataCommand::Raft(call) = &command
-            && let OpaqueCall::Member(call) = &call.0
-        {
+        if let MetadataCommand::Member(call) = command {
             if let Some(token) = token {
-                self.on_call(now, token, call.clone());
+                self.on_call(now, token, *call);
             }
         } else if self.leading.is_some() && self.raft.is_leader() {
             // A request since the last turn may have deposed this leader. Its controller ends only in the next turn.
@@ -328,7 +325,7 @@ impl Quorum {
         };
         let code = match envelope.open(answer)? {
             Ok(response) if matches!(pending.requester, Requester::Client(Some(_))) => {
-                return Some(OpaqueAnswer::Forwarded(response).into());
+                return Some(MetadataReply::Forwarded(Box::new(response)));
             }
             // No request waits for the response, so the node itself needs the outcome.
             Ok(response) => {

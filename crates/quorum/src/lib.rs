@@ -24,6 +24,7 @@ mod envelope;
 mod failover;
 mod features;
 mod forwarding;
+mod generic;
 mod kraft_version;
 mod lifecycle;
 mod liveness;
@@ -32,7 +33,6 @@ mod log_cut;
 mod lost_data;
 mod members;
 mod metrics;
-mod opaque;
 mod open;
 mod peers;
 mod probes;
@@ -56,15 +56,15 @@ mod summary;
 mod turn;
 mod voters;
 
-pub use command::{MetadataCommand, MetadataReply, MetadataRequest};
+pub use command::{MemberCall, MetadataCommand, MetadataReply, MetadataRequest};
 #[doc(hidden)]
 pub use end_mark::had_metadata_records;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use features::check_level as check_feature_level;
+pub use generic::{GenericCommand, GenericReply};
 pub use log::{METADATA_DIRECTORY, MetadataLogError};
 pub use log_cut::LogCut;
 pub use metrics::{ControllerCounts, QuorumMetrics};
-pub use opaque::OpaqueCommand;
 pub use open::QuorumStart;
 pub use quorum::{Quorum, QuorumOutput};
 #[doc(hidden)]

@@ -13,8 +13,8 @@ use ottla_types::{ErrorCode, LeaderEpoch, Now, Offset, RequestToken, Saturate};
 
 use super::{
     MetadataLogError, Quorum, QuorumOutput,
+    command::{MemberCall, MetadataReply},
     forwarding::RequestContext,
-    opaque::{MemberCall, OpaqueAnswer},
     problems::Subject,
     quorum::Purpose,
     raft_wire::{self, MemberAnswer},
@@ -61,7 +61,7 @@ impl Quorum {
         {
             part.outcome.error = ErrorCode::SNAPSHOT_NOT_FOUND;
         }
-        let reply = OpaqueAnswer::Member(answer).into();
+        let reply = MetadataReply::Member(Box::new(answer));
         self.outputs.push(QuorumOutput::Replied(Some(token), reply));
         outcome
     }

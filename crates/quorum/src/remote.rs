@@ -34,7 +34,6 @@ use ottla_types::{BrokerEpoch, ErrorCode, ProducerId, Uuid};
 use super::{
     alter_partition,
     command::{MetadataCommand, MetadataReply},
-    opaque::OpaqueAnswer,
     voters::{VoterChange, VoterChangeKind},
 };
 
@@ -119,10 +118,10 @@ fn decode_report_reply(body: &mut Reader<'_>, version: i16) -> Option<MetadataRe
         .ok()?
         .error_code
     {
-        ErrorCode::NONE => OpaqueAnswer::Generic(Ok(Arc::new(Ok::<(), ErrorCode>(())))),
-        code => OpaqueAnswer::Generic(Err(code)),
+        ErrorCode::NONE => MetadataReply::Generic(Ok(Arc::new(Ok::<(), ErrorCode>(())))),
+        code => MetadataReply::Generic(Err(code)),
     };
-    Some(reply.into())
+    Some(reply)
 }
 
 fn encode_assignments(command: &AssignReplicasToDirs) -> OutgoingRequest {

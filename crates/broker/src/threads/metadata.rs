@@ -15,7 +15,7 @@ use crossbeam_channel::{Receiver, Sender};
 use ottla_links::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
 use ottla_node::health::{Problem, Raised, Severity};
-use ottla_quorum::{MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
+use ottla_quorum::{MetadataCommand, MetadataLogError, MetadataRequest, Quorum, QuorumOutput};
 use ottla_types::{ErrorCode, Mono, Saturate, Uuid};
 use tokio::runtime::Handle;
 use tracing::error;
@@ -307,7 +307,9 @@ impl QuorumThread {
 
     fn handle(&mut self, message: MetadataMessage) -> Result<(), MetadataLogError> {
         match message {
-            MetadataMessage::Request(request, queued) if request.command.enveloped().is_some() => {
+            MetadataMessage::Request(request, queued)
+                if matches!(request.command, MetadataCommand::Enveloped(_)) =>
+            {
                 self.backlog.push(request, queued);
                 Ok(())
             }

@@ -12,7 +12,7 @@ use ottla_protocol::{
         FetchSnapshotResponse, VoteRequest, VoteResponse,
     },
 };
-use ottla_quorum::{MetadataCommand, MetadataReply, OpaqueCommand, raft_wire};
+use ottla_quorum::{MemberCall, MetadataCommand, MetadataReply, raft_wire};
 use ottla_raft::Request;
 use ottla_types::{BrokerId, ErrorCode};
 
@@ -33,14 +33,18 @@ fn ask(
     leader_at: Option<(BrokerId, Address)>,
 ) -> Reply {
     let command = request.map(|(request, max_bytes)| {
-        MetadataCommand::Raft(Box::new(OpaqueCommand::new(request, max_bytes, leader_at)))
+        MetadataCommand::Member(Box::new(MemberCall {
+            request,
+            max_bytes,
+            leader_at,
+        }))
     });
     call.ask_controller(command, TIMEOUT_MS, respond)
 }
 
 /// Answers with the reply of the quorum.
 fn respond(call: &Call<'_>, reply: MetadataReply) -> Reply {
-    let Some(answer) = reply.for_member() else {
+    let MetadataReply::Member(answer) = reply else {
         return Reply::Close;
     };
     match call.context.api.key {

@@ -20,7 +20,9 @@ impl Node {
         let id = |name: &str| image.topics().id_of(name);
         // The handler of the request reports a malformed response.
         let forwarded = || {
-            let response = reply.forwarded()?;
+            let MetadataReply::Forwarded(response) = reply else {
+                return None;
+            };
             let (mut body, version) = response.body()?;
             match response.api() {
                 ApiKey::CREATE_TOPICS => {

@@ -40,8 +40,10 @@ impl Call<'_> {
         });
         // Without an envelope, another node's controller would authorize this broker instead of the client. Only a
         // block of producer ids is requested in the broker's name.
-        let may_leave = command.enveloped().is_some()
-            || matches!(command, MetadataCommand::AllocateProducerIds(_));
+        let may_leave = matches!(
+            command,
+            MetadataCommand::Enveloped(_) | MetadataCommand::AllocateProducerIds(_)
+        );
         self.out.push(Output::Metadata(MetadataRequest {
             token: Some(self.token),
             command,

@@ -98,7 +98,7 @@ impl Call<'_> {
         let command =
             request.map(|request| command.in_envelope(Envelope::new(client, version, request)));
         self.ask_controller(command, timeout_ms, |call, reply| {
-            let Some(forwarded) = reply.forwarded() else {
+            let MetadataReply::Forwarded(forwarded) = reply else {
                 return respond(call, Outcome::Decided(reply));
             };
             let body = forwarded.body();

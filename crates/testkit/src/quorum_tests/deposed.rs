@@ -5,7 +5,7 @@ use std::{net::Ipv4Addr, path::Path};
 use ottla_metadata::{commands::AlterConfigs, state::ConfigResource};
 use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_quorum::{
-    Envelope, ForwardedClient, METADATA_DIRECTORY, MetadataCommand, MetadataRequest, OpaqueCommand,
+    Envelope, ForwardedClient, METADATA_DIRECTORY, MemberCall, MetadataCommand, MetadataRequest,
 };
 use ottla_raft::{BeginQuorumEpochRequest, Request};
 use ottla_security::Identity;
@@ -49,7 +49,11 @@ fn depose(member: &mut Member) {
     });
     let request = MetadataRequest {
         token: Some(RequestToken(2)),
-        command: MetadataCommand::Raft(Box::new(OpaqueCommand::new(request, 0, None))),
+        command: MetadataCommand::Member(Box::new(MemberCall {
+            request,
+            max_bytes: 0,
+            leader_at: None,
+        })),
         may_forward: false,
     };
     member.quorum.submit(member.now, request).unwrap();
