@@ -156,6 +156,7 @@ step build-fuzzers 30 cargo xtask fuzz --build
 
 when=always
 step fuzz-targets 15 cargo xtask fuzz --check
+step released-programs 15 cargo xtask compat
 needs=build-simulator
 step crash-states 30 cargo xtask crash --seed "$SEED" --no-mistakes
 step crash-mistakes 30 cargo xtask crash --scenario mistakes

@@ -71,6 +71,8 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
+          # The release compares the crates with an earlier commit.
+          fetch-depth: 0
           persist-credentials: false
       - name: Check that the tag names the version in Cargo.toml
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml

@@ -6,8 +6,8 @@ use std::{fmt::Display, path::Path, process::ExitCode};
 const USAGE: &str = "\
 usage: cargo xtask codegen           write crates/protocol/src/generated and docs/reference/protocol-matrix.md
        cargo xtask tidy              checks of dependencies, generated files, links, unfinished work, large files
-       cargo xtask compat [--full | --baseline COMMIT | --record]
-                                     checks the public API of every crate against the latest release
+       cargo xtask compat [--semver]
+                                     type-checks the documented programs of the last release, or compares the crates' APIs with it
        cargo xtask packages [--no-verify | --contents-only | --core-only]
                                      packages all crates, and runs the examples against the packages;
                                      --core-only just runs the core crates' programs in empty projects

@@ -7,7 +7,7 @@
 #![expect(clippy::print_stderr, reason = "a development tool")]
 
 mod includes;
-mod standalone;
+pub(crate) mod standalone;
 
 use std::{
     fs,
@@ -225,12 +225,12 @@ fn copy(from: &Path, to: &Path) -> Result<(), StepError> {
 }
 
 /// A path as a TOML string, for which JSON's quoting is valid.
-fn toml_path(path: &Path) -> String {
+pub(crate) fn toml_path(path: &Path) -> String {
     serde_json::Value::from(path.to_string_lossy()).to_string()
 }
 
 /// The manifest of a project that belongs to no other workspace.
-fn manifest(name: &str, dependencies: &str, patches: &str) -> String {
+pub(crate) fn manifest(name: &str, dependencies: &str, patches: &str) -> String {
     format!(
         "[package]\nname = \"{name}\"\nedition = \"2024\"\n\n[workspace]\n\n{dependencies}\n{patches}"
     )

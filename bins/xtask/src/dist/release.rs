@@ -17,7 +17,10 @@ use super::{
     toolchain::{Platform, Toolchain},
     write_checksums,
 };
-use crate::steps::{self, StepError, io_error, output};
+use crate::{
+    compat::semver,
+    steps::{self, StepError, io_error, output},
+};
 
 const USAGE: &str = "cargo xtask release [--rehearse | --no-pgo] [--platforms x86_64-linux,aarch64-linux,aarch64-macos]";
 
@@ -62,6 +65,7 @@ pub fn run(root: &Path, args: &[String]) -> Result<(), StepError> {
                 "warning: DEBEMAIL is not set, so the Debian packages name no real maintainer"
             );
         }
+        semver::check(root)?;
     }
     let toolchain = Toolchain::install(root, &platforms)?;
 

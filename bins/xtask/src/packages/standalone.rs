@@ -96,7 +96,7 @@ impl Projects<'_> {
 }
 
 /// The contents of the fenced code blocks of a language. A block with an attribute, such as `no_run`, does not count.
-fn blocks<'a>(markdown: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
+pub(crate) fn blocks<'a>(markdown: &'a str, language: &'a str) -> impl Iterator<Item = &'a str> {
     let fenced = markdown.split("\n```").skip(1).step_by(2);
     fenced.filter_map(move |block| block.strip_prefix(language)?.strip_prefix('\n'))
 }
