@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use self::schemas::Schemas;
 use crate::{
     extensions, matrix,
     schema::{Field, Message, SchemaError, Struct, Type, Versions},
@@ -53,7 +54,7 @@ mod encode;
 mod error_codes;
 mod index;
 mod json;
-pub(crate) mod releases;
+pub(crate) mod schemas;
 
 const HEAD: &str =
     "// Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.\n";
@@ -67,9 +68,7 @@ pub fn write(root: &Path) -> Result<usize, CodegenError> {
     let directory = root.join("crates/protocol/src/generated");
     for (name, text) in &files {
         let path = directory.join(name);
-        let folder = path.parent().unwrap_or(&directory);
-        let written = fs::create_dir_all(folder).and_then(|()| fs::write(&path, text));
-        written.map_err(|source| CodegenError::Io { path, source })?;
+        fs::write(&path, text).map_err(|source| CodegenError::Io { path, source })?;
     }
     let path = matrix::path(root);
     let table = matrix::generate(root)?;
@@ -79,43 +78,35 @@ pub fn write(root: &Path) -> Result<usize, CodegenError> {
     Ok(files.len() + 2)
 }
 
-/// Generates all files. Returns their contents by their paths in the generated module.
+/// Generates all files. Returns their contents by their names.
 ///
 /// # Errors
 /// When a schema cannot be read.
 pub fn generate(root: &Path) -> Result<BTreeMap<String, String>, CodegenError> {
-    let releases = releases::read(root)?;
-    let mut files = index::files(&releases);
-    for release in &releases {
-        let (folder, messages) = (release.folder(), release.messages());
-        files.insert(format!("{folder}json.rs"), json::json(&messages));
-        for message in messages {
-            let name = format!("{folder}{}.rs", snake(&message.name));
-            let accepted = releases::accepted_versions(&releases, message);
-            files.insert(name, module(message, release, accepted));
-        }
+    let schemas = Schemas::read(root)?;
+    let messages = schemas.messages();
+    let mut files = index::files(&schemas);
+    files.insert("json.rs".to_owned(), json::json(&messages));
+    for message in messages {
+        files.insert(format!("{}.rs", snake(&message.name)), module(message));
     }
     Ok(files)
 }
 
 struct Gen<'m> {
     message: &'m Message,
-    /// The versions outside which `encode` and `decode` of the message fail, if they check them.
-    accepted: Option<Versions>,
     out: String,
 }
 
-fn module(message: &Message, release: &releases::Release, accepted: Option<Versions>) -> String {
+fn module(message: &Message) -> String {
     let mut generator = Gen {
         message,
-        accepted,
         out: String::from(HEAD),
     };
     generator
         .out
         .push_str("\n#[allow(unused_imports, reason = \"one list for all messages\")]\n");
-    let root = "super::".repeat(2 + usize::from(release.module.is_some()));
-    emitln!(generator.out, "use {root}prelude::*;");
+    emitln!(generator.out, "use super::super::prelude::*;");
     for (index, item) in message.structs.iter().enumerate() {
         generator.structure(item, index == 0);
     }
@@ -291,7 +282,9 @@ impl Gen<'_> {
     /// Emits the start of `encode` or `decode`: the docs of its errors, its signature, and the check of the version, which
     /// returns `refusal`. The structs within a message rely on the message's check.
     fn begin_function(&mut self, item: &Struct, errors: &str, signature: &str, refusal: &str) {
-        let accepted = self.accepted.filter(|_| item.name == self.message.name);
+        // Kafka reads metadata records and the consumer protocol at versions that it does not know.
+        let is_api = matches!(self.message.kind.as_str(), "request" | "response");
+        let accepted = (is_api && item.name == self.message.name).then_some(self.message.versions);
         let more = accepted.map_or("", |_| ", or this type has no such version");
         emitln!(
             self.out,

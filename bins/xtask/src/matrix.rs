@@ -6,10 +6,7 @@ use std::{
 };
 
 use crate::{
-    codegen::{
-        CodegenError,
-        releases::{self, Release},
-    },
+    codegen::{CodegenError, schemas::Schemas},
     schema::{Message, Versions},
 };
 
@@ -24,14 +21,11 @@ pub fn path(root: &Path) -> PathBuf {
 /// # Errors
 /// When a schema cannot be read.
 pub fn generate(root: &Path) -> Result<String, CodegenError> {
-    let releases = releases::read(root)?;
+    let schemas = Schemas::read(root)?;
     let mut text = String::from(HEAD);
-    text.push_str("| API key | name | versions | flexible from | Kafka listener | module |\n");
-    text.push_str("|---:|---|---|---:|---|---|\n");
-    for (key, mut definitions) in releases::requests(&releases) {
-        let Some((release, message)) = definitions.pop() else {
-            continue;
-        };
+    text.push_str("| API key | name | versions | flexible from | Kafka listener |\n");
+    text.push_str("|---:|---|---|---:|---|\n");
+    for (key, message) in schemas.requests() {
         let unstable = if message.unstable {
             " (last one unstable)"
         } else {
@@ -43,40 +37,31 @@ pub fn generate(root: &Path) -> Result<String, CodegenError> {
             format!("{}{unstable}", range(message.versions)),
             flexible_from(message),
             message.listeners.join(", "),
-            module(release),
         ];
         text.push_str(&format!("| {} |\n", row.join(" | ")));
     }
     text.push_str(RECORDS);
-    text.push_str("| family | type | name | versions | flexible from | module |\n");
-    text.push_str("|---|---:|---|---|---:|---|\n");
+    text.push_str("| family | type | name | versions | flexible from |\n");
+    text.push_str("|---|---:|---|---|---:|\n");
     let mut stored = BTreeMap::new();
-    for release in &releases {
-        for (family, messages) in &release.families {
-            for message in messages {
-                if !matches!(message.kind.as_str(), "request" | "response" | "header") {
-                    stored.insert((family, message.key, &message.name), (release, message));
-                }
+    for (family, messages) in &schemas.families {
+        for message in messages {
+            if !matches!(message.kind.as_str(), "request" | "response" | "header") {
+                stored.insert((family, message.key, &message.name), message);
             }
         }
     }
-    for ((family, key, name), (release, message)) in stored {
+    for ((family, key, name), message) in stored {
         let row = [
             family.clone(),
             key.map_or_else(String::new, |key| key.to_string()),
             name.clone(),
             range(message.versions),
             flexible_from(message),
-            module(release),
         ];
         text.push_str(&format!("| {} |\n", row.join(" | ")));
     }
     Ok(text)
-}
-
-fn module(release: &Release) -> String {
-    let module = release.module.as_ref();
-    module.map_or_else(String::new, |module| format!("`{module}`"))
 }
 
 fn range(versions: Versions) -> String {
@@ -100,7 +85,7 @@ const HEAD: &str = "<!-- Written by `cargo xtask codegen` from crates/protocol/s
 # Protocol matrix
 
 The versions that `ottla-protocol` encodes and decodes. A node serves the versions in its ApiVersions response.
-The types are in `ottla_protocol::messages`. If a module is named, its type has all versions, and the one outside has those of Kafka 4.3.
+The types are in `ottla_protocol::messages`.
 
 ## APIs
 

@@ -25,18 +25,10 @@ fn generated_code_is_fresh() {
         );
     }
     assert_eq!(
-        count_files(&directory),
+        fs::read_dir(&directory).unwrap().count(),
         files.len(),
         "there are files without a schema"
     );
-}
-
-fn count_files(path: &Path) -> usize {
-    if path.is_file() {
-        return 1;
-    }
-    let entries = fs::read_dir(path).unwrap();
-    entries.map(|it| count_files(&it.unwrap().path())).sum()
 }
 
 #[test]
@@ -51,13 +43,7 @@ fn the_table_of_apis_is_fresh() {
 #[test]
 #[ignore = "needs Apache Kafka's schemas, which `interop/reference.py schemas` downloads"]
 fn schemas_agree_with_the_reference_field_by_field() {
-    compare_release("4.3", &["schema"]);
-    compare_release("4.4", &["schema-4.4", "schema"]);
-}
-
-/// Compares each schema of a Kafka release with the file in the first of `own_folders` that has one.
-fn compare_release(release: &str, own_folders: &[&str]) {
-    let families = fs::read_dir(root().join("target/kafka-schemas").join(release));
+    let families = fs::read_dir(root().join("target/kafka-schemas/4.4"));
     let mut compared = 0;
     for folder in families.expect("`interop/reference.py schemas` creates this folder") {
         let folder = folder.unwrap().path();
@@ -70,9 +56,8 @@ fn compare_release(release: &str, own_folders: &[&str]) {
             if name == "AbortedTxn" {
                 continue; // An entry of a transaction index, which `ottla-storage` reads itself.
             }
-            let own = |it| root().join(format!("crates/protocol/{it}/{ours}/{name}.schema"));
-            let own = own_folders.iter().map(own).find(|it| it.exists());
-            let own = own.unwrap_or_else(|| panic!("{name} of {release} has no schema"));
+            let own = root().join(format!("crates/protocol/schema/{ours}/{name}.schema"));
+            assert!(own.exists(), "{name} has no schema");
             let message = schema::parse(&fs::read_to_string(own).unwrap()).unwrap();
             compare(&message, &expected);
             compared += 1;

@@ -72,9 +72,7 @@ impl Fault {
     }
 
     fn check(self) -> Result<Pending, String> {
-        let api = ApiKey::KNOWN
-            .iter()
-            .find(|it| is_named(it.name(), &self.api));
+        let api = ApiKey::ALL.iter().find(|it| is_named(it.name(), &self.api));
         let api = *api.ok_or_else(|| {
             format!(
                 "{} is not the name of an API, such as Produce",

@@ -440,8 +440,7 @@ impl Connection {
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };
-        let newest = ApiVersionsRequest::MAX_VERSION;
-        let mut reply = self.call_at(newest, &request).await?;
+        let mut reply = self.call_at(versions::API_VERSIONS, &request).await?;
         if reply.decode(first_error)? == ErrorCode::UNSUPPORTED_VERSION {
             reply = self.call_at(0, &ApiVersionsRequest::default()).await?;
         }

@@ -117,7 +117,6 @@ impl Coordinator {
         &mut self,
         incoming: IncomingCall<'_>,
         request: &TxnOffsetCommitRequest<'static>,
-        topic_ids: &[TopicId],
     ) {
         let IncomingCall { now, call } = incoming;
         let committer = Committer {
@@ -125,7 +124,7 @@ impl Coordinator {
             group: &request.group_id,
             member: &request.member_id,
             instance: request.group_instance_id.as_deref(),
-            generation: request.generation_id,
+            generation: request.generation_id_or_member_epoch,
             kind: CommitKind::Transactional,
         };
         let missing = if call.api_version >= FIRST_TRANSACTIONAL_WITH_MEMBER_EPOCH {
@@ -133,11 +132,9 @@ impl Coordinator {
         } else {
             ErrorCode::ILLEGAL_GENERATION
         };
-        let ids = topic_ids.iter().copied().chain(repeat(TopicId::ZERO));
-        let topics = request.topics.iter().zip(ids);
-        let partitions = topics.clone().flat_map(|(topic, id)| {
+        let partitions = request.topics.iter().flat_map(|topic| {
             let indexes = topic.partitions.iter().map(|p| p.partition_index);
-            indexes.map(move |index| (&*topic.name, id, index))
+            indexes.map(move |index| (&*topic.name, topic.topic_id, index))
         });
         if let Err(code) = self.check_commit(&committer, missing, partitions) {
             let reply = GroupReply::TxnOffsetCommit(txn_commit_refused(request, code));
@@ -145,11 +142,11 @@ impl Coordinator {
         }
         let mut reply = txn_commit_refused(request, ErrorCode::NONE);
         let mut accepted = Vec::new();
-        for ((topic, topic_id), answer) in topics.zip(&mut reply.topics) {
+        for (topic, answer) in request.topics.iter().zip(&mut reply.topics) {
             for (partition, answer) in topic.partitions.iter().zip(&mut answer.partitions) {
                 let requested = RequestedOffset {
                     topic: &topic.name,
-                    topic_id,
+                    topic_id: topic.topic_id,
                     partition: partition.partition_index,
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,

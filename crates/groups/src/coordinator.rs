@@ -220,7 +220,7 @@ impl Coordinator {
             return self.journal.reply(call.token, reply);
         }
         let incoming = IncomingCall { now, call };
-        let request = &*self.topics.with_names(request, details.topic_ids);
+        let request = &*self.topics.with_names(request);
         self.note_first_member(now.mono, request);
         match request {
             GroupRequest::JoinGroup(request) => self.join(incoming, request),
@@ -236,7 +236,7 @@ impl Coordinator {
                 }
             }
             GroupRequest::TxnOffsetCommit(request) => {
-                self.commit_in_transaction(incoming, request, details.topic_ids);
+                self.commit_in_transaction(incoming, request);
             }
             GroupRequest::OffsetFetch {
                 group,

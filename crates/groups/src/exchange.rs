@@ -1,23 +1,16 @@
 //! [`Exchange`]: the conversion of a decoded request for a coordinator, and of its replies for the client.
 //!
-//! Responsible for the differences between versions, and between the types of Kafka 4.3 and 4.4. Not responsible for access
-//! rights, or for the choice of a coordinator.
+//! Responsible for the differences between versions. Not responsible for access rights, or for the choice of a coordinator.
 
 mod offsets;
 mod partitions;
 mod streams;
 
-use ottla_protocol::{
-    AnyRequest, AnyResponse, DecodeError, EncodeError,
-    messages::{
-        DeleteGroupsRequest, DeleteGroupsResponse, DescribeShareGroupOffsetsResponse,
-        v4_4::{self, delete_groups_response::DeletableGroupResult},
-    },
-};
-use ottla_types::{Now, TopicId};
+use ottla_protocol::{AnyRequest, AnyResponse, messages::DescribeShareGroupOffsetsResponse};
+use ottla_types::Now;
 
 use self::partitions::UnknownPartitions;
-use crate::{Call, CallDetails, Coordinator, GroupReply, GroupRequest};
+use crate::{Call, Coordinator, GroupReply, GroupRequest};
 
 /// Why an [`Exchange`] cannot convert a message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,12 +19,9 @@ pub enum ExchangeError {
     /// The reply is of another API, or all requests have their replies already.
     #[error("the reply does not belong to this exchange")]
     UnexpectedReply,
-    /// A field cannot be encoded.
-    #[error(transparent)]
-    Encode(#[from] EncodeError),
-    /// The message cannot be read as the type of the other Kafka release.
-    #[error(transparent)]
-    Decode(#[from] DecodeError),
+    /// The API of the request has no such version.
+    #[error("the request has no version {0}")]
+    UnknownVersion(i16),
 }
 
 /// A request of a client, from its decoding to its response.
@@ -57,12 +47,9 @@ pub enum ExchangeError {
 pub struct Exchange {
     api_version: i16,
     requests: Vec<GroupRequest>,
-    /// The topic ids of a TxnOffsetCommit.
-    topic_ids: Vec<TopicId>,
     unknown_partitions: UnknownPartitions,
     /// Whether the client has named no group. A placeholder is then asked for, so that there is a reply.
     is_empty: bool,
-    wants_topology_description: bool,
     replies: Vec<GroupReply>,
     missing_replies: usize,
 }
@@ -92,28 +79,36 @@ same_types!(
     Heartbeat,
     LeaveGroup,
     OffsetCommit,
+    TxnOffsetCommit,
     OffsetDelete,
     ListGroups,
     DescribeGroups,
+    DeleteGroups,
     ConsumerGroupHeartbeat,
     ConsumerGroupDescribe,
     ShareGroupHeartbeat,
     ShareGroupDescribe,
     AlterShareGroupOffsets,
-    DeleteShareGroupOffsets
+    DeleteShareGroupOffsets,
+    StreamsGroupHeartbeat,
+    StreamsGroupDescribe
 );
 
 impl Exchange {
     /// Converts a request of any version of Kafka 4.4. `None` if its API is not one of a group coordinator.
     ///
     /// # Errors
-    /// [`ExchangeError::Encode`] if a field has a value that no decoded request can have.
+    /// [`ExchangeError::UnknownVersion`] if the API has no such version.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "most APIs are not about groups"
     )]
     pub fn new(request: &AnyRequest<'_>, api_version: i16) -> Result<Option<Self>, ExchangeError> {
-        let (mut topic_ids, mut is_empty) = (Vec::new(), false);
+        let versions = request.api_key().versions();
+        if !versions.is_some_and(|versions| versions.contains(&api_version)) {
+            return Err(ExchangeError::UnknownVersion(api_version));
+        }
+        let mut is_empty = false;
         let requests = match request {
             AnyRequest::OffsetFetch(it) => {
                 let mut groups = offsets::fetched_groups(it, api_version);
@@ -133,38 +128,14 @@ impl Exchange {
                     .map(GroupRequest::DescribeShareGroupOffsets)
                     .collect()
             }
-            AnyRequest::TxnOffsetCommit(it) => {
-                topic_ids.extend(it.topics.iter().map(|topic| topic.topic_id));
-                vec![GroupRequest::TxnOffsetCommit(
-                    offsets::transactional_commit(it),
-                )]
-            }
-            AnyRequest::DeleteGroups(it) => {
-                let v4_4::DeleteGroupsRequest {
-                    groups_names,
-                    unknown_tags,
-                } = it.clone().into_owned();
-                vec![GroupRequest::DeleteGroups(DeleteGroupsRequest {
-                    groups_names,
-                    unknown_tags,
-                })]
-            }
-            AnyRequest::StreamsGroupHeartbeat(it) => {
-                vec![GroupRequest::StreamsGroupHeartbeat(streams::heartbeat(it)?)]
-            }
-            AnyRequest::StreamsGroupDescribe(it) => {
-                vec![GroupRequest::StreamsGroupDescribe(streams::describe(it))]
-            }
             other => Vec::from_iter(same_request(other)),
         };
         Ok((!requests.is_empty()).then(|| Self {
             api_version,
             missing_replies: requests.len(),
             requests,
-            topic_ids,
             unknown_partitions: UnknownPartitions::default(),
             is_empty,
-            wants_topology_description: matches!(request, AnyRequest::StreamsGroupDescribe(it) if it.include_topology_description),
             replies: Vec::new(),
         }))
     }
@@ -174,9 +145,9 @@ impl Exchange {
     pub fn submit(&mut self, coordinator: &mut Coordinator, now: Now, call: Call<'_>) {
         for request in &self.requests {
             let topics = &coordinator.topics;
-            let mut request = topics.with_names(request, &self.topic_ids).into_owned();
+            let mut request = topics.with_names(request).into_owned();
             self.unknown_partitions = UnknownPartitions::take(&mut request, topics);
-            coordinator.handle_with(now, call, &request, self.details());
+            coordinator.handle(now, call, &request);
         }
     }
 
@@ -184,20 +155,10 @@ impl Exchange {
     /// and DescribeShareGroupOffsets have one for each group, and the other APIs one.
     ///
     /// **A topic that the client has named by its id has an empty name here**, and the coordinator looks it up later. So check
-    /// the rights for the topic with that id: `topic_id` in OffsetCommit and OffsetFetch, and the `topic_ids` of
-    /// [`details`](Self::details) for TxnOffsetCommit. If you pass these requests on yourself, check that their partitions exist.
+    /// the rights for the topic with that `topic_id`. If you pass these requests on yourself, check that their partitions exist.
     #[must_use]
     pub fn requests(&self) -> &[GroupRequest] {
         &self.requests
-    }
-
-    /// The details for [`Coordinator::handle_with`]. They give the client all rights.
-    #[must_use]
-    pub fn details(&self) -> CallDetails<'_> {
-        CallDetails {
-            topic_ids: &self.topic_ids,
-            ..CallDetails::default()
-        }
     }
 
     /// Takes the reply to one of the requests, in any order. Returns the response once it has them all.
@@ -220,18 +181,9 @@ impl Exchange {
                 self.replies.extend((!self.is_empty).then_some(reply));
                 return Ok((self.missing_replies == 0).then(|| self.join_replies()));
             }
-            (GroupRequest::TxnOffsetCommit(_), GroupReply::TxnOffsetCommit(it)) => {
-                AnyResponse::TxnOffsetCommit(offsets::transactional_response(it, &self.topic_ids))
-            }
-            (GroupRequest::DeleteGroups(_), GroupReply::DeleteGroups(it)) => {
-                AnyResponse::DeleteGroups(delete_response(it))
-            }
-            (GroupRequest::StreamsGroupHeartbeat(_), GroupReply::StreamsGroupHeartbeat(it)) => {
-                AnyResponse::StreamsGroupHeartbeat(streams::heartbeat_response(&it)?)
-            }
-            (GroupRequest::StreamsGroupDescribe(_), GroupReply::StreamsGroupDescribe(it)) => {
-                let response = streams::describe_response(&it, self.wants_topology_description)?;
-                AnyResponse::StreamsGroupDescribe(response)
+            (GroupRequest::StreamsGroupHeartbeat(_), GroupReply::StreamsGroupHeartbeat(mut it)) => {
+                streams::add_settings(&mut it);
+                AnyResponse::StreamsGroupHeartbeat(it)
             }
             (request, reply) => {
                 same_response(request, reply).ok_or(ExchangeError::UnexpectedReply)?
@@ -267,16 +219,4 @@ fn ensure_one<T: Default>(groups: &mut Vec<T>) -> bool {
     let is_empty = groups.is_empty();
     groups.extend(is_empty.then(T::default));
     is_empty
-}
-
-fn delete_response(reply: DeleteGroupsResponse<'static>) -> v4_4::DeleteGroupsResponse<'static> {
-    let results = reply.results.into_iter().map(|it| DeletableGroupResult {
-        group_id: it.group_id,
-        error_code: it.error_code,
-        ..DeletableGroupResult::default()
-    });
-    v4_4::DeleteGroupsResponse {
-        results: results.collect(),
-        ..v4_4::DeleteGroupsResponse::default()
-    }
 }

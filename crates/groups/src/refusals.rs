@@ -419,6 +419,7 @@ pub(crate) fn txn_commit_refused(
             .iter()
             .map(|topic| TxnOffsetCommitResponseTopic {
                 name: topic.name.clone(),
+                topic_id: topic.topic_id,
                 partitions: topic
                     .partitions
                     .iter()

@@ -184,9 +184,6 @@ pub struct CallDetails<'a> {
     /// The topics that the client may describe; `None` for all. A member that subscribes by a regular expression is
     /// assigned no others.
     pub filter: Option<&'a crate::TopicFilter>,
-    /// For TxnOffsetCommit: the id of each topic in the request, in its order. An offset that is stored without one
-    /// is also returned for a later topic of the same name.
-    pub topic_ids: &'a [ottla_types::TopicId],
     /// For StreamsGroupHeartbeat: the group's `streams.rack.aware.assignment.tags`.
     pub rack_aware_tags: &'a [String],
     /// For StreamsGroupHeartbeat: the topics that the client may create; `None` for all.
@@ -199,7 +196,6 @@ pub struct CallDetails<'a> {
 impl std::fmt::Debug for CallDetails<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("CallDetails")
-            .field("topic_ids", &self.topic_ids)
             .field("rack_aware_tags", &self.rack_aware_tags)
             .finish_non_exhaustive()
     }

@@ -1,6 +1,6 @@
 //! Topics that a request names only by their ids. Offsets are stored by topic name.
 
-use std::{borrow::Cow, iter::repeat};
+use std::borrow::Cow;
 
 use ottla_protocol::messages::offset_fetch_response::OffsetFetchResponseTopics;
 use ottla_types::{ErrorCode, TopicId};
@@ -11,12 +11,8 @@ use crate::{request::GroupRequest, topics::Topics};
 pub(crate) const FIRST_WITH_TOPIC_IDS: i16 = 10;
 
 impl Topics {
-    /// The request with the names of its known topics filled in. `transactional_ids` are the topic ids of a TxnOffsetCommit.
-    pub(crate) fn with_names<'a>(
-        &self,
-        request: &'a GroupRequest,
-        transactional_ids: &[TopicId],
-    ) -> Cow<'a, GroupRequest> {
+    /// The request with the names of its known topics filled in.
+    pub(crate) fn with_names<'a>(&self, request: &'a GroupRequest) -> Cow<'a, GroupRequest> {
         if !lacks_name(request) {
             return Cow::Borrowed(request);
         }
@@ -31,12 +27,8 @@ impl Topics {
                 fill(&mut topic.name, topic.topic_id);
             }
         } else if let GroupRequest::TxnOffsetCommit(request) = &mut named {
-            let ids = transactional_ids
-                .iter()
-                .copied()
-                .chain(repeat(TopicId::ZERO));
-            for (topic, id) in request.topics.iter_mut().zip(ids) {
-                fill(&mut topic.name, id);
+            for topic in &mut request.topics {
+                fill(&mut topic.name, topic.topic_id);
             }
         } else if let GroupRequest::OffsetFetch { group, .. } = &mut named {
             for topic in group.topics.iter_mut().flatten() {

@@ -27,7 +27,7 @@ mod topics;
 
 use std::sync::Arc;
 
-use ottla_protocol::metadata::{LaterMetadataRecord, MetadataRecord};
+use ottla_protocol::metadata::MetadataRecord;
 
 pub use changes::{TopicChanges, config_changes, topic_changes};
 pub(crate) use client_quotas::quota_record;
@@ -158,7 +158,7 @@ impl Image {
         Arc::make_mut(&mut self.scram).continue_from(&earlier.scram);
     }
 
-    /// Applies one record, which may be a [wrapped](LaterMetadataRecord::wrap) one.
+    /// Applies one record.
     ///
     /// # Errors
     /// When the record contradicts the image, which then keeps its state and only moves on.
@@ -252,18 +252,15 @@ impl Image {
             R::RemoveDelegationTokenRecord(r) => {
                 Arc::make_mut(&mut self.delegation_tokens).remove(r);
             }
-            R::NoOpRecord(_) => {
-                if let Some((LaterMetadataRecord::UnregisterControllerRecord(r), _)) =
-                    LaterMetadataRecord::wrapped_in(record)
-                {
-                    Arc::make_mut(&mut self.cluster).unregister_controller(&r)?;
-                }
+            R::UnregisterControllerRecord(r) => {
+                Arc::make_mut(&mut self.cluster).unregister_controller(r)?;
             }
             // The first three are handled before; the migration from ZooKeeper is over.
             R::BeginTransactionRecord(_)
             | R::EndTransactionRecord(_)
             | R::AbortTransactionRecord(_)
-            | R::ZkMigrationStateRecord(_) => {}
+            | R::ZkMigrationStateRecord(_)
+            | R::NoOpRecord(_) => {}
         }
         Ok(())
     }

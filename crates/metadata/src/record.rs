@@ -1,15 +1,9 @@
 //! Records that are to be written, and the position of a record in the log.
 
-use ottla_protocol::{
-    EncodeError, RecordError,
-    metadata::{LaterMetadataRecord, MetadataRecord},
-};
+use ottla_protocol::{EncodeError, RecordError, metadata::MetadataRecord};
 use ottla_types::{LeaderEpoch, Offset, WallMs};
 
 /// A record, and the version at which it must be encoded.
-///
-/// A record of a type that is newer than Kafka 4.3 is [wrapped](LaterMetadataRecord::wrap). Use [`Self::encode`] and
-/// [`Self::decode`] for the bytes of the log, since they undo and apply that.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VersionedRecord {
     /// The record.
@@ -25,12 +19,12 @@ impl VersionedRecord {
         Self { record, version }
     }
 
-    /// Decodes the value of a record in the metadata log, of any known type.
+    /// Decodes the value of a record in the metadata log.
     ///
     /// # Errors
     /// [`RecordError`], for every value that Apache Kafka refuses too.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
-        let (record, version) = MetadataRecord::decode_any(bytes)?;
+        let (record, version) = MetadataRecord::decode(bytes)?;
         Ok(Self::new(record.into_owned(), version))
     }
 
@@ -39,10 +33,7 @@ impl VersionedRecord {
     /// # Errors
     /// If a field is set that the version cannot express.
     pub fn encode(&self) -> Result<Vec<u8>, EncodeError> {
-        match LaterMetadataRecord::wrapped_in(&self.record) {
-            Some((later, version)) => later.encode(version),
-            None => self.record.encode(self.version),
-        }
+        self.record.encode(self.version)
     }
 
     /// The feature and the level that it finalizes, if it is a FeatureLevel record.

@@ -13,7 +13,7 @@ use std::sync::{
 
 pub use grant::Grant;
 pub use login::LoginReply;
-use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
+use ottla_protocol::{ApiKey, messages::ApiVersionsRequest, parse_request};
 use ottla_security::{Authentication, Identity, Principal, sasl::Server};
 use ottla_types::{Mono, Now, RequestToken};
 use parking_lot::Mutex;

@@ -24,7 +24,7 @@ use std::{
 
 use ottla_protocol::{
     AnyRequest, AnyResponse, ApiKey, Bytes, DecodeErrorKind, Frame, FrameSplitter, Writer,
-    messages::v4_4::ApiVersionsResponse, parse_request,
+    messages::ApiVersionsResponse, parse_request,
 };
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -261,7 +261,7 @@ mod tests {
         ErrorCode, encode_request, encode_response,
         messages::{
             MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader,
-            metadata_response::MetadataResponseBroker, v4_4::api_versions_response::ApiVersion,
+            api_versions_response::ApiVersion, metadata_response::MetadataResponseBroker,
         },
         parse_response,
     };

@@ -19,44 +19,23 @@ pub struct ApiKey(pub i16);
 
 pub(crate) struct Entry {
     pub(crate) name: &'static str,
-    pub(crate) latest_versions: RangeInclusive<i16>,
+    pub(crate) versions: RangeInclusive<i16>,
     pub(crate) flexible_from: i16,
-    /// The versions in Kafka 4.3, if that has the API.
-    pub(crate) versions: Option<RangeInclusive<i16>>,
 }
 
 macro_rules! api_keys {
-    (
-        $($constant:ident = $key:literal, $name:literal, $latest:expr, $flexible:literal, $versions:expr;)*
-        @later
-        $($new:ident = $new_key:literal, $new_name:literal, $new_versions:expr, $new_flexible:literal;)*
-    ) => {
+    ($($constant:ident = $key:literal, $name:literal, $versions:expr, $flexible:literal;)*) => {
         use crate::{ApiKey, api_key::Entry};
 
         impl ApiKey {
             $(pub const $constant: Self = Self($key);)*
-            $(pub const $new: Self = Self($new_key);)*
 
-            /// Every API of Kafka 4.3, by number.
+            /// Every API, by number.
             pub const ALL: &'static [Self] = &[$(Self::$constant),*];
-
-            /// Every API of the latest Kafka release that this crate knows, by number.
-            pub const KNOWN: &'static [Self] = &[$(Self::$constant,)* $(Self::$new),*];
 
             pub(crate) fn entry(self) -> Option<Entry> {
                 match self.0 {
-                    $($key => Some(Entry {
-                        name: $name,
-                        latest_versions: $latest,
-                        flexible_from: $flexible,
-                        versions: Some($versions),
-                    }),)*
-                    $($new_key => Some(Entry {
-                        name: $new_name,
-                        latest_versions: $new_versions,
-                        flexible_from: $new_flexible,
-                        versions: None,
-                    }),)*
+                    $($key => Some(Entry { name: $name, versions: $versions, flexible_from: $flexible }),)*
                     _ => None,
                 }
             }
@@ -67,34 +46,19 @@ macro_rules! api_keys {
 pub(crate) use api_keys;
 
 impl ApiKey {
-    /// Kafka's name of the API, or `Unknown` if it is not among the [known](Self::KNOWN) ones.
+    /// Kafka's name of the API, or `Unknown` if it is not among the [known](Self::ALL) ones.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.entry().map_or("Unknown", |entry| entry.name)
     }
 
-    /// The versions of the API's request and response in Kafka 4.3; `None` if that lacks the API. These
-    /// are the versions of the types directly in [`messages`](crate::messages), and no later release changes them.
+    /// The versions of the API's request and response; `None` for an unknown API.
     #[must_use]
     pub fn versions(self) -> Option<RangeInclusive<i16>> {
-        self.entry()?.versions
+        self.entry().map(|entry| entry.versions)
     }
 
-    /// The versions of the API in the latest Kafka release that this crate knows; `None` for an unknown API. Those
-    /// above [`versions`](Self::versions) need the types of a module such as [`v4_4`](crate::messages::v4_4).
-    ///
-    /// ```
-    /// use ottla_protocol::ApiKey;
-    ///
-    /// assert_eq!(ApiKey::DELETE_GROUPS.versions(), Some(0..=2));
-    /// assert_eq!(ApiKey::DELETE_GROUPS.latest_versions(), Some(0..=3));
-    /// ```
-    #[must_use]
-    pub fn latest_versions(self) -> Option<RangeInclusive<i16>> {
-        self.entry().map(|entry| entry.latest_versions)
-    }
-
-    /// The highest version that Kafka 4.3 and `theirs` have in common, where `theirs` are the versions
+    /// The highest version that this crate and `theirs` have in common, where `theirs` are the versions
     /// that another program supports; `None` if there is none.
     ///
     /// ```

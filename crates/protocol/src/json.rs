@@ -98,7 +98,7 @@ pub trait Json: Sized {
 }
 
 macro_rules! json_by_name {
-    ($($name:literal $($path:ident)::+,)*) => {
+    ($($message:ident)*) => {
         /// Decodes `bytes` as the message with the name `message`, such as `FetchRequest`, at
         /// `version`, and returns its JSON form. `bytes` is the message without a header.
         ///
@@ -107,8 +107,8 @@ macro_rules! json_by_name {
         pub fn to_json(message: &str, version: i16, bytes: &[u8]) -> Result<Value, JsonError> {
             let mut reader = Reader::trusted(bytes);
             let value = match message {
-                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
-                    $($path)::+::decode(&mut reader, version)?.to_json(version)
+                $(stringify!($message) if ($message::MIN_VERSION..=$message::MAX_VERSION).contains(&version) => {
+                    $message::decode(&mut reader, version)?.to_json(version)
                 })*
                 _ => return Err(unknown(message)),
             };
@@ -128,8 +128,8 @@ macro_rules! json_by_name {
         pub fn from_json(message: &str, version: i16, value: &Value) -> Result<Vec<u8>, JsonError> {
             let mut writer = Writer::new();
             match message {
-                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
-                    $($path)::+::from_json(value, version)?.encode(&mut writer, version)?;
+                $(stringify!($message) if ($message::MIN_VERSION..=$message::MAX_VERSION).contains(&version) => {
+                    $message::from_json(value, version)?.encode(&mut writer, version)?;
                 })*
                 _ => return Err(unknown(message)),
             }

@@ -1,5 +1,5 @@
 //! The messages of Apache Kafka's protocol: encode and decode every request, response and stored
-//! record of Kafka 4.3 and 4.4, at every version.
+//! record of Kafka 4.4, at every version.
 //!
 //! | To | Use |
 //! |---|---|
@@ -158,11 +158,6 @@
 //! request with bytes after its last field, call [`Reader::finish`] after decoding it. The types of stored records and
 //! of the consumer protocol do not check the version, since Kafka reads some of them at versions that it does not know.
 //!
-//! The types directly in [`messages`] are those of Kafka 4.3, and [`ApiKey::versions`] has their versions.
-//! They never change. The messages that Kafka 4.4 has added or changed are other types, in
-//! [`messages::v4_4`]; each has all versions of its message. See [`ApiKey::latest_versions`]. A type of Kafka 4.3 also
-//! accepts a version that Kafka 4.4 has added without a change of the layout.
-//!
 //! A field that the version does not have is left out if the protocol allows that. Otherwise encoding
 //! fails with an [`EncodeError`] that names the field.
 //!
@@ -179,9 +174,9 @@
 //!   also the tagged fields that this crate does not know.
 //!
 //! This crate opens no connections, and does not know what a message does.
-//! The code of the messages is generated from `schema/` and `schema-4.4/` by `cargo xtask codegen`.
+//! The code of the messages is generated from `schema/` by `cargo xtask codegen`.
 //!
-//! Spec: the message definitions of Apache Kafka 4.3 and 4.4; KIP-482 (flexible versions).
+//! Spec: the message definitions of Apache Kafka 4.4; KIP-482 (flexible versions).
 
 mod any;
 mod api_key;

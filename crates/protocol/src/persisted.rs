@@ -12,8 +12,6 @@
 
 use ottla_wire::{DecodeError, EncodeError, Reader, Writer};
 
-mod later;
-
 /// Why a stored record cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -211,7 +209,6 @@ macro_rules! coordinator_family {
 
 /// Records of the metadata log (`__cluster_metadata`).
 pub mod metadata {
-    pub use super::later::LaterMetadataRecord;
     use super::*;
     pub use crate::generated::families::metadata::*;
     crate::generated::families::metadata_records! { metadata_family }
@@ -236,4 +233,28 @@ pub mod share {
     use super::*;
     pub use crate::generated::families::share::*;
     crate::generated::families::share_records! { coordinator_family ShareKey ShareValue "`__share_group_state`" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{RecordError, metadata::MetadataRecord};
+
+    #[test]
+    fn the_removal_of_a_controller_has_the_bytes_of_apache_kafka() {
+        let stored = [1, 29, 0, 0, 0, 0, 3, 0];
+        let (record, version) = MetadataRecord::decode(&stored).unwrap();
+        assert!(
+            matches!(&record, MetadataRecord::UnregisterControllerRecord(it) if it.controller_id == 3)
+        );
+        assert_eq!(record.encode(version).unwrap(), stored);
+        assert!(MetadataRecord::decode(&stored[..6]).is_err());
+    }
+
+    #[test]
+    fn a_record_of_an_unknown_type_is_refused() {
+        assert_eq!(
+            MetadataRecord::decode(&[1, 30, 0, 0]),
+            Err(RecordError::UnknownType(30))
+        );
+    }
 }

@@ -26,7 +26,7 @@ pub enum RecodeError {
 }
 
 macro_rules! recode_by_name {
-    ($($name:literal $($path:ident)::+,)*) => {
+    ($($message:ident)*) => {
         /// Decodes `bytes` as the message with the name `message`, such as `FetchRequest`, at
         /// `version`, and encodes the value again. `bytes` is the message without a header.
         ///
@@ -35,9 +35,9 @@ macro_rules! recode_by_name {
         #[inline] // Compiled only in the programs that call it.
         pub fn recode(message: &str, version: i16, bytes: &[u8]) -> Result<Vec<u8>, RecodeError> {
             match message {
-                $($name if ($($path)::+::MIN_VERSION..=$($path)::+::MAX_VERSION).contains(&version) => {
+                $(stringify!($message) if ($message::MIN_VERSION..=$message::MAX_VERSION).contains(&version) => {
                     let mut reader = Reader::new(bytes);
-                    let value = $($path)::+::decode(&mut reader, version)?;
+                    let value = $message::decode(&mut reader, version)?;
                     if reader.remaining() > 0 {
                         return Err(RecodeError::Trailing(reader.remaining()));
                     }
@@ -50,9 +50,9 @@ macro_rules! recode_by_name {
             }
         }
 
-        /// Whether any Kafka release has a message with this name.
+        /// Whether there is a message with this name.
         pub(crate) fn is_message(name: &str) -> bool {
-            [$($name),*].contains(&name)
+            [$(stringify!($message)),*].contains(&name)
         }
     };
 }

@@ -154,7 +154,7 @@ impl Envelope {
     pub(crate) fn downgrade(&mut self) -> bool {
         self.version -= 1;
         self.api
-            .latest_versions()
+            .versions()
             .is_some_and(|all| all.contains(&self.version))
     }
 

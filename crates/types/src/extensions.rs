@@ -149,7 +149,6 @@ extensions! {
         SKIPS: u32 = 0x4f70,
             "ListOffsets: the recent fetches of deleted records. OffsetFetch: the largest recent step of a committed offset. Needs the usual rights of these requests.";
         HIDDEN_PRODUCERS: u32 = 0x4f71, "ListTransactions by producer ids: whether ACLs hide the transactional id of one of them.";
-        WRAPPED_RECORD: u32 = 0x6f74_746c, "`NoOpRecord`: carries a metadata record of Kafka 4.4 within a process. It is never stored or sent.";
     }
 
     "Client ids":

@@ -13,13 +13,28 @@ use super::{
 /// Every API at every version, each kind of damage one line.
 pub(crate) fn lines() -> Vec<Line> {
     let mut lines = Vec::new();
-    for api in ApiKey::ALL {
+    for api in ApiKey::ALL
+        .iter()
+        .filter(|api| recorded_versions(**api).is_some())
+    {
         lines.push(unknown_versions(*api));
         for (what, bodies) in KINDS {
             lines.push(line(what, *api, *bodies));
         }
     }
     lines
+}
+
+/// The versions of an API in Apache Kafka 4.3, from which the expected outcomes were recorded.
+fn recorded_versions(api: ApiKey) -> Option<std::ops::RangeInclusive<i16>> {
+    match api {
+        ApiKey::API_VERSIONS => Some(0..=4),
+        ApiKey::TXN_OFFSET_COMMIT => Some(0..=5),
+        ApiKey::DELETE_GROUPS => Some(0..=2),
+        ApiKey::STREAMS_GROUP_HEARTBEAT | ApiKey::STREAMS_GROUP_DESCRIBE => Some(0..=0),
+        ApiKey::STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE | ApiKey::UNREGISTER_CONTROLLER => None,
+        _ => api.versions(),
+    }
 }
 
 type Bodies = fn(ApiKey, i16, &[u8]) -> Vec<Vec<u8>>;
@@ -35,7 +50,7 @@ const KINDS: &[(&str, Bodies)] = &[
 
 fn line(what: &str, api: ApiKey, bodies: Bodies) -> Line {
     let mut inputs = Vec::new();
-    for version in api.versions().expect("a known API") {
+    for version in recorded_versions(api).expect("a known API") {
         let body = empty_body(api, version).expect("every API has an empty request");
         inputs.extend(bodies(api, version, &body).into_iter().map(|body| Input {
             version,
@@ -75,7 +90,7 @@ fn random(api: ApiKey, version: i16, _: &[u8]) -> Vec<Vec<u8>> {
 
 /// One version too early, one too late, and the ends of what a version can be.
 fn unknown_versions(api: ApiKey) -> Line {
-    let versions = api.latest_versions().expect("a known API");
+    let versions = api.versions().expect("a known API");
     let unknown = [
         i16::MIN,
         -1,
@@ -101,7 +116,7 @@ fn unknown_versions(api: ApiKey) -> Line {
 pub(crate) fn unknown_apis() -> Vec<Line> {
     [-1, 4, 5, 6, 7, 63, 67, 93, 1000, i16::MAX, i16::MIN]
         .into_iter()
-        .filter(|key| ApiKey(*key).versions().is_none())
+        .filter(|key| recorded_versions(ApiKey(*key)).is_none())
         .map(|key| {
             let mut bytes = key.to_be_bytes().to_vec();
             bytes.extend([0, 0, 0, 0, 0, 77, 0xff, 0xff, 0, 0, 0, 0]);

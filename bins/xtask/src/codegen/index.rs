@@ -2,81 +2,60 @@
 
 use std::collections::BTreeMap;
 
-use super::{
-    HEAD,
-    releases::{self, Release},
-    snake,
-};
-use crate::schema::Message;
+use super::{HEAD, schemas::Schemas, snake};
+use crate::schema::{Message, Versions};
 
-/// The files by their paths in the generated module.
-pub(super) fn files(releases: &[Release]) -> BTreeMap<String, String> {
-    let mut files = BTreeMap::from([("api_keys.rs".to_owned(), api_keys(releases))]);
-    for release in releases {
-        let mut index = String::from(HEAD);
-        if release.module.is_none() {
-            index.push_str("\npub(crate) mod api_keys;\npub(crate) mod families;");
-            files.insert("families.rs".to_owned(), record_families(&release.families));
-        }
-        index.push_str(&modules(release));
-        if release.module.is_none() {
-            index.push_str(&all_releases(releases));
-            index.push_str(&each_api(releases));
-        }
-        files.insert(format!("{}mod.rs", release.folder()), index);
-    }
-    files
+/// The files by their names.
+pub(super) fn files(schemas: &Schemas) -> BTreeMap<String, String> {
+    let messages = schemas.messages();
+    let index = [
+        HEAD,
+        "\npub(crate) mod api_keys;\npub(crate) mod families;",
+        &modules(&messages),
+        &each_message(&messages),
+        &each_api(schemas),
+    ];
+    BTreeMap::from([
+        ("api_keys.rs".to_owned(), api_keys(schemas)),
+        ("families.rs".to_owned(), record_families(&schemas.families)),
+        ("mod.rs".to_owned(), index.concat()),
+    ])
 }
 
-/// A module and a re-export for each message of a release.
-fn modules(release: &Release) -> String {
+/// A module and a re-export for each message.
+fn modules(messages: &[&Message]) -> String {
     let mut out = String::from("\n#[cfg(feature = \"json\")]\nmod json;\n");
-    for message in release.messages() {
+    for message in messages {
         emitln!(out, "pub mod {};", snake(&message.name));
     }
     out.push('\n');
-    for message in release.messages() {
+    for message in messages {
         emitln!(out, "pub use {}::{};", snake(&message.name), message.name);
     }
     out
 }
 
-/// The modules of the later releases, and a macro over the messages of all releases.
-fn all_releases(releases: &[Release]) -> String {
-    let (mut out, mut rows) = (String::new(), String::new());
-    for release in releases {
-        if let Some(module) = &release.module {
-            let name = release.name;
-            emitln!(
-                out,
-                "\n/// The messages that Kafka {name} has added or changed."
-            );
-            emitln!(out, "pub mod {module};");
-        }
-        let path = release.folder().replace('/', "::");
-        for Message { name, .. } in release.messages() {
-            emitln!(rows, "            \"{name}\" {path}{name},");
-        }
+/// A macro over all messages.
+fn each_message(messages: &[&Message]) -> String {
+    let mut rows = String::new();
+    for message in messages {
+        emitln!(rows, "            {}", message.name);
     }
-    out + "\n/// Applies a macro to the names and types of all messages, those of the oldest release first.\n\
-           macro_rules! each_message {\n    ($apply:ident) => {\n        $apply! {\n"
+    "\n/// Applies a macro to the types of all messages.\n\
+     macro_rules! each_message {\n    ($apply:ident) => {\n        $apply! {\n"
+        .to_owned()
         + &rows
         + "        }\n    };\n}\npub(crate) use each_message;\n"
 }
 
 /// A macro over the variants of `AnyRequest` and `AnyResponse`.
-fn each_api(releases: &[Release]) -> String {
-    let mut parts = releases.split_inclusive(|it| it.name == releases::OF_ENUMS);
+fn each_api(schemas: &Schemas) -> String {
     let mut rows = String::new();
-    for (key, definitions) in releases::requests(parts.next().unwrap_or_default()) {
-        let Some((release, request)) = definitions.last() else {
-            continue;
-        };
+    for (key, request) in schemas.requests() {
         let name = request.name.trim_end_matches("Request");
-        let path = release.folder().replace('/', "::");
         emitln!(
             rows,
-            "            {key} {name} {path}{name}Request, {path}{name}Response;"
+            "            {key} {name} {name}Request, {name}Response;"
         );
     }
     "\n/// Applies a macro to the key, the name, the request type and the response type of each API.\n\
@@ -124,31 +103,22 @@ fn record_families(families: &BTreeMap<String, Vec<Message>>) -> String {
     out
 }
 
-/// A row for each API: its versions in the first release, and in the latest one.
-fn api_keys(releases: &[Release]) -> String {
-    let range = |it: &Message| format!("{}..={}", it.versions.first, it.versions.last);
-    let (mut rows, mut later_rows) = (String::new(), String::new());
-    for (key, definitions) in releases::requests(releases) {
-        let (Some((release, first)), Some((_, latest))) = (definitions.first(), definitions.last())
-        else {
-            continue;
-        };
-        let name = latest.name.trim_end_matches("Request");
+/// A row for each API: its key, its name, its versions and its first flexible version.
+fn api_keys(schemas: &Schemas) -> String {
+    let mut rows = String::new();
+    for (key, request) in schemas.requests() {
+        let name = request.name.trim_end_matches("Request");
         let constant = snake(name).to_uppercase();
-        let flexible = if latest.flexible.is_empty() {
+        let Versions { first, last } = request.versions;
+        let flexible = if request.flexible.is_empty() {
             i16::MAX
         } else {
-            latest.flexible.first
+            request.flexible.first
         };
-        let row = format!(
-            "    {constant} = {key}, \"{name}\", {}, {flexible}",
-            range(latest)
+        emitln!(
+            rows,
+            "    {constant} = {key}, \"{name}\", {first}..={last}, {flexible};"
         );
-        if release.module.is_none() {
-            emitln!(rows, "{row}, {};", range(first));
-        } else {
-            emitln!(later_rows, "{row};");
-        }
     }
-    format!("{HEAD}\ncrate::api_key::api_keys! {{\n{rows}    @later\n{later_rows}}}\n")
+    format!("{HEAD}\ncrate::api_key::api_keys! {{\n{rows}}}\n")
 }

@@ -9,7 +9,6 @@ pub(super) fn json(messages: &[&Message]) -> String {
     out.push_str("\nuse super::*;\n\ncrate::json::structs! {\n");
     for message in messages {
         let generator = Gen {
-            accepted: None,
             message,
             out: String::new(),
         };

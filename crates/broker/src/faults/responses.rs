@@ -8,7 +8,10 @@ use std::{
 use ottla_node::Node;
 use ottla_protocol::{
     ApiKey, Frame, Reader, Records, Response, encode_response,
-    messages::{self as m, RequestHeader, v4_4},
+    messages::{
+        self as m, RequestHeader, StreamsGroupHeartbeatResponse, TxnOffsetCommitRequest,
+        TxnOffsetCommitResponse,
+    },
 };
 use ottla_types::{ErrorCode, Mono};
 
@@ -82,7 +85,7 @@ apis! {
         LIST_GROUPS: ListGroupsResponse,
         CONSUMER_GROUP_HEARTBEAT: ConsumerGroupHeartbeatResponse,
         SHARE_GROUP_HEARTBEAT: ShareGroupHeartbeatResponse,
-        STREAMS_GROUP_HEARTBEAT: v4_4::StreamsGroupHeartbeatResponse,
+        STREAMS_GROUP_HEARTBEAT: StreamsGroupHeartbeatResponse,
         INIT_PRODUCER_ID: InitProducerIdResponse,
         ADD_OFFSETS_TO_TXN: AddOffsetsToTxnResponse,
         END_TXN: EndTxnResponse,
@@ -487,10 +490,10 @@ fn add_partitions_to_txn(it: &mut Refused<'_>) -> Outcome {
 }
 
 fn txn_offset_commit(it: &mut Refused<'_>) -> Outcome {
-    use v4_4::txn_offset_commit_response::{
+    use txn_offset_commit_response::{
         TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
     };
-    let request = v4_4::TxnOffsetCommitRequest::decode(&mut it.body, it.version)?;
+    let request = TxnOffsetCommitRequest::decode(&mut it.body, it.version)?;
     let topics = each(request.topics, |topic| {
         with!(TxnOffsetCommitResponseTopic {
             name: topic.name,
@@ -503,7 +506,7 @@ fn txn_offset_commit(it: &mut Refused<'_>) -> Outcome {
             }),
         })
     });
-    it.answer(&with!(v4_4::TxnOffsetCommitResponse { topics }))
+    it.answer(&with!(TxnOffsetCommitResponse { topics }))
 }
 
 fn create_topics(it: &mut Refused<'_>) -> Outcome {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ottla_metrics::catalog::{connections, requests};
 use ottla_net::{Activity, Peer};
-use ottla_protocol::{ApiKey, messages::v4_4::ApiVersionsRequest, parse_request};
+use ottla_protocol::{ApiKey, messages::ApiVersionsRequest, parse_request};
 use ottla_types::{Mono, Saturate, sharded::Sharded};
 use parking_lot::{Mutex, RwLock};
 

@@ -87,7 +87,7 @@ impl RequestMetrics {
             return;
         };
         let api = ApiKey(key.into());
-        let version = match api.latest_versions() {
+        let version = match api.versions() {
             Some(known) if known.contains(&version.into()) => usize::from(version),
             // A request of an unknown version is answered with version 0.
             _ if api == ApiKey::API_VERSIONS => 0,

@@ -63,10 +63,7 @@ pub(crate) fn print(nodes: &[Reached], format: Format, out: &Sink) {
 
 /// The highest of a node's versions that the latest known Kafka release has too.
 fn usable(range: ApiVersionRange) -> Option<i16> {
-    let known = range.api.latest_versions()?;
-    known
-        .rev()
-        .find(|version| (range.min..=range.max).contains(version))
+    range.api.highest_common_version(range.min..=range.max)
 }
 
 /// A node with the connection to it.
@@ -77,7 +74,7 @@ fn document((broker, connection): &Reached) -> Value {
         let apis = connection.versions().map(|range| {
             json!({
                 "apiKey": range.api.0,
-                "name": ApiKey::KNOWN.contains(&range.api).then(|| range.api.name()),
+                "name": ApiKey::ALL.contains(&range.api).then(|| range.api.name()),
                 "minVersion": range.min,
                 "maxVersion": range.max,
                 "usableVersion": usable(range),
@@ -107,7 +104,7 @@ fn name(broker: &BrokerNode) -> String {
 
 fn describe(text: &mut String, broker: &BrokerNode, connection: &Connection) {
     let mut lines: Vec<String> = Vec::new();
-    let mut known: Vec<ApiKey> = ApiKey::KNOWN.to_vec();
+    let mut known: Vec<ApiKey> = ApiKey::ALL.to_vec();
     known.sort_unstable();
     for api in known {
         let told = connection.versions().find(|range| range.api == api);
@@ -129,7 +126,7 @@ fn describe(text: &mut String, broker: &BrokerNode, connection: &Connection) {
         ));
     }
     for range in connection.versions() {
-        if !ApiKey::KNOWN.contains(&range.api) {
+        if !ApiKey::ALL.contains(&range.api) {
             let versions = span(range.min, range.max);
             lines.push(format!("\tUNKNOWN({}): {versions}", range.api.0));
         }

@@ -22,8 +22,7 @@ use ottla_protocol::{
     ApiKey, Request,
     messages::{
         DescribeClusterRequest, DescribeClusterResponse, UnregisterBrokerRequest,
-        UnregisterBrokerResponse,
-        v4_4::{UnregisterControllerRequest, UnregisterControllerResponse},
+        UnregisterBrokerResponse, UnregisterControllerRequest, UnregisterControllerResponse,
     },
 };
 

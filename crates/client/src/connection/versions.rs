@@ -1,21 +1,26 @@
 //! The highest version of each API that this client sends.
-//!
-//! A version is listed only once the client's requests and its handling of the responses fit it. So a newer codec does
-//! not raise the client's versions.
 
 use std::ops::RangeInclusive;
 
 use ottla_protocol::ApiKey;
 
-/// The APIs for which the client uses the types of a later release than Kafka 4.3.
-const LATER: [(ApiKey, RangeInclusive<i16>); 1] = [(ApiKey::UNREGISTER_CONTROLLER, 0..=0)];
+/// The version of the first request on a connection.
+pub(super) const API_VERSIONS: i16 = 4;
+
+/// The highest versions of the APIs whose later versions need other fields in a request, or other handling of a response.
+const LIMITS: [(ApiKey, i16); 5] = [
+    (ApiKey::API_VERSIONS, API_VERSIONS),
+    (ApiKey::TXN_OFFSET_COMMIT, 5),
+    (ApiKey::DELETE_GROUPS, 2),
+    (ApiKey::STREAMS_GROUP_HEARTBEAT, 0),
+    (ApiKey::STREAMS_GROUP_DESCRIBE, 0),
+];
 
 /// The highest version of `api` that this client and a broker with the versions `theirs` both support.
 pub(super) fn highest_common(api: ApiKey, theirs: RangeInclusive<i16>) -> Option<i16> {
-    let Some((_, ours)) = LATER.into_iter().find(|(later, _)| *later == api) else {
-        return api.highest_common_version(theirs);
-    };
-    ours.rev().find(|version| theirs.contains(version))
+    let limit = LIMITS.into_iter().find(|(limited, _)| *limited == api);
+    let highest = limit.map_or(*theirs.end(), |(_, limit)| limit.min(*theirs.end()));
+    api.highest_common_version(*theirs.start()..=highest)
 }
 
 #[cfg(test)]

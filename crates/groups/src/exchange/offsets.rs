@@ -1,20 +1,12 @@
-//! The conversions of OffsetFetch and TxnOffsetCommit.
+//! The conversions of OffsetFetch.
 
 use ottla_protocol::messages::{
-    OffsetFetchRequest, OffsetFetchResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    OffsetFetchRequest, OffsetFetchResponse,
     offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics},
     offset_fetch_response::{
         OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponseTopic,
     },
-    txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic},
-    v4_4::{
-        self,
-        txn_offset_commit_response::{
-            TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-        },
-    },
 };
-use ottla_types::TopicId;
 
 use crate::topic_ids::FIRST_WITH_TOPIC_IDS;
 
@@ -106,66 +98,4 @@ pub(super) fn fetch_response(
         response.topics = topics.collect();
     }
     response
-}
-
-/// The request without its topic ids.
-pub(super) fn transactional_commit(
-    request: &v4_4::TxnOffsetCommitRequest<'_>,
-) -> TxnOffsetCommitRequest<'static> {
-    let request = request.clone().into_owned();
-    let topics = request.topics.into_iter().map(|topic| {
-        let partitions = topic
-            .partitions
-            .into_iter()
-            .map(|it| TxnOffsetCommitRequestPartition {
-                partition_index: it.partition_index,
-                committed_offset: it.committed_offset,
-                committed_leader_epoch: it.committed_leader_epoch,
-                committed_metadata: it.committed_metadata,
-                unknown_tags: it.unknown_tags,
-            });
-        TxnOffsetCommitRequestTopic {
-            name: topic.name,
-            partitions: partitions.collect(),
-            unknown_tags: topic.unknown_tags,
-        }
-    });
-    TxnOffsetCommitRequest {
-        transactional_id: request.transactional_id,
-        group_id: request.group_id,
-        producer_id: request.producer_id,
-        producer_epoch: request.producer_epoch,
-        generation_id: request.generation_id_or_member_epoch,
-        member_id: request.member_id,
-        group_instance_id: request.group_instance_id,
-        topics: topics.collect(),
-        unknown_tags: request.unknown_tags,
-    }
-}
-
-/// The reply has the topics of the request, in their order.
-pub(super) fn transactional_response(
-    reply: TxnOffsetCommitResponse<'static>,
-    topic_ids: &[TopicId],
-) -> v4_4::TxnOffsetCommitResponse<'static> {
-    let topics = reply.topics.into_iter().zip(topic_ids).map(|(topic, id)| {
-        let partitions = topic
-            .partitions
-            .into_iter()
-            .map(|it| TxnOffsetCommitResponsePartition {
-                partition_index: it.partition_index,
-                error_code: it.error_code,
-                unknown_tags: it.unknown_tags,
-            });
-        TxnOffsetCommitResponseTopic {
-            name: topic.name,
-            topic_id: *id,
-            partitions: partitions.collect(),
-            unknown_tags: topic.unknown_tags,
-        }
-    });
-    v4_4::TxnOffsetCommitResponse {
-        topics: topics.collect(),
-        ..v4_4::TxnOffsetCommitResponse::default()
-    }
 }

@@ -28,6 +28,12 @@ use crate::{
 /// Partition counts of internal topics, as far as they are known.
 type PartitionCounts = BTreeMap<Arc<str>, i32>;
 
+/// The only assignor.
+const ASSIGNOR: &str = "sticky";
+
+/// The status of a topology description that was requested, but is not stored.
+const NOT_STORED: i8 = 1;
+
 impl Coordinator {
     pub(crate) fn describe_streams_groups(
         &mut self,
@@ -39,6 +45,10 @@ impl Coordinator {
                 Some(state) => {
                     let mut described = state.describe(&self.topics);
                     self.add_task_offsets(id, &mut described);
+                    described.assignor_name = Some(ASSIGNOR.into());
+                    if request.include_topology_description {
+                        described.topology_description_status = NOT_STORED;
+                    }
                     described
                 }
                 None if id.is_empty() => described_refused(ErrorCode::INVALID_GROUP_ID),

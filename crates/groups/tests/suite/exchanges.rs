@@ -6,17 +6,12 @@ use ottla_groups::{
     AnyRequest, AnyResponse, Call, Coordinator, ErrorCode, Exchange, ExchangeError, GroupConfig,
     GroupReply, Now, Offset, Output, ProducerId, RequestToken, Topic, Topics, Uuid,
     messages::{
-        self, OffsetCommitRequest, OffsetFetchRequest, ResponseHeader,
+        self, OffsetCommitRequest, OffsetFetchRequest, ResponseHeader, TxnOffsetCommitRequest,
         offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic},
         offset_fetch_request::{
             OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
         },
-        v4_4::{
-            TxnOffsetCommitRequest,
-            txn_offset_commit_request::{
-                TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-            },
-        },
+        txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic},
     },
 };
 

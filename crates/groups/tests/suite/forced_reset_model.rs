@@ -191,7 +191,7 @@ impl World {
             group_id: "g".into(),
             producer_id,
             member_id: member.id.clone().into(),
-            generation_id: member.epoch,
+            generation_id_or_member_epoch: member.epoch,
             topics: vec![TxnOffsetCommitRequestTopic {
                 name: "t".into(),
                 partitions: partitions.collect(),

@@ -101,17 +101,14 @@ impl Host {
         self.settle(fails);
     }
 
-    fn ask(&mut self, request: &GroupRequest, id: TopicId) -> GroupReply {
+    fn ask(&mut self, request: &GroupRequest) -> GroupReply {
         let call = Call {
             token: RequestToken(1),
             api_version: 3,
             client_id: "",
             client_host: "",
         };
-        let (ids, mut details) = ([id], CallDetails::default());
-        details.topic_ids = &ids;
-        self.coordinator
-            .handle_with(Now::default(), call, request, details);
+        self.coordinator.handle(Now::default(), call, request);
         self.settle(false).unwrap()
     }
 
@@ -121,6 +118,7 @@ impl Host {
             producer_id: PRODUCER.0,
             topics: vec![TxnOffsetCommitRequestTopic {
                 name: topic.to_owned().into(),
+                topic_id: id,
                 partitions: vec![TxnOffsetCommitRequestPartition {
                     committed_offset,
                     ..Default::default()
@@ -129,7 +127,7 @@ impl Host {
             }],
             ..Default::default()
         };
-        self.ask(&GroupRequest::TxnOffsetCommit(request), id);
+        self.ask(&GroupRequest::TxnOffsetCommit(request));
     }
 
     fn end(&mut self, is_commit: bool) {
@@ -147,7 +145,7 @@ impl Host {
             group,
             require_stable: false,
         };
-        let GroupReply::OffsetFetch(reply) = self.ask(&request, ID) else {
+        let GroupReply::OffsetFetch(reply) = self.ask(&request) else {
             panic!()
         };
         Vec::from_iter(
@@ -221,7 +219,7 @@ fn an_offset_without_a_topic_id_returns_to_a_group_that_is_gone() {
         groups_names: vec!["g".into()],
         ..Default::default()
     };
-    host.ask(&GroupRequest::DeleteGroups(request), ID);
+    host.ask(&GroupRequest::DeleteGroups(request));
     host.change(TopicState::Live("b".into()));
     assert_eq!(host.offsets(), [("b".to_owned(), 7)]);
     assert_eq!(host.coordinator.saved_groups(ID), []);

@@ -5,9 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_protocol::{
-    messages::v4_4::UnregisterControllerRecord,
-    metadata::{LaterMetadataRecord, MetadataRecord, UnregisterBrokerRecord},
+use ottla_protocol::metadata::{
+    MetadataRecord, UnregisterBrokerRecord, UnregisterControllerRecord,
 };
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Uuid};
 
@@ -192,14 +191,11 @@ impl Command for UnregisterController {
                 message,
             ));
         }
-        let record = LaterMetadataRecord::UnregisterControllerRecord(UnregisterControllerRecord {
+        let record = MetadataRecord::UnregisterControllerRecord(UnregisterControllerRecord {
             controller_id: id.0,
             ..UnregisterControllerRecord::default()
         });
-        let wrapped = record
-            .wrap(0)
-            .map_err(|error| Refusal::new(ErrorCode::UNKNOWN_SERVER_ERROR, error.to_string()))?;
-        draft.push(VersionedRecord::new(wrapped, 0));
+        draft.push(VersionedRecord::new(record, 0));
         Ok(())
     }
 }

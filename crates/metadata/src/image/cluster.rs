@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_protocol::messages::v4_4::UnregisterControllerRecord;
+use ottla_protocol::messages::UnregisterControllerRecord;
 use ottla_protocol::metadata::{
     BrokerRegistrationChangeRecord, MetadataRecord, RegisterBrokerRecord, RegisterControllerRecord,
     UnregisterBrokerRecord, register_broker_record, register_controller_record,

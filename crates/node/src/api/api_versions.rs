@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use ottla_metadata::state::KRAFT_VERSION;
 use ottla_protocol::{
     ApiKey,
-    messages::v4_4::{
+    messages::{
         ApiVersionsRequest, ApiVersionsResponse,
         api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey},
     },
@@ -96,7 +96,7 @@ fn check(call: &Call<'_>, request: &ApiVersionsRequest<'_>) -> Result<(), ErrorC
 /// Answers a request of an unknown version, with a response of version 0.
 pub(crate) fn refuse_version(mut call: Call<'_>) -> Reply {
     call.context.version = 0;
-    let versions = ApiKey::API_VERSIONS.latest_versions().unwrap_or(0..=0);
+    let versions = ApiKey::API_VERSIONS.versions().unwrap_or(0..=0);
     call.respond(ApiVersionsResponse {
         error_code: ErrorCode::UNSUPPORTED_VERSION,
         api_keys: vec![ApiVersion {

@@ -10,9 +10,9 @@ use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, DescribeGroupsResponse, HeartbeatRequest,
-    JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse, SyncGroupRequest,
-    v4_4,
+    DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, ListGroupsResponse,
+    SyncGroupRequest,
 };
 use ottla_types::{ErrorCode, effort};
 
@@ -94,7 +94,7 @@ pub(crate) fn once_each<'t, 'a>(
     groups.iter().filter(move |group| known.insert(&***group))
 }
 
-pub(crate) fn delete(call: &mut Call<'_>, request: v4_4::DeleteGroupsRequest<'_>) -> Reply {
+pub(crate) fn delete(call: &mut Call<'_>, request: DeleteGroupsRequest<'_>) -> Reply {
     let requests = once_each(&request.groups_names)
         .map(|group| {
             let part = DeleteGroupsRequest {
@@ -252,17 +252,10 @@ fn respond_described(call: &Call<'_>, replies: Vec<GroupReply>, operations: bool
 }
 
 fn respond_deleted(call: &mut Call<'_>, replies: Vec<GroupReply>) -> Reply {
-    use v4_4::delete_groups_response::DeletableGroupResult;
-    let mut response = v4_4::DeleteGroupsResponse::default();
+    let mut response = DeleteGroupsResponse::default();
     for reply in replies {
         if let GroupReply::DeleteGroups(part) = reply {
-            response
-                .results
-                .extend(part.results.into_iter().map(|it| DeletableGroupResult {
-                    group_id: it.group_id,
-                    error_code: it.error_code,
-                    ..DeletableGroupResult::default()
-                }));
+            response.results.extend(part.results);
         }
     }
     call.respond(response)

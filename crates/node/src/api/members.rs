@@ -20,8 +20,8 @@ use ottla_protocol::messages::{
     AssignReplicasToDirsResponse, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRegistrationRequest, BrokerRegistrationResponse, ControllerRegistrationRequest,
     ControllerRegistrationResponse, UnregisterBrokerRequest, UnregisterBrokerResponse,
+    UnregisterControllerRequest, UnregisterControllerResponse,
     assign_replicas_to_dirs_response::{DirectoryData, PartitionData, TopicData},
-    v4_4::{UnregisterControllerRequest, UnregisterControllerResponse},
 };
 use ottla_quorum::{MetadataCommand, MetadataReply};
 use ottla_types::{BrokerEpoch, BrokerId, ErrorCode, Offset, PartitionIndex};

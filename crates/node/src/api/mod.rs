@@ -152,7 +152,7 @@ apis! {
     LIST_GROUPS 0..=5, Brokers, { groups: Describe, or_cluster: Describe }, Request,
         ListGroupsRequest => groups::list;
     SASL_HANDSHAKE 0..=1, All, {}, Request, SaslHandshakeRequest => sasl::handshake;
-    API_VERSIONS 0..=5, All, {}, Request, v4_4::ApiVersionsRequest => api_versions::handle;
+    API_VERSIONS 0..=5, All, {}, Request, ApiVersionsRequest => api_versions::handle;
     CREATE_TOPICS 2..=7, All, { topics: Create, or_cluster: Create }, ControllerMutation,
         CreateTopicsRequest => create_topics::handle;
     DELETE_TOPICS 1..=6, All, { topics: Delete, cluster: Delete }, ControllerMutation,
@@ -171,7 +171,7 @@ apis! {
     WRITE_TXN_MARKERS 1..=2, Brokers, { cluster: Alter, or_cluster: ClusterAction }, Request,
         WriteTxnMarkersRequest => write_txn_markers::handle, or write_txn_markers::refuse;
     TXN_OFFSET_COMMIT 0..=6, Brokers, { transactional_ids: Write, groups: Read, topics: Read }, Request,
-        v4_4::TxnOffsetCommitRequest => txn_offset_commit::handle;
+        TxnOffsetCommitRequest => txn_offset_commit::handle;
     DESCRIBE_ACLS 1..=3, All, { cluster: Describe }, Request,
         DescribeAclsRequest => acls::describe, or acls::refuse_describe;
     CREATE_ACLS 1..=3, All, { cluster: Alter }, Request,
@@ -196,7 +196,7 @@ apis! {
     EXPIRE_DELEGATION_TOKEN 1..=2, All, {}, Request, ExpireDelegationTokenRequest => delegation_tokens::expire;
     DESCRIBE_DELEGATION_TOKEN 1..=3, All, {}, Request,
         DescribeDelegationTokenRequest => delegation_tokens::describe;
-    DELETE_GROUPS 0..=3, Brokers, { groups: Delete }, Request, v4_4::DeleteGroupsRequest => groups::delete;
+    DELETE_GROUPS 0..=3, Brokers, { groups: Delete }, Request, DeleteGroupsRequest => groups::delete;
     ELECT_LEADERS 0..=2, All, { cluster: Alter }, Request,
         ElectLeadersRequest => elect_leaders::handle, or elect_leaders::refuse;
     INCREMENTAL_ALTER_CONFIGS 0..=1, All,
@@ -260,9 +260,9 @@ apis! {
         // Version 1 has the fields of version 0.
         StreamsGroupHeartbeatRequest => streams_groups::heartbeat;
     STREAMS_GROUP_DESCRIBE 0..=1, Brokers, { groups: Describe, topics: Describe }, Request,
-        v4_4::StreamsGroupDescribeRequest => streams_groups::describe;
+        StreamsGroupDescribeRequest => streams_groups::describe;
     STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE 0..=0, Brokers, { groups: Read }, Request,
-        v4_4::StreamsGroupTopologyDescriptionUpdateRequest => streams_groups::update_description;
+        StreamsGroupTopologyDescriptionUpdateRequest => streams_groups::update_description;
     LIST_CONFIG_RESOURCES 0..=1, Brokers, { cluster: DescribeConfigs }, Request,
         ListConfigResourcesRequest => list_config_resources::handle, or list_config_resources::refuse;
     DESCRIBE_TOPIC_PARTITIONS 0..=0, Brokers, { topics: Describe }, Request,
@@ -297,7 +297,7 @@ apis! {
     UNREGISTER_BROKER 0..=0, All, { cluster: Alter }, Request,
         UnregisterBrokerRequest => members::unregister_broker, or members::refuse_unregister_broker;
     UNREGISTER_CONTROLLER 0..=0, All, { cluster: Alter }, Request,
-        v4_4::UnregisterControllerRequest => members::unregister_controller,
+        UnregisterControllerRequest => members::unregister_controller,
         or members::refuse_unregister_controller;
     ADD_RAFT_VOTER 0..=1, All, { cluster: Alter }, Request,
         AddRaftVoterRequest => voters::add, or voters::refuse_add;

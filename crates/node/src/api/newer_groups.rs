@@ -69,27 +69,18 @@ pub(crate) const HIDDEN: &str =
     "The group has described topic(s) that the client is not authorized to describe.";
 
 /// Defines the handler of an API that describes groups of one kind. `$topics` are the topics in the description of
-/// `$group`: a client that may not describe one of them does not see the group. The longer form defines a function that
-/// passes the response to a closure.
+/// `$group`: a client that may not describe one of them does not see the group.
 macro_rules! describe_groups {
     ($protocol:ident: $request:ident => $response:ident, $kind:ident, |$group:ident| $topics:expr) => {
         pub(crate) fn describe(call: &mut Call<'_>, request: $request<'_>) -> Reply {
-            describe_and(call, &request, |call, response| call.respond(response))
-        }
-
-        describe_groups!(fn describe_and, $protocol: $request => $response, $kind, |$group| $topics);
-    };
-    (fn $name:ident, $protocol:ident: $request:ident => $response:ident, $kind:ident, |$group:ident| $topics:expr) => {
-        fn $name(
-            call: &mut Call<'_>,
-            request: &$request<'_>,
-            respond: impl FnOnce(&Call<'_>, $response<'static>) -> Reply + Send + 'static,
-        ) -> Reply {
+            let mut request = request.into_owned();
             let operations = request.include_authorized_operations;
-            let requests = $crate::api::groups::once_each(&request.group_ids).map(|group| {
+            let groups = std::mem::take(&mut request.group_ids);
+            request.unknown_tags = Default::default();
+            let requests = $crate::api::groups::once_each(&groups).map(|group| {
                 let part = $request {
                     group_ids: vec![group.to_string().into()],
-                    ..$request::default()
+                    ..request.clone()
                 };
                 let enabled = Protocol::$protocol.check_enabled(call);
                 let group = enabled.and_then(|()| call.access().group(group.to_string()));
@@ -116,7 +107,7 @@ macro_rules! describe_groups {
                         group.authorized_operations = call.access().authorized_operations(resource);
                     }
                 }
-                respond(call, response)
+                call.respond(response)
             })
         }
     };

@@ -1,18 +1,15 @@
 //! Groups of Kafka Streams: StreamsGroupHeartbeat (key 88) and StreamsGroupDescribe (key 89), versions 0-1, and
 //! StreamsGroupTopologyDescriptionUpdate (key 93), version 0.
 //!
-//! The coordinator's replies have the fields of version 0. The others are added here. Descriptions of topologies are
-//! not stored, as in Apache Kafka without a plugin for them.
+//! Descriptions of topologies are not stored, as in Apache Kafka without a plugin for them.
 //!
 //! KIPs: 1071.
 
 use ottla_groups::{GroupReply, GroupRequest, find_invalid_topics};
-use ottla_protocol::{
-    DecodeError, Reader, Response, Writer,
-    messages::{
-        StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
-        streams_group_heartbeat_request::Topology, v4_4,
-    },
+use ottla_protocol::messages::{
+    StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
+    StreamsGroupHeartbeatResponse, StreamsGroupTopologyDescriptionUpdateRequest,
+    StreamsGroupTopologyDescriptionUpdateResponse, streams_group_heartbeat_request::Topology,
 };
 use ottla_types::ErrorCode;
 
@@ -25,12 +22,6 @@ use crate::{
     coordinators::groups::RequestDetails,
     request::{Call, Reply, answer_when_complete},
 };
-
-/// The only assignor.
-const ASSIGNOR: &str = "sticky";
-
-/// The status of a topology description that was requested, but is not stored.
-const NOT_STORED: i8 = 1;
 
 /// The time for assigning and storing a task.
 const NANOS_PER_TASK: u64 = 2_000;
@@ -74,7 +65,7 @@ pub(crate) fn heartbeat(call: &mut Call<'_>, request: StreamsGroupHeartbeatReque
             .as_ref()
             .and_then(|it| find_invalid_topics(it).or_else(|| find_denied_setting(call, it)))
     {
-        return call.respond(v4_4::StreamsGroupHeartbeatResponse {
+        return call.respond(StreamsGroupHeartbeatResponse {
             error_code: ErrorCode::STREAMS_INVALID_TOPOLOGY,
             error_message: Some(message.into()),
             status: Some(Vec::new()),
@@ -130,47 +121,20 @@ impl MemberSettings {
     }
 
     fn respond(&self, call: &Call<'_>, reply: Option<GroupReply>) -> Reply {
-        let Some(GroupReply::StreamsGroupHeartbeat(reply)) = reply else {
+        let Some(GroupReply::StreamsGroupHeartbeat(mut response)) = reply else {
             return Reply::Close;
         };
-        respond_as(call, &reply, |body| {
-            let mut response = v4_4::StreamsGroupHeartbeatResponse::decode(body, 0)?.into_owned();
-            if response.error_code.is_none() && response.member_epoch >= 0 {
-                response.task_offset_interval_ms = self.task_offset_interval_ms;
-                response.acceptable_recovery_lag = self.acceptable_recovery_lag;
-            }
-            Ok(response)
-        })
-    }
-}
-
-/// Answers with a coordinator's reply as the type that has all versions. `complete` decodes the reply's bytes at
-/// version 0, which both types share, and sets the newer fields.
-fn respond_as<R: Response>(
-    call: &Call<'_>,
-    reply: &impl Response,
-    complete: impl FnOnce(&mut Reader<'_>) -> Result<R, DecodeError>,
-) -> Reply {
-    let mut bytes = Writer::new();
-    let encoded = reply
-        .encode(&mut bytes, 0)
-        .map_err(|error| error.to_string());
-    let bytes = bytes.into_vec();
-    let decode = |()| complete(&mut Reader::trusted(&bytes)).map_err(|error| error.to_string());
-    match encoded.and_then(decode) {
-        Ok(response) => call.respond(response),
-        Err(error) => {
-            call.connection.closing(format_args!(
-                "the response to its request cannot be written: {error}"
-            ));
-            Reply::Close
+        if response.error_code.is_none() && response.member_epoch >= 0 {
+            response.task_offset_interval_ms = self.task_offset_interval_ms;
+            response.acceptable_recovery_lag = self.acceptable_recovery_lag;
         }
+        call.respond(response)
     }
 }
 
 pub(crate) fn update_description(
     call: &mut Call<'_>,
-    request: v4_4::StreamsGroupTopologyDescriptionUpdateRequest<'_>,
+    request: StreamsGroupTopologyDescriptionUpdateRequest<'_>,
 ) -> Reply {
     let (error_code, message) = match admit_member(call, Protocol::Streams, &request.group_id, []) {
         Ok(_) => (
@@ -179,43 +143,15 @@ pub(crate) fn update_description(
         ),
         Err(code) => (code, None),
     };
-    call.respond(v4_4::StreamsGroupTopologyDescriptionUpdateResponse {
+    call.respond(StreamsGroupTopologyDescriptionUpdateResponse {
         error_code,
         error_message: message,
         ..Default::default()
     })
 }
 
-pub(crate) fn describe(
-    call: &mut Call<'_>,
-    request: v4_4::StreamsGroupDescribeRequest<'_>,
-) -> Reply {
-    let wants_description = request.include_topology_description;
-    let request = StreamsGroupDescribeRequest {
-        group_ids: request.group_ids,
-        include_authorized_operations: request.include_authorized_operations,
-        unknown_tags: request.unknown_tags,
-    };
-    describe_and(call, &request, move |call, reply| {
-        respond_as(call, &reply, |body| {
-            let mut response = v4_4::StreamsGroupDescribeResponse::decode(body, 0)?.into_owned();
-            for group in response
-                .groups
-                .iter_mut()
-                .filter(|it| it.error_code.is_none())
-            {
-                group.assignor_name = Some(ASSIGNOR.into());
-                if wants_description {
-                    group.topology_description_status = NOT_STORED;
-                }
-            }
-            Ok(response)
-        })
-    })
-}
-
 describe_groups! {
-    fn describe_and, Streams: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
+    Streams: StreamsGroupDescribeRequest => StreamsGroupDescribeResponse, StreamsGroupDescribe, |group| {
         let parts = group.topology.iter().flat_map(|it| &it.subtopologies);
         parts.flatten().flat_map(|part| {
             let changelogs = part.state_changelog_topics.iter();

@@ -8,14 +8,9 @@ use std::{sync::Arc, time::Duration};
 
 use ottla_groups::{GroupReply, GroupRequest};
 use ottla_protocol::messages::{
-    self, txn_offset_commit_request as named,
-    v4_4::{
-        TxnOffsetCommitRequest, TxnOffsetCommitResponse,
-        txn_offset_commit_request::TxnOffsetCommitRequestTopic,
-        txn_offset_commit_response::{
-            TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-        },
-    },
+    TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    txn_offset_commit_request::TxnOffsetCommitRequestTopic,
+    txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic},
 };
 use ottla_storage::{UnverifiedBatch, Verification, VerificationGuard};
 use ottla_transactions::Producer;
@@ -198,12 +193,9 @@ fn commit(
 ) -> Reply {
     let details = RequestDetails {
         verification,
-        topic_ids: request.topics.iter().map(|topic| topic.topic_id).collect(),
         ..RequestDetails::default()
     };
-    let topics = request.topics.iter();
-    let mut topics: Vec<_> = topics.map(|topic| results(topic, Vec::new())).collect();
-    let request = GroupRequest::TxnOffsetCommit(by_name(request));
+    let request = GroupRequest::TxnOffsetCommit(request);
     let pending = call_coordinator(call, coordinator, request, details);
     let coordinator = Arc::clone(coordinator);
     answer_when_complete(call, vec![pending], |call, answers| {
@@ -211,13 +203,7 @@ fn commit(
         else {
             return Reply::Close;
         };
-        // The reply has the topics of the request, in their order.
-        for (topic, answered) in topics.iter_mut().zip(reply.topics) {
-            let partitions = answered.partitions.iter();
-            topic
-                .partitions
-                .extend(partitions.map(|it| result(it.partition_index, it.error_code)));
-        }
+        let mut topics = reply.topics;
         let results = topics.iter().flat_map(|it| &it.partitions);
         if !results.map(|it| it.error_code).any(denies_membership) {
             return respond(call, topics, refused);
@@ -243,39 +229,6 @@ const fn denies_membership(code: ErrorCode) -> bool {
             | ErrorCode::FENCED_INSTANCE_ID
             | ErrorCode::GROUP_ID_NOT_FOUND
     )
-}
-
-/// The request in the form that the coordinator takes, which has no topic ids.
-fn by_name(request: TxnOffsetCommitRequest<'static>) -> messages::TxnOffsetCommitRequest<'static> {
-    let topics = request.topics.into_iter().map(|topic| {
-        let partitions =
-            topic
-                .partitions
-                .into_iter()
-                .map(|it| named::TxnOffsetCommitRequestPartition {
-                    partition_index: it.partition_index,
-                    committed_offset: it.committed_offset,
-                    committed_leader_epoch: it.committed_leader_epoch,
-                    committed_metadata: it.committed_metadata,
-                    unknown_tags: it.unknown_tags,
-                });
-        named::TxnOffsetCommitRequestTopic {
-            name: topic.name,
-            partitions: partitions.collect(),
-            unknown_tags: topic.unknown_tags,
-        }
-    });
-    messages::TxnOffsetCommitRequest {
-        transactional_id: request.transactional_id,
-        group_id: request.group_id,
-        producer_id: request.producer_id,
-        producer_epoch: request.producer_epoch,
-        generation_id: request.generation_id_or_member_epoch,
-        member_id: request.member_id,
-        group_instance_id: request.group_instance_id,
-        topics: topics.collect(),
-        unknown_tags: request.unknown_tags,
-    }
 }
 
 fn refuse(

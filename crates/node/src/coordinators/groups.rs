@@ -84,8 +84,6 @@ pub(crate) struct ClientRequest {
 pub(crate) struct RequestDetails {
     /// For offsets that are committed in a transaction: the proof that it is open.
     pub(crate) verification: Verification,
-    /// For these offsets too: the id of each topic in the request.
-    pub(crate) topic_ids: Vec<TopicId>,
     /// For the heartbeat of a streams group: its `streams.rack.aware.assignment.tags`.
     pub(crate) rack_aware_tags: Vec<String>,
 }
@@ -94,7 +92,6 @@ impl Default for RequestDetails {
     fn default() -> Self {
         Self {
             verification: Verification::Off,
-            topic_ids: Vec::new(),
             rack_aware_tags: Vec::new(),
         }
     }
@@ -374,7 +371,6 @@ impl Machine for Groups {
                 details.creatable = creatable.as_ref();
                 // `api::offset_commit` has checked the right.
                 details.allows_forced_reset = true;
-                details.topic_ids = &client.details.topic_ids;
                 details.rack_aware_tags = &client.details.rack_aware_tags;
                 self.coordinator
                     .handle_with(now, call, &client.request, details);

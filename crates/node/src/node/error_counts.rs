@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn every_api_and_error_code_has_a_counter() {
         assert!(
-            ApiKey::KNOWN
+            ApiKey::ALL
                 .iter()
                 .all(|api| usize::try_from(api.0).unwrap() < APIS)
         );

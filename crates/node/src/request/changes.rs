@@ -255,7 +255,7 @@ impl Audited for m::UnregisterBrokerRequest<'_> {
     }
 }
 
-impl Audited for m::v4_4::UnregisterControllerRequest<'_> {
+impl Audited for m::UnregisterControllerRequest<'_> {
     fn changes(&self, _: &Image) -> Vec<String> {
         vec![format!("unregister controller {}", self.controller_id)]
     }

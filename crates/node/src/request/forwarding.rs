@@ -64,7 +64,7 @@ forwardable! {
     RemoveRaftVoterRequest => RemoveRaftVoterResponse,
     RenewDelegationTokenRequest => RenewDelegationTokenResponse,
     UnregisterBrokerRequest => UnregisterBrokerResponse,
-    v4_4::UnregisterControllerRequest => v4_4::UnregisterControllerResponse,
+    UnregisterControllerRequest => UnregisterControllerResponse,
     UpdateFeaturesRequest => UpdateFeaturesResponse,
 }
 

@@ -599,7 +599,7 @@ fn cluster(audit: &mut Audit) {
     );
     audit.check(
         0,
-        &with!(v4_4::UnregisterControllerRequest { controller_id: 7 }),
+        &with!(UnregisterControllerRequest { controller_id: 7 }),
         &["unregister controller 7"],
     );
     audit.check(

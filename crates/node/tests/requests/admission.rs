@@ -18,12 +18,10 @@ use std::{
 };
 
 use ottla_node::{Admission, Answered, ConnectionFacts, Operation, QuotaClass, Resource};
-use ottla_protocol::{ApiKey, Request};
+use ottla_protocol::{ApiKey, Request, messages as m};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, TestNode, batch, config, fetch_request, produce_request};
 use ottla_types::{ErrorCode, Uuid};
-
-use crate::latest as m;
 
 /// Once it is enabled, denies all operations that are not in its list.
 #[derive(Debug, Default)]

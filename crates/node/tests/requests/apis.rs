@@ -2,12 +2,10 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ottla_protocol::ApiKey;
+use ottla_protocol::{ApiKey, messages as m};
 use ottla_storage::fs::MemoryFileSystem;
 use ottla_testkit::{Answer, TestNode, config};
 use ottla_types::ErrorCode;
-
-use crate::latest as m;
 
 fn node() -> TestNode {
     let disk = Arc::new(MemoryFileSystem::new());

@@ -43,18 +43,3 @@ mod sync_retries;
 mod threads;
 mod topics;
 mod transactions;
-
-/// The messages, each as the type that has all its versions.
-mod latest {
-    pub(crate) use ottla_protocol::messages::{
-        v4_4::{
-            ApiVersionsRequest, DeleteGroupsResponse, StreamsGroupDescribeRequest,
-            StreamsGroupDescribeResponse, StreamsGroupHeartbeatResponse,
-            StreamsGroupTopologyDescriptionUpdateRequest,
-            StreamsGroupTopologyDescriptionUpdateResponse, TxnOffsetCommitRequest,
-            TxnOffsetCommitResponse, UnregisterControllerRequest, UnregisterControllerResponse,
-            txn_offset_commit_request,
-        },
-        *,
-    };
-}

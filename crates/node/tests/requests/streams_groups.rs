@@ -178,7 +178,7 @@ fn version_1_tells_a_member_the_settings_of_its_group() {
         ..StreamsGroupHeartbeatRequest::default()
     };
     let response = node.ask(1, &request);
-    let response = response.read(crate::latest::StreamsGroupHeartbeatResponse::decode);
+    let response = response.read(StreamsGroupHeartbeatResponse::decode);
     assert!(response.error_code.is_none(), "{response:?}");
     let told = (
         response.task_offset_interval_ms,

@@ -13,15 +13,11 @@ use ottla_protocol::{
         EndTxnRequest, EndTxnResponse, FetchResponse, FindCoordinatorRequest,
         InitProducerIdRequest, InitProducerIdResponse, ListTransactionsRequest,
         ListTransactionsResponse, OffsetFetchRequest, OffsetFetchResponse, ProduceResponse,
-        WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+        TxnOffsetCommitRequest, TxnOffsetCommitResponse, WriteTxnMarkersRequest,
+        WriteTxnMarkersResponse,
         add_partitions_to_txn_request::AddPartitionsToTxnTopic,
         offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics},
-        v4_4::{
-            TxnOffsetCommitRequest, TxnOffsetCommitResponse,
-            txn_offset_commit_request::{
-                TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
-            },
-        },
+        txn_offset_commit_request::{TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic},
         write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
     },
 };

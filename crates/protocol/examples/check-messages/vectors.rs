@@ -37,13 +37,30 @@ macro_rules! coordinator {
 
 /// Decodes and encodes the message in `line`. The error says what differs from the expectation.
 pub(crate) fn check_line(line: &str) -> Result<(), String> {
-    let line: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
+    let mut line: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
+    rename_field(&mut line);
     let vector = Vector::of(&line)?;
     vector
         .check_body()
         .and_then(|()| vector.check_frame())
         .and_then(|()| vector.check_file())
         .map_err(|difference| format!("{} v{}: {difference}", vector.message, vector.version))
+}
+
+/// Gives a field that Kafka 4.4 has renamed its new name, so that lines written by Kafka 4.3 apply too.
+fn rename_field(line: &mut Value) {
+    let (old, new) = match (line["message"].as_str(), line["version"].as_i64()) {
+        (Some("TxnOffsetCommitRequest"), _) => ("generationId", "generationIdOrMemberEpoch"),
+        (Some("StreamsGroupHeartbeatResponse"), Some(0)) => {
+            ("acceptableRecoveryLag", "acceptableRecoveryLagLegacy")
+        }
+        _ => return,
+    };
+    if let Some(fields) = line.get_mut("value").and_then(Value::as_object_mut)
+        && let Some(value) = fields.remove(old)
+    {
+        fields.insert(new.to_owned(), value);
+    }
 }
 
 struct Vector<'l> {

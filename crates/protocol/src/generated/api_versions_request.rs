@@ -10,6 +10,10 @@ pub struct ApiVersionsRequest<'a> {
     pub client_software_name: Cow<'a, str>,
     /// Version of the client library; brokers refuse an empty one with `INVALID_REQUEST`.
     pub client_software_version: Cow<'a, str>,
+    /// The cluster that the client expects; set together with `nodeId`.
+    pub cluster_id: Option<Cow<'a, str>>,
+    /// The broker that the client expects; another one answers `REBOOTSTRAP_REQUIRED`.
+    pub node_id: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
 }
@@ -19,6 +23,8 @@ impl Default for ApiVersionsRequest<'_> {
         Self {
             client_software_name: Cow::Borrowed(""),
             client_software_version: Cow::Borrowed(""),
+            cluster_id: None,
+            node_id: -1,
             unknown_tags: UnknownTags::default(),
         }
     }
@@ -30,7 +36,7 @@ impl<'a> ApiVersionsRequest<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 4;
+    pub const MAX_VERSION: i16 = 5;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 3;
 
@@ -39,13 +45,15 @@ impl<'a> ApiVersionsRequest<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=4) {
+        if !matches!(version, 0..=5) {
             return Err(cannot_decode_version(r, "ApiVersionsRequest", version));
         }
         let form = Form::of(version >= 3);
         Ok(Self {
             client_software_name: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
             client_software_version: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
+            cluster_id: if version >= 5 { r.nullable_string_as(form)? } else { None },
+            node_id: if version >= 5 { r.i32()? } else { -1 },
             unknown_tags: unknown_tags(r, form)?,
         })
     }
@@ -55,12 +63,14 @@ impl<'a> ApiVersionsRequest<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=4) {
+        if !matches!(version, 0..=5) {
             return Err(cannot_encode_version("ApiVersionsRequest", version));
         }
         let form = Form::of(version >= 3);
         if version >= 3 { w.string_as(form, &self.client_software_name)?; }
         if version >= 3 { w.string_as(form, &self.client_software_version)?; }
+        if version >= 5 { match &self.cluster_id { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } }
+        if version >= 5 { w.i32(self.node_id); }
         if form == Form::Compact {
             self.unknown_tags.encode(w);
         }
@@ -74,6 +84,8 @@ impl<'a> ApiVersionsRequest<'a> {
         ApiVersionsRequest {
             client_software_name: Cow::Owned(self.client_software_name.into_owned()),
             client_software_version: Cow::Owned(self.client_software_version.into_owned()),
+            cluster_id: self.cluster_id.map(|value| Cow::Owned(value.into_owned())),
+            node_id: self.node_id,
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }

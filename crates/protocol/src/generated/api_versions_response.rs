@@ -44,7 +44,7 @@ impl<'a> ApiVersionsResponse<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 4;
+    pub const MAX_VERSION: i16 = 5;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 3;
 

@@ -26,7 +26,7 @@ impl<'a> DeleteGroupsRequest<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 2;
+    pub const MAX_VERSION: i16 = 3;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 2;
 

@@ -29,7 +29,7 @@ impl<'a> DeleteGroupsResponse<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 2;
+    pub const MAX_VERSION: i16 = 3;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 2;
 
@@ -38,7 +38,7 @@ impl<'a> DeleteGroupsResponse<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=2) {
+        if !matches!(version, 0..=3) {
             return Err(cannot_decode_version(r, "DeleteGroupsResponse", version));
         }
         let form = Form::of(version >= 2);
@@ -54,7 +54,7 @@ impl<'a> DeleteGroupsResponse<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=2) {
+        if !matches!(version, 0..=3) {
             return Err(cannot_encode_version("DeleteGroupsResponse", version));
         }
         let form = Form::of(version >= 2);
@@ -102,6 +102,8 @@ pub struct DeletableGroupResult<'a> {
     pub group_id: Cow<'a, str>,
     /// 0 for success.
     pub error_code: ErrorCode,
+    /// Explanation of the error for people.
+    pub error_message: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
 }
@@ -111,6 +113,7 @@ impl Default for DeletableGroupResult<'_> {
         Self {
             group_id: Cow::Borrowed(""),
             error_code: ErrorCode::NONE,
+            error_message: None,
             unknown_tags: UnknownTags::default(),
         }
     }
@@ -126,6 +129,7 @@ impl<'a> DeletableGroupResult<'a> {
         Ok(Self {
             group_id: r.string_as(form)?,
             error_code: ErrorCode(r.i16()?),
+            error_message: if version >= 3 { r.nullable_string_as(form)? } else { None },
             unknown_tags: unknown_tags(r, form)?,
         })
     }
@@ -138,6 +142,7 @@ impl<'a> DeletableGroupResult<'a> {
         let form = Form::of(version >= 2);
         w.string_as(form, &self.group_id)?;
         w.i16(self.error_code.0);
+        if version >= 3 { match &self.error_message { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } }
         if form == Form::Compact {
             self.unknown_tags.encode(w);
         }
@@ -151,6 +156,7 @@ impl<'a> DeletableGroupResult<'a> {
         DeletableGroupResult {
             group_id: Cow::Owned(self.group_id.into_owned()),
             error_code: self.error_code,
+            error_message: self.error_message.map(|value| Cow::Owned(value.into_owned())),
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }

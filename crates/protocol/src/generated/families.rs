@@ -103,6 +103,7 @@ pub mod metadata {
     pub use crate::generated::topic_record::{self, TopicRecord};
     pub use crate::generated::unfence_broker_record::{self, UnfenceBrokerRecord};
     pub use crate::generated::unregister_broker_record::{self, UnregisterBrokerRecord};
+    pub use crate::generated::unregister_controller_record::{self, UnregisterControllerRecord};
     pub use crate::generated::user_scram_credential_record::{self, UserScramCredentialRecord};
     pub use crate::generated::zk_migration_state_record::{self, ZkMigrationStateRecord};
 }
@@ -135,6 +136,7 @@ macro_rules! metadata_records {
             TopicRecord
             UnfenceBrokerRecord
             UnregisterBrokerRecord
+            UnregisterControllerRecord
             UserScramCredentialRecord
             ZkMigrationStateRecord
         }

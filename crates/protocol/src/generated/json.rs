@@ -289,6 +289,8 @@ crate::json::structs! {
     api_versions_request ApiVersionsRequest<'a> unknown_tags {
         client_software_name "clientSoftwareName" 3..=i16::MAX, field;
         client_software_version "clientSoftwareVersion" 3..=i16::MAX, field;
+        cluster_id "clusterId" 5..=i16::MAX, field;
+        node_id "nodeId" 5..=i16::MAX, field;
     }
     api_versions_response ApiVersionsResponse<'a> unknown_tags {
         error_code "errorCode" 0..=i16::MAX, field;
@@ -829,6 +831,7 @@ crate::json::structs! {
     delete_groups_response DeletableGroupResult<'a> unknown_tags {
         group_id "groupId" 0..=i16::MAX, field;
         error_code "errorCode" 0..=i16::MAX, field;
+        error_message "errorMessage" 3..=i16::MAX, field;
     }
     delete_records_request DeleteRecordsRequest<'a> unknown_tags {
         topics "topics" 0..=i16::MAX, field;
@@ -2711,6 +2714,7 @@ crate::json::structs! {
     streams_group_describe_request StreamsGroupDescribeRequest<'a> unknown_tags {
         group_ids "groupIds" 0..=i16::MAX, field;
         include_authorized_operations "includeAuthorizedOperations" 0..=i16::MAX, field;
+        include_topology_description "includeTopologyDescription" 1..=i16::MAX, field;
     }
     streams_group_describe_response StreamsGroupDescribeResponse<'a> unknown_tags {
         throttle_time_ms "throttleTimeMs" 0..=i16::MAX, field;
@@ -2726,6 +2730,9 @@ crate::json::structs! {
         topology "topology" 0..=i16::MAX, field;
         members "members" 0..=i16::MAX, field;
         authorized_operations "authorizedOperations" 0..=i16::MAX, field;
+        topology_description "topologyDescription" 1..=i16::MAX, field;
+        topology_description_status "topologyDescriptionStatus" 1..=i16::MAX, field;
+        assignor_name "assignorName" 1..=i16::MAX, field;
     }
     streams_group_describe_response Topology<'a> unknown_tags {
         epoch "epoch" 0..=i16::MAX, field;
@@ -2782,6 +2789,26 @@ crate::json::structs! {
         partitions "partitions" 0..=i16::MAX, field;
         replication_factor "replicationFactor" 0..=i16::MAX, field;
         topic_configs "topicConfigs" 0..=i16::MAX, field;
+    }
+    streams_group_describe_response TopologyDescription<'a> unknown_tags {
+        subtopologies "subtopologies" 1..=i16::MAX, field;
+        global_stores "globalStores" 1..=i16::MAX, field;
+    }
+    streams_group_describe_response TopologyDescriptionSubtopology<'a> unknown_tags {
+        subtopology_id "subtopologyId" 1..=i16::MAX, field;
+        nodes "nodes" 1..=i16::MAX, field;
+    }
+    streams_group_describe_response TopologyDescriptionNode<'a> unknown_tags {
+        name "name" 1..=i16::MAX, field;
+        node_type "nodeType" 1..=i16::MAX, field;
+        source_topics "sourceTopics" 1..=i16::MAX, field;
+        sink_topic "sinkTopic" 1..=i16::MAX, field;
+        stores "stores" 1..=i16::MAX, field;
+        successors "successors" 1..=i16::MAX, field;
+    }
+    streams_group_describe_response TopologyDescriptionGlobalStore<'a> unknown_tags {
+        source "source" 1..=i16::MAX, field;
+        processor "processor" 1..=i16::MAX, field;
     }
     streams_group_heartbeat_request StreamsGroupHeartbeatRequest<'a> unknown_tags {
         group_id "groupId" 0..=i16::MAX, field;
@@ -2850,12 +2877,14 @@ crate::json::structs! {
         member_id "memberId" 0..=i16::MAX, field;
         member_epoch "memberEpoch" 0..=i16::MAX, field;
         heartbeat_interval_ms "heartbeatIntervalMs" 0..=i16::MAX, field;
-        acceptable_recovery_lag "acceptableRecoveryLag" 0..=i16::MAX, field;
+        acceptable_recovery_lag_legacy "acceptableRecoveryLagLegacy" 0..=0, field;
         task_offset_interval_ms "taskOffsetIntervalMs" 0..=i16::MAX, field;
+        acceptable_recovery_lag "acceptableRecoveryLag" 1..=i16::MAX, field;
         status "status" 0..=i16::MAX, field;
         active_tasks "activeTasks" 0..=i16::MAX, field;
         standby_tasks "standbyTasks" 0..=i16::MAX, field;
         warmup_tasks "warmupTasks" 0..=i16::MAX, field;
+        topology_description_required "topologyDescriptionRequired" 1..=i16::MAX, field;
         endpoint_information_epoch "endpointInformationEpoch" 0..=i16::MAX, field;
         partitions_by_user_endpoint "partitionsByUserEndpoint" 0..=i16::MAX, field;
     }
@@ -2911,6 +2940,8 @@ crate::json::structs! {
         metadata_hash "metadataHash" 0..=i16::MAX, field;
         validated_topology_epoch "validatedTopologyEpoch" 0..=i16::MAX, tagged;
         last_assignment_configs "lastAssignmentConfigs" 0..=i16::MAX, tagged;
+        stored_description_topology_epoch "storedDescriptionTopologyEpoch" 0..=i16::MAX, tagged;
+        failed_description_topology_epoch "failedDescriptionTopologyEpoch" 0..=i16::MAX, tagged;
     }
     streams_group_metadata_value LastAssignmentConfig<'a> unknown_tags {
         key "key" 0..=i16::MAX, field;
@@ -2935,6 +2966,37 @@ crate::json::structs! {
     streams_group_target_assignment_metadata_value StreamsGroupTargetAssignmentMetadataValue<'a> unknown_tags {
         assignment_epoch "assignmentEpoch" 0..=i16::MAX, field;
         assignment_timestamp "assignmentTimestamp" 0..=i16::MAX, tagged;
+    }
+    streams_group_topology_description_update_request StreamsGroupTopologyDescriptionUpdateRequest<'a> unknown_tags {
+        group_id "groupId" 0..=i16::MAX, field;
+        member_id "memberId" 0..=i16::MAX, field;
+        topology_epoch "topologyEpoch" 0..=i16::MAX, field;
+        topology_description "topologyDescription" 0..=i16::MAX, field;
+    }
+    streams_group_topology_description_update_request TopologyDescription<'a> unknown_tags {
+        subtopologies "subtopologies" 0..=i16::MAX, field;
+        global_stores "globalStores" 0..=i16::MAX, field;
+    }
+    streams_group_topology_description_update_request TopologyDescriptionSubtopology<'a> unknown_tags {
+        subtopology_id "subtopologyId" 0..=i16::MAX, field;
+        nodes "nodes" 0..=i16::MAX, field;
+    }
+    streams_group_topology_description_update_request TopologyDescriptionNode<'a> unknown_tags {
+        name "name" 0..=i16::MAX, field;
+        node_type "nodeType" 0..=i16::MAX, field;
+        source_topics "sourceTopics" 0..=i16::MAX, field;
+        sink_topic "sinkTopic" 0..=i16::MAX, field;
+        stores "stores" 0..=i16::MAX, field;
+        successors "successors" 0..=i16::MAX, field;
+    }
+    streams_group_topology_description_update_request TopologyDescriptionGlobalStore<'a> unknown_tags {
+        source "source" 0..=i16::MAX, field;
+        processor "processor" 0..=i16::MAX, field;
+    }
+    streams_group_topology_description_update_response StreamsGroupTopologyDescriptionUpdateResponse<'a> unknown_tags {
+        throttle_time_ms "throttleTimeMs" 0..=i16::MAX, field;
+        error_code "errorCode" 0..=i16::MAX, field;
+        error_message "errorMessage" 0..=i16::MAX, field;
     }
     streams_group_topology_key StreamsGroupTopologyKey<'a> {
         group_id "groupId" 0..=i16::MAX, field;
@@ -3047,13 +3109,14 @@ crate::json::structs! {
         group_id "groupId" 0..=i16::MAX, field;
         producer_id "producerId" 0..=i16::MAX, field;
         producer_epoch "producerEpoch" 0..=i16::MAX, field;
-        generation_id "generationId" 3..=i16::MAX, field;
+        generation_id_or_member_epoch "generationIdOrMemberEpoch" 3..=i16::MAX, field;
         member_id "memberId" 3..=i16::MAX, field;
         group_instance_id "groupInstanceId" 3..=i16::MAX, field;
         topics "topics" 0..=i16::MAX, field;
     }
     txn_offset_commit_request TxnOffsetCommitRequestTopic<'a> unknown_tags {
-        name "name" 0..=i16::MAX, field;
+        name "name" 0..=5, field;
+        topic_id "topicId" 6..=i16::MAX, field;
         partitions "partitions" 0..=i16::MAX, field;
     }
     txn_offset_commit_request TxnOffsetCommitRequestPartition<'a> unknown_tags {
@@ -3067,7 +3130,8 @@ crate::json::structs! {
         topics "topics" 0..=i16::MAX, field;
     }
     txn_offset_commit_response TxnOffsetCommitResponseTopic<'a> unknown_tags {
-        name "name" 0..=i16::MAX, field;
+        name "name" 0..=5, field;
+        topic_id "topicId" 6..=i16::MAX, field;
         partitions "partitions" 0..=i16::MAX, field;
     }
     txn_offset_commit_response TxnOffsetCommitResponsePartition<'a> unknown_tags {
@@ -3086,6 +3150,17 @@ crate::json::structs! {
         broker_id "brokerId" 0..=i16::MAX, field;
     }
     unregister_broker_response UnregisterBrokerResponse<'a> unknown_tags {
+        throttle_time_ms "throttleTimeMs" 0..=i16::MAX, field;
+        error_code "errorCode" 0..=i16::MAX, field;
+        error_message "errorMessage" 0..=i16::MAX, field;
+    }
+    unregister_controller_record UnregisterControllerRecord<'a> unknown_tags {
+        controller_id "controllerId" 0..=i16::MAX, field;
+    }
+    unregister_controller_request UnregisterControllerRequest<'a> unknown_tags {
+        controller_id "controllerId" 0..=i16::MAX, field;
+    }
+    unregister_controller_response UnregisterControllerResponse<'a> unknown_tags {
         throttle_time_ms "throttleTimeMs" 0..=i16::MAX, field;
         error_code "errorCode" 0..=i16::MAX, field;
         error_message "errorMessage" 0..=i16::MAX, field;

@@ -250,6 +250,8 @@ pub mod streams_group_target_assignment_member_key;
 pub mod streams_group_target_assignment_member_value;
 pub mod streams_group_target_assignment_metadata_key;
 pub mod streams_group_target_assignment_metadata_value;
+pub mod streams_group_topology_description_update_request;
+pub mod streams_group_topology_description_update_response;
 pub mod streams_group_topology_key;
 pub mod streams_group_topology_value;
 pub mod subscription_info_data;
@@ -264,6 +266,9 @@ pub mod unfence_broker_record;
 pub mod unregister_broker_record;
 pub mod unregister_broker_request;
 pub mod unregister_broker_response;
+pub mod unregister_controller_record;
+pub mod unregister_controller_request;
+pub mod unregister_controller_response;
 pub mod update_features_request;
 pub mod update_features_response;
 pub mod update_raft_voter_request;
@@ -524,6 +529,8 @@ pub use streams_group_target_assignment_member_key::StreamsGroupTargetAssignment
 pub use streams_group_target_assignment_member_value::StreamsGroupTargetAssignmentMemberValue;
 pub use streams_group_target_assignment_metadata_key::StreamsGroupTargetAssignmentMetadataKey;
 pub use streams_group_target_assignment_metadata_value::StreamsGroupTargetAssignmentMetadataValue;
+pub use streams_group_topology_description_update_request::StreamsGroupTopologyDescriptionUpdateRequest;
+pub use streams_group_topology_description_update_response::StreamsGroupTopologyDescriptionUpdateResponse;
 pub use streams_group_topology_key::StreamsGroupTopologyKey;
 pub use streams_group_topology_value::StreamsGroupTopologyValue;
 pub use subscription_info_data::SubscriptionInfoData;
@@ -538,6 +545,9 @@ pub use unfence_broker_record::UnfenceBrokerRecord;
 pub use unregister_broker_record::UnregisterBrokerRecord;
 pub use unregister_broker_request::UnregisterBrokerRequest;
 pub use unregister_broker_response::UnregisterBrokerResponse;
+pub use unregister_controller_record::UnregisterControllerRecord;
+pub use unregister_controller_request::UnregisterControllerRequest;
+pub use unregister_controller_response::UnregisterControllerResponse;
 pub use update_features_request::UpdateFeaturesRequest;
 pub use update_features_response::UpdateFeaturesResponse;
 pub use update_raft_voter_request::UpdateRaftVoterRequest;
@@ -552,302 +562,288 @@ pub use write_txn_markers_request::WriteTxnMarkersRequest;
 pub use write_txn_markers_response::WriteTxnMarkersResponse;
 pub use zk_migration_state_record::ZkMigrationStateRecord;
 
-/// The messages that Kafka 4.4 has added or changed.
-pub mod v4_4;
-
-/// Applies a macro to the names and types of all messages, those of the oldest release first.
+/// Applies a macro to the types of all messages.
 macro_rules! each_message {
     ($apply:ident) => {
         $apply! {
-            "AbortTransactionRecord" AbortTransactionRecord,
-            "AccessControlEntryRecord" AccessControlEntryRecord,
-            "AddOffsetsToTxnRequest" AddOffsetsToTxnRequest,
-            "AddOffsetsToTxnResponse" AddOffsetsToTxnResponse,
-            "AddPartitionsToTxnRequest" AddPartitionsToTxnRequest,
-            "AddPartitionsToTxnResponse" AddPartitionsToTxnResponse,
-            "AddRaftVoterRequest" AddRaftVoterRequest,
-            "AddRaftVoterResponse" AddRaftVoterResponse,
-            "AllocateProducerIdsRequest" AllocateProducerIdsRequest,
-            "AllocateProducerIdsResponse" AllocateProducerIdsResponse,
-            "AlterClientQuotasRequest" AlterClientQuotasRequest,
-            "AlterClientQuotasResponse" AlterClientQuotasResponse,
-            "AlterConfigsRequest" AlterConfigsRequest,
-            "AlterConfigsResponse" AlterConfigsResponse,
-            "AlterPartitionReassignmentsRequest" AlterPartitionReassignmentsRequest,
-            "AlterPartitionReassignmentsResponse" AlterPartitionReassignmentsResponse,
-            "AlterPartitionRequest" AlterPartitionRequest,
-            "AlterPartitionResponse" AlterPartitionResponse,
-            "AlterReplicaLogDirsRequest" AlterReplicaLogDirsRequest,
-            "AlterReplicaLogDirsResponse" AlterReplicaLogDirsResponse,
-            "AlterShareGroupOffsetsRequest" AlterShareGroupOffsetsRequest,
-            "AlterShareGroupOffsetsResponse" AlterShareGroupOffsetsResponse,
-            "AlterUserScramCredentialsRequest" AlterUserScramCredentialsRequest,
-            "AlterUserScramCredentialsResponse" AlterUserScramCredentialsResponse,
-            "ApiVersionsRequest" ApiVersionsRequest,
-            "ApiVersionsResponse" ApiVersionsResponse,
-            "AssignReplicasToDirsRequest" AssignReplicasToDirsRequest,
-            "AssignReplicasToDirsResponse" AssignReplicasToDirsResponse,
-            "BeginQuorumEpochRequest" BeginQuorumEpochRequest,
-            "BeginQuorumEpochResponse" BeginQuorumEpochResponse,
-            "BeginTransactionRecord" BeginTransactionRecord,
-            "BrokerHeartbeatRequest" BrokerHeartbeatRequest,
-            "BrokerHeartbeatResponse" BrokerHeartbeatResponse,
-            "BrokerRegistrationChangeRecord" BrokerRegistrationChangeRecord,
-            "BrokerRegistrationRequest" BrokerRegistrationRequest,
-            "BrokerRegistrationResponse" BrokerRegistrationResponse,
-            "ClearElrRecord" ClearElrRecord,
-            "ClientQuotaRecord" ClientQuotaRecord,
-            "ConfigRecord" ConfigRecord,
-            "ConsumerGroupCurrentMemberAssignmentKey" ConsumerGroupCurrentMemberAssignmentKey,
-            "ConsumerGroupCurrentMemberAssignmentValue" ConsumerGroupCurrentMemberAssignmentValue,
-            "ConsumerGroupDescribeRequest" ConsumerGroupDescribeRequest,
-            "ConsumerGroupDescribeResponse" ConsumerGroupDescribeResponse,
-            "ConsumerGroupHeartbeatRequest" ConsumerGroupHeartbeatRequest,
-            "ConsumerGroupHeartbeatResponse" ConsumerGroupHeartbeatResponse,
-            "ConsumerGroupMemberMetadataKey" ConsumerGroupMemberMetadataKey,
-            "ConsumerGroupMemberMetadataValue" ConsumerGroupMemberMetadataValue,
-            "ConsumerGroupMetadataKey" ConsumerGroupMetadataKey,
-            "ConsumerGroupMetadataValue" ConsumerGroupMetadataValue,
-            "ConsumerGroupPartitionMetadataKey" ConsumerGroupPartitionMetadataKey,
-            "ConsumerGroupPartitionMetadataValue" ConsumerGroupPartitionMetadataValue,
-            "ConsumerGroupRegularExpressionKey" ConsumerGroupRegularExpressionKey,
-            "ConsumerGroupRegularExpressionValue" ConsumerGroupRegularExpressionValue,
-            "ConsumerGroupTargetAssignmentMemberKey" ConsumerGroupTargetAssignmentMemberKey,
-            "ConsumerGroupTargetAssignmentMemberValue" ConsumerGroupTargetAssignmentMemberValue,
-            "ConsumerGroupTargetAssignmentMetadataKey" ConsumerGroupTargetAssignmentMetadataKey,
-            "ConsumerGroupTargetAssignmentMetadataValue" ConsumerGroupTargetAssignmentMetadataValue,
-            "ConsumerProtocolAssignment" ConsumerProtocolAssignment,
-            "ConsumerProtocolSubscription" ConsumerProtocolSubscription,
-            "ControlRecordTypeSchema" ControlRecordTypeSchema,
-            "ControllerRegistrationRequest" ControllerRegistrationRequest,
-            "ControllerRegistrationResponse" ControllerRegistrationResponse,
-            "CreateAclsRequest" CreateAclsRequest,
-            "CreateAclsResponse" CreateAclsResponse,
-            "CreateDelegationTokenRequest" CreateDelegationTokenRequest,
-            "CreateDelegationTokenResponse" CreateDelegationTokenResponse,
-            "CreatePartitionsRequest" CreatePartitionsRequest,
-            "CreatePartitionsResponse" CreatePartitionsResponse,
-            "CreateTopicsRequest" CreateTopicsRequest,
-            "CreateTopicsResponse" CreateTopicsResponse,
-            "DefaultPrincipalData" DefaultPrincipalData,
-            "DelegationTokenRecord" DelegationTokenRecord,
-            "DeleteAclsRequest" DeleteAclsRequest,
-            "DeleteAclsResponse" DeleteAclsResponse,
-            "DeleteGroupsRequest" DeleteGroupsRequest,
-            "DeleteGroupsResponse" DeleteGroupsResponse,
-            "DeleteRecordsRequest" DeleteRecordsRequest,
-            "DeleteRecordsResponse" DeleteRecordsResponse,
-            "DeleteShareGroupOffsetsRequest" DeleteShareGroupOffsetsRequest,
-            "DeleteShareGroupOffsetsResponse" DeleteShareGroupOffsetsResponse,
-            "DeleteShareGroupStateRequest" DeleteShareGroupStateRequest,
-            "DeleteShareGroupStateResponse" DeleteShareGroupStateResponse,
-            "DeleteTopicsRequest" DeleteTopicsRequest,
-            "DeleteTopicsResponse" DeleteTopicsResponse,
-            "DescribeAclsRequest" DescribeAclsRequest,
-            "DescribeAclsResponse" DescribeAclsResponse,
-            "DescribeClientQuotasRequest" DescribeClientQuotasRequest,
-            "DescribeClientQuotasResponse" DescribeClientQuotasResponse,
-            "DescribeClusterRequest" DescribeClusterRequest,
-            "DescribeClusterResponse" DescribeClusterResponse,
-            "DescribeConfigsRequest" DescribeConfigsRequest,
-            "DescribeConfigsResponse" DescribeConfigsResponse,
-            "DescribeDelegationTokenRequest" DescribeDelegationTokenRequest,
-            "DescribeDelegationTokenResponse" DescribeDelegationTokenResponse,
-            "DescribeGroupsRequest" DescribeGroupsRequest,
-            "DescribeGroupsResponse" DescribeGroupsResponse,
-            "DescribeLogDirsRequest" DescribeLogDirsRequest,
-            "DescribeLogDirsResponse" DescribeLogDirsResponse,
-            "DescribeProducersRequest" DescribeProducersRequest,
-            "DescribeProducersResponse" DescribeProducersResponse,
-            "DescribeQuorumRequest" DescribeQuorumRequest,
-            "DescribeQuorumResponse" DescribeQuorumResponse,
-            "DescribeShareGroupOffsetsRequest" DescribeShareGroupOffsetsRequest,
-            "DescribeShareGroupOffsetsResponse" DescribeShareGroupOffsetsResponse,
-            "DescribeTopicPartitionsRequest" DescribeTopicPartitionsRequest,
-            "DescribeTopicPartitionsResponse" DescribeTopicPartitionsResponse,
-            "DescribeTransactionsRequest" DescribeTransactionsRequest,
-            "DescribeTransactionsResponse" DescribeTransactionsResponse,
-            "DescribeUserScramCredentialsRequest" DescribeUserScramCredentialsRequest,
-            "DescribeUserScramCredentialsResponse" DescribeUserScramCredentialsResponse,
-            "ElectLeadersRequest" ElectLeadersRequest,
-            "ElectLeadersResponse" ElectLeadersResponse,
-            "EndQuorumEpochRequest" EndQuorumEpochRequest,
-            "EndQuorumEpochResponse" EndQuorumEpochResponse,
-            "EndTransactionRecord" EndTransactionRecord,
-            "EndTxnMarker" EndTxnMarker,
-            "EndTxnRequest" EndTxnRequest,
-            "EndTxnResponse" EndTxnResponse,
-            "EnvelopeRequest" EnvelopeRequest,
-            "EnvelopeResponse" EnvelopeResponse,
-            "ExpireDelegationTokenRequest" ExpireDelegationTokenRequest,
-            "ExpireDelegationTokenResponse" ExpireDelegationTokenResponse,
-            "FeatureLevelRecord" FeatureLevelRecord,
-            "FenceBrokerRecord" FenceBrokerRecord,
-            "FetchRequest" FetchRequest,
-            "FetchResponse" FetchResponse,
-            "FetchSnapshotRequest" FetchSnapshotRequest,
-            "FetchSnapshotResponse" FetchSnapshotResponse,
-            "FindCoordinatorRequest" FindCoordinatorRequest,
-            "FindCoordinatorResponse" FindCoordinatorResponse,
-            "GetTelemetrySubscriptionsRequest" GetTelemetrySubscriptionsRequest,
-            "GetTelemetrySubscriptionsResponse" GetTelemetrySubscriptionsResponse,
-            "GroupMetadataKey" GroupMetadataKey,
-            "GroupMetadataValue" GroupMetadataValue,
-            "HeartbeatRequest" HeartbeatRequest,
-            "HeartbeatResponse" HeartbeatResponse,
-            "IncrementalAlterConfigsRequest" IncrementalAlterConfigsRequest,
-            "IncrementalAlterConfigsResponse" IncrementalAlterConfigsResponse,
-            "InitProducerIdRequest" InitProducerIdRequest,
-            "InitProducerIdResponse" InitProducerIdResponse,
-            "InitializeShareGroupStateRequest" InitializeShareGroupStateRequest,
-            "InitializeShareGroupStateResponse" InitializeShareGroupStateResponse,
-            "JoinGroupRequest" JoinGroupRequest,
-            "JoinGroupResponse" JoinGroupResponse,
-            "KRaftVersionRecord" KRaftVersionRecord,
-            "LeaderChangeMessage" LeaderChangeMessage,
-            "LeaveGroupRequest" LeaveGroupRequest,
-            "LeaveGroupResponse" LeaveGroupResponse,
-            "LegacyOffsetCommitKey" LegacyOffsetCommitKey,
-            "LegacyOffsetCommitValue" LegacyOffsetCommitValue,
-            "ListConfigResourcesRequest" ListConfigResourcesRequest,
-            "ListConfigResourcesResponse" ListConfigResourcesResponse,
-            "ListGroupsRequest" ListGroupsRequest,
-            "ListGroupsResponse" ListGroupsResponse,
-            "ListOffsetsRequest" ListOffsetsRequest,
-            "ListOffsetsResponse" ListOffsetsResponse,
-            "ListPartitionReassignmentsRequest" ListPartitionReassignmentsRequest,
-            "ListPartitionReassignmentsResponse" ListPartitionReassignmentsResponse,
-            "ListTransactionsRequest" ListTransactionsRequest,
-            "ListTransactionsResponse" ListTransactionsResponse,
-            "MetadataRequest" MetadataRequest,
-            "MetadataResponse" MetadataResponse,
-            "NoOpRecord" NoOpRecord,
-            "OffsetCommitKey" OffsetCommitKey,
-            "OffsetCommitRequest" OffsetCommitRequest,
-            "OffsetCommitResponse" OffsetCommitResponse,
-            "OffsetCommitValue" OffsetCommitValue,
-            "OffsetDeleteRequest" OffsetDeleteRequest,
-            "OffsetDeleteResponse" OffsetDeleteResponse,
-            "OffsetFetchRequest" OffsetFetchRequest,
-            "OffsetFetchResponse" OffsetFetchResponse,
-            "OffsetForLeaderEpochRequest" OffsetForLeaderEpochRequest,
-            "OffsetForLeaderEpochResponse" OffsetForLeaderEpochResponse,
-            "PartitionChangeRecord" PartitionChangeRecord,
-            "PartitionRecord" PartitionRecord,
-            "ProduceRequest" ProduceRequest,
-            "ProduceResponse" ProduceResponse,
-            "ProducerIdsRecord" ProducerIdsRecord,
-            "ProducerSnapshot" ProducerSnapshot,
-            "PushTelemetryRequest" PushTelemetryRequest,
-            "PushTelemetryResponse" PushTelemetryResponse,
-            "QuorumStateData" QuorumStateData,
-            "ReadShareGroupStateRequest" ReadShareGroupStateRequest,
-            "ReadShareGroupStateResponse" ReadShareGroupStateResponse,
-            "ReadShareGroupStateSummaryRequest" ReadShareGroupStateSummaryRequest,
-            "ReadShareGroupStateSummaryResponse" ReadShareGroupStateSummaryResponse,
-            "RegisterBrokerRecord" RegisterBrokerRecord,
-            "RegisterControllerRecord" RegisterControllerRecord,
-            "RemoteLogSegmentMetadataRecord" RemoteLogSegmentMetadataRecord,
-            "RemoteLogSegmentMetadataSnapshotRecord" RemoteLogSegmentMetadataSnapshotRecord,
-            "RemoteLogSegmentMetadataUpdateRecord" RemoteLogSegmentMetadataUpdateRecord,
-            "RemotePartitionDeleteMetadataRecord" RemotePartitionDeleteMetadataRecord,
-            "RemoveAccessControlEntryRecord" RemoveAccessControlEntryRecord,
-            "RemoveDelegationTokenRecord" RemoveDelegationTokenRecord,
-            "RemoveRaftVoterRequest" RemoveRaftVoterRequest,
-            "RemoveRaftVoterResponse" RemoveRaftVoterResponse,
-            "RemoveTopicRecord" RemoveTopicRecord,
-            "RemoveUserScramCredentialRecord" RemoveUserScramCredentialRecord,
-            "RenewDelegationTokenRequest" RenewDelegationTokenRequest,
-            "RenewDelegationTokenResponse" RenewDelegationTokenResponse,
-            "RequestHeader" RequestHeader,
-            "ResponseHeader" ResponseHeader,
-            "SaslAuthenticateRequest" SaslAuthenticateRequest,
-            "SaslAuthenticateResponse" SaslAuthenticateResponse,
-            "SaslHandshakeRequest" SaslHandshakeRequest,
-            "SaslHandshakeResponse" SaslHandshakeResponse,
-            "ShareAcknowledgeRequest" ShareAcknowledgeRequest,
-            "ShareAcknowledgeResponse" ShareAcknowledgeResponse,
-            "ShareFetchRequest" ShareFetchRequest,
-            "ShareFetchResponse" ShareFetchResponse,
-            "ShareGroupCurrentMemberAssignmentKey" ShareGroupCurrentMemberAssignmentKey,
-            "ShareGroupCurrentMemberAssignmentValue" ShareGroupCurrentMemberAssignmentValue,
-            "ShareGroupDescribeRequest" ShareGroupDescribeRequest,
-            "ShareGroupDescribeResponse" ShareGroupDescribeResponse,
-            "ShareGroupHeartbeatRequest" ShareGroupHeartbeatRequest,
-            "ShareGroupHeartbeatResponse" ShareGroupHeartbeatResponse,
-            "ShareGroupMemberMetadataKey" ShareGroupMemberMetadataKey,
-            "ShareGroupMemberMetadataValue" ShareGroupMemberMetadataValue,
-            "ShareGroupMetadataKey" ShareGroupMetadataKey,
-            "ShareGroupMetadataValue" ShareGroupMetadataValue,
-            "ShareGroupStatePartitionMetadataKey" ShareGroupStatePartitionMetadataKey,
-            "ShareGroupStatePartitionMetadataValue" ShareGroupStatePartitionMetadataValue,
-            "ShareGroupTargetAssignmentMemberKey" ShareGroupTargetAssignmentMemberKey,
-            "ShareGroupTargetAssignmentMemberValue" ShareGroupTargetAssignmentMemberValue,
-            "ShareGroupTargetAssignmentMetadataKey" ShareGroupTargetAssignmentMetadataKey,
-            "ShareGroupTargetAssignmentMetadataValue" ShareGroupTargetAssignmentMetadataValue,
-            "ShareSnapshotKey" ShareSnapshotKey,
-            "ShareSnapshotValue" ShareSnapshotValue,
-            "ShareUpdateKey" ShareUpdateKey,
-            "ShareUpdateValue" ShareUpdateValue,
-            "SnapshotFooterRecord" SnapshotFooterRecord,
-            "SnapshotHeaderRecord" SnapshotHeaderRecord,
-            "StreamsGroupCurrentMemberAssignmentKey" StreamsGroupCurrentMemberAssignmentKey,
-            "StreamsGroupCurrentMemberAssignmentValue" StreamsGroupCurrentMemberAssignmentValue,
-            "StreamsGroupDescribeRequest" StreamsGroupDescribeRequest,
-            "StreamsGroupDescribeResponse" StreamsGroupDescribeResponse,
-            "StreamsGroupHeartbeatRequest" StreamsGroupHeartbeatRequest,
-            "StreamsGroupHeartbeatResponse" StreamsGroupHeartbeatResponse,
-            "StreamsGroupMemberMetadataKey" StreamsGroupMemberMetadataKey,
-            "StreamsGroupMemberMetadataValue" StreamsGroupMemberMetadataValue,
-            "StreamsGroupMetadataKey" StreamsGroupMetadataKey,
-            "StreamsGroupMetadataValue" StreamsGroupMetadataValue,
-            "StreamsGroupTargetAssignmentMemberKey" StreamsGroupTargetAssignmentMemberKey,
-            "StreamsGroupTargetAssignmentMemberValue" StreamsGroupTargetAssignmentMemberValue,
-            "StreamsGroupTargetAssignmentMetadataKey" StreamsGroupTargetAssignmentMetadataKey,
-            "StreamsGroupTargetAssignmentMetadataValue" StreamsGroupTargetAssignmentMetadataValue,
-            "StreamsGroupTopologyKey" StreamsGroupTopologyKey,
-            "StreamsGroupTopologyValue" StreamsGroupTopologyValue,
-            "SubscriptionInfoData" SubscriptionInfoData,
-            "SyncGroupRequest" SyncGroupRequest,
-            "SyncGroupResponse" SyncGroupResponse,
-            "TopicRecord" TopicRecord,
-            "TransactionLogKey" TransactionLogKey,
-            "TransactionLogValue" TransactionLogValue,
-            "TxnOffsetCommitRequest" TxnOffsetCommitRequest,
-            "TxnOffsetCommitResponse" TxnOffsetCommitResponse,
-            "UnfenceBrokerRecord" UnfenceBrokerRecord,
-            "UnregisterBrokerRecord" UnregisterBrokerRecord,
-            "UnregisterBrokerRequest" UnregisterBrokerRequest,
-            "UnregisterBrokerResponse" UnregisterBrokerResponse,
-            "UpdateFeaturesRequest" UpdateFeaturesRequest,
-            "UpdateFeaturesResponse" UpdateFeaturesResponse,
-            "UpdateRaftVoterRequest" UpdateRaftVoterRequest,
-            "UpdateRaftVoterResponse" UpdateRaftVoterResponse,
-            "UserScramCredentialRecord" UserScramCredentialRecord,
-            "VoteRequest" VoteRequest,
-            "VoteResponse" VoteResponse,
-            "VotersRecord" VotersRecord,
-            "WriteShareGroupStateRequest" WriteShareGroupStateRequest,
-            "WriteShareGroupStateResponse" WriteShareGroupStateResponse,
-            "WriteTxnMarkersRequest" WriteTxnMarkersRequest,
-            "WriteTxnMarkersResponse" WriteTxnMarkersResponse,
-            "ZkMigrationStateRecord" ZkMigrationStateRecord,
-            "ApiVersionsRequest" v4_4::ApiVersionsRequest,
-            "ApiVersionsResponse" v4_4::ApiVersionsResponse,
-            "DeleteGroupsRequest" v4_4::DeleteGroupsRequest,
-            "DeleteGroupsResponse" v4_4::DeleteGroupsResponse,
-            "StreamsGroupDescribeRequest" v4_4::StreamsGroupDescribeRequest,
-            "StreamsGroupDescribeResponse" v4_4::StreamsGroupDescribeResponse,
-            "StreamsGroupHeartbeatRequest" v4_4::StreamsGroupHeartbeatRequest,
-            "StreamsGroupHeartbeatResponse" v4_4::StreamsGroupHeartbeatResponse,
-            "StreamsGroupMetadataValue" v4_4::StreamsGroupMetadataValue,
-            "StreamsGroupTopologyDescriptionUpdateRequest" v4_4::StreamsGroupTopologyDescriptionUpdateRequest,
-            "StreamsGroupTopologyDescriptionUpdateResponse" v4_4::StreamsGroupTopologyDescriptionUpdateResponse,
-            "TxnOffsetCommitRequest" v4_4::TxnOffsetCommitRequest,
-            "TxnOffsetCommitResponse" v4_4::TxnOffsetCommitResponse,
-            "UnregisterControllerRecord" v4_4::UnregisterControllerRecord,
-            "UnregisterControllerRequest" v4_4::UnregisterControllerRequest,
-            "UnregisterControllerResponse" v4_4::UnregisterControllerResponse,
+            AbortTransactionRecord
+            AccessControlEntryRecord
+            AddOffsetsToTxnRequest
+            AddOffsetsToTxnResponse
+            AddPartitionsToTxnRequest
+            AddPartitionsToTxnResponse
+            AddRaftVoterRequest
+            AddRaftVoterResponse
+            AllocateProducerIdsRequest
+            AllocateProducerIdsResponse
+            AlterClientQuotasRequest
+            AlterClientQuotasResponse
+            AlterConfigsRequest
+            AlterConfigsResponse
+            AlterPartitionReassignmentsRequest
+            AlterPartitionReassignmentsResponse
+            AlterPartitionRequest
+            AlterPartitionResponse
+            AlterReplicaLogDirsRequest
+            AlterReplicaLogDirsResponse
+            AlterShareGroupOffsetsRequest
+            AlterShareGroupOffsetsResponse
+            AlterUserScramCredentialsRequest
+            AlterUserScramCredentialsResponse
+            ApiVersionsRequest
+            ApiVersionsResponse
+            AssignReplicasToDirsRequest
+            AssignReplicasToDirsResponse
+            BeginQuorumEpochRequest
+            BeginQuorumEpochResponse
+            BeginTransactionRecord
+            BrokerHeartbeatRequest
+            BrokerHeartbeatResponse
+            BrokerRegistrationChangeRecord
+            BrokerRegistrationRequest
+            BrokerRegistrationResponse
+            ClearElrRecord
+            ClientQuotaRecord
+            ConfigRecord
+            ConsumerGroupCurrentMemberAssignmentKey
+            ConsumerGroupCurrentMemberAssignmentValue
+            ConsumerGroupDescribeRequest
+            ConsumerGroupDescribeResponse
+            ConsumerGroupHeartbeatRequest
+            ConsumerGroupHeartbeatResponse
+            ConsumerGroupMemberMetadataKey
+            ConsumerGroupMemberMetadataValue
+            ConsumerGroupMetadataKey
+            ConsumerGroupMetadataValue
+            ConsumerGroupPartitionMetadataKey
+            ConsumerGroupPartitionMetadataValue
+            ConsumerGroupRegularExpressionKey
+            ConsumerGroupRegularExpressionValue
+            ConsumerGroupTargetAssignmentMemberKey
+            ConsumerGroupTargetAssignmentMemberValue
+            ConsumerGroupTargetAssignmentMetadataKey
+            ConsumerGroupTargetAssignmentMetadataValue
+            ConsumerProtocolAssignment
+            ConsumerProtocolSubscription
+            ControlRecordTypeSchema
+            ControllerRegistrationRequest
+            ControllerRegistrationResponse
+            CreateAclsRequest
+            CreateAclsResponse
+            CreateDelegationTokenRequest
+            CreateDelegationTokenResponse
+            CreatePartitionsRequest
+            CreatePartitionsResponse
+            CreateTopicsRequest
+            CreateTopicsResponse
+            DefaultPrincipalData
+            DelegationTokenRecord
+            DeleteAclsRequest
+            DeleteAclsResponse
+            DeleteGroupsRequest
+            DeleteGroupsResponse
+            DeleteRecordsRequest
+            DeleteRecordsResponse
+            DeleteShareGroupOffsetsRequest
+            DeleteShareGroupOffsetsResponse
+            DeleteShareGroupStateRequest
+            DeleteShareGroupStateResponse
+            DeleteTopicsRequest
+            DeleteTopicsResponse
+            DescribeAclsRequest
+            DescribeAclsResponse
+            DescribeClientQuotasRequest
+            DescribeClientQuotasResponse
+            DescribeClusterRequest
+            DescribeClusterResponse
+            DescribeConfigsRequest
+            DescribeConfigsResponse
+            DescribeDelegationTokenRequest
+            DescribeDelegationTokenResponse
+            DescribeGroupsRequest
+            DescribeGroupsResponse
+            DescribeLogDirsRequest
+            DescribeLogDirsResponse
+            DescribeProducersRequest
+            DescribeProducersResponse
+            DescribeQuorumRequest
+            DescribeQuorumResponse
+            DescribeShareGroupOffsetsRequest
+            DescribeShareGroupOffsetsResponse
+            DescribeTopicPartitionsRequest
+            DescribeTopicPartitionsResponse
+            DescribeTransactionsRequest
+            DescribeTransactionsResponse
+            DescribeUserScramCredentialsRequest
+            DescribeUserScramCredentialsResponse
+            ElectLeadersRequest
+            ElectLeadersResponse
+            EndQuorumEpochRequest
+            EndQuorumEpochResponse
+            EndTransactionRecord
+            EndTxnMarker
+            EndTxnRequest
+            EndTxnResponse
+            EnvelopeRequest
+            EnvelopeResponse
+            ExpireDelegationTokenRequest
+            ExpireDelegationTokenResponse
+            FeatureLevelRecord
+            FenceBrokerRecord
+            FetchRequest
+            FetchResponse
+            FetchSnapshotRequest
+            FetchSnapshotResponse
+            FindCoordinatorRequest
+            FindCoordinatorResponse
+            GetTelemetrySubscriptionsRequest
+            GetTelemetrySubscriptionsResponse
+            GroupMetadataKey
+            GroupMetadataValue
+            HeartbeatRequest
+            HeartbeatResponse
+            IncrementalAlterConfigsRequest
+            IncrementalAlterConfigsResponse
+            InitProducerIdRequest
+            InitProducerIdResponse
+            InitializeShareGroupStateRequest
+            InitializeShareGroupStateResponse
+            JoinGroupRequest
+            JoinGroupResponse
+            KRaftVersionRecord
+            LeaderChangeMessage
+            LeaveGroupRequest
+            LeaveGroupResponse
+            LegacyOffsetCommitKey
+            LegacyOffsetCommitValue
+            ListConfigResourcesRequest
+            ListConfigResourcesResponse
+            ListGroupsRequest
+            ListGroupsResponse
+            ListOffsetsRequest
+            ListOffsetsResponse
+            ListPartitionReassignmentsRequest
+            ListPartitionReassignmentsResponse
+            ListTransactionsRequest
+            ListTransactionsResponse
+            MetadataRequest
+            MetadataResponse
+            NoOpRecord
+            OffsetCommitKey
+            OffsetCommitRequest
+            OffsetCommitResponse
+            OffsetCommitValue
+            OffsetDeleteRequest
+            OffsetDeleteResponse
+            OffsetFetchRequest
+            OffsetFetchResponse
+            OffsetForLeaderEpochRequest
+            OffsetForLeaderEpochResponse
+            PartitionChangeRecord
+            PartitionRecord
+            ProduceRequest
+            ProduceResponse
+            ProducerIdsRecord
+            ProducerSnapshot
+            PushTelemetryRequest
+            PushTelemetryResponse
+            QuorumStateData
+            ReadShareGroupStateRequest
+            ReadShareGroupStateResponse
+            ReadShareGroupStateSummaryRequest
+            ReadShareGroupStateSummaryResponse
+            RegisterBrokerRecord
+            RegisterControllerRecord
+            RemoteLogSegmentMetadataRecord
+            RemoteLogSegmentMetadataSnapshotRecord
+            RemoteLogSegmentMetadataUpdateRecord
+            RemotePartitionDeleteMetadataRecord
+            RemoveAccessControlEntryRecord
+            RemoveDelegationTokenRecord
+            RemoveRaftVoterRequest
+            RemoveRaftVoterResponse
+            RemoveTopicRecord
+            RemoveUserScramCredentialRecord
+            RenewDelegationTokenRequest
+            RenewDelegationTokenResponse
+            RequestHeader
+            ResponseHeader
+            SaslAuthenticateRequest
+            SaslAuthenticateResponse
+            SaslHandshakeRequest
+            SaslHandshakeResponse
+            ShareAcknowledgeRequest
+            ShareAcknowledgeResponse
+            ShareFetchRequest
+            ShareFetchResponse
+            ShareGroupCurrentMemberAssignmentKey
+            ShareGroupCurrentMemberAssignmentValue
+            ShareGroupDescribeRequest
+            ShareGroupDescribeResponse
+            ShareGroupHeartbeatRequest
+            ShareGroupHeartbeatResponse
+            ShareGroupMemberMetadataKey
+            ShareGroupMemberMetadataValue
+            ShareGroupMetadataKey
+            ShareGroupMetadataValue
+            ShareGroupStatePartitionMetadataKey
+            ShareGroupStatePartitionMetadataValue
+            ShareGroupTargetAssignmentMemberKey
+            ShareGroupTargetAssignmentMemberValue
+            ShareGroupTargetAssignmentMetadataKey
+            ShareGroupTargetAssignmentMetadataValue
+            ShareSnapshotKey
+            ShareSnapshotValue
+            ShareUpdateKey
+            ShareUpdateValue
+            SnapshotFooterRecord
+            SnapshotHeaderRecord
+            StreamsGroupCurrentMemberAssignmentKey
+            StreamsGroupCurrentMemberAssignmentValue
+            StreamsGroupDescribeRequest
+            StreamsGroupDescribeResponse
+            StreamsGroupHeartbeatRequest
+            StreamsGroupHeartbeatResponse
+            StreamsGroupMemberMetadataKey
+            StreamsGroupMemberMetadataValue
+            StreamsGroupMetadataKey
+            StreamsGroupMetadataValue
+            StreamsGroupTargetAssignmentMemberKey
+            StreamsGroupTargetAssignmentMemberValue
+            StreamsGroupTargetAssignmentMetadataKey
+            StreamsGroupTargetAssignmentMetadataValue
+            StreamsGroupTopologyDescriptionUpdateRequest
+            StreamsGroupTopologyDescriptionUpdateResponse
+            StreamsGroupTopologyKey
+            StreamsGroupTopologyValue
+            SubscriptionInfoData
+            SyncGroupRequest
+            SyncGroupResponse
+            TopicRecord
+            TransactionLogKey
+            TransactionLogValue
+            TxnOffsetCommitRequest
+            TxnOffsetCommitResponse
+            UnfenceBrokerRecord
+            UnregisterBrokerRecord
+            UnregisterBrokerRequest
+            UnregisterBrokerResponse
+            UnregisterControllerRecord
+            UnregisterControllerRequest
+            UnregisterControllerResponse
+            UpdateFeaturesRequest
+            UpdateFeaturesResponse
+            UpdateRaftVoterRequest
+            UpdateRaftVoterResponse
+            UserScramCredentialRecord
+            VoteRequest
+            VoteResponse
+            VotersRecord
+            WriteShareGroupStateRequest
+            WriteShareGroupStateResponse
+            WriteTxnMarkersRequest
+            WriteTxnMarkersResponse
+            ZkMigrationStateRecord
         }
     };
 }
@@ -871,7 +867,7 @@ macro_rules! each_api {
             15 DescribeGroups DescribeGroupsRequest, DescribeGroupsResponse;
             16 ListGroups ListGroupsRequest, ListGroupsResponse;
             17 SaslHandshake SaslHandshakeRequest, SaslHandshakeResponse;
-            18 ApiVersions v4_4::ApiVersionsRequest, v4_4::ApiVersionsResponse;
+            18 ApiVersions ApiVersionsRequest, ApiVersionsResponse;
             19 CreateTopics CreateTopicsRequest, CreateTopicsResponse;
             20 DeleteTopics DeleteTopicsRequest, DeleteTopicsResponse;
             21 DeleteRecords DeleteRecordsRequest, DeleteRecordsResponse;
@@ -881,7 +877,7 @@ macro_rules! each_api {
             25 AddOffsetsToTxn AddOffsetsToTxnRequest, AddOffsetsToTxnResponse;
             26 EndTxn EndTxnRequest, EndTxnResponse;
             27 WriteTxnMarkers WriteTxnMarkersRequest, WriteTxnMarkersResponse;
-            28 TxnOffsetCommit v4_4::TxnOffsetCommitRequest, v4_4::TxnOffsetCommitResponse;
+            28 TxnOffsetCommit TxnOffsetCommitRequest, TxnOffsetCommitResponse;
             29 DescribeAcls DescribeAclsRequest, DescribeAclsResponse;
             30 CreateAcls CreateAclsRequest, CreateAclsResponse;
             31 DeleteAcls DeleteAclsRequest, DeleteAclsResponse;
@@ -895,7 +891,7 @@ macro_rules! each_api {
             39 RenewDelegationToken RenewDelegationTokenRequest, RenewDelegationTokenResponse;
             40 ExpireDelegationToken ExpireDelegationTokenRequest, ExpireDelegationTokenResponse;
             41 DescribeDelegationToken DescribeDelegationTokenRequest, DescribeDelegationTokenResponse;
-            42 DeleteGroups v4_4::DeleteGroupsRequest, v4_4::DeleteGroupsResponse;
+            42 DeleteGroups DeleteGroupsRequest, DeleteGroupsResponse;
             43 ElectLeaders ElectLeadersRequest, ElectLeadersResponse;
             44 IncrementalAlterConfigs IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse;
             45 AlterPartitionReassignments AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse;
@@ -941,13 +937,13 @@ macro_rules! each_api {
             85 WriteShareGroupState WriteShareGroupStateRequest, WriteShareGroupStateResponse;
             86 DeleteShareGroupState DeleteShareGroupStateRequest, DeleteShareGroupStateResponse;
             87 ReadShareGroupStateSummary ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse;
-            88 StreamsGroupHeartbeat v4_4::StreamsGroupHeartbeatRequest, v4_4::StreamsGroupHeartbeatResponse;
-            89 StreamsGroupDescribe v4_4::StreamsGroupDescribeRequest, v4_4::StreamsGroupDescribeResponse;
+            88 StreamsGroupHeartbeat StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse;
+            89 StreamsGroupDescribe StreamsGroupDescribeRequest, StreamsGroupDescribeResponse;
             90 DescribeShareGroupOffsets DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse;
             91 AlterShareGroupOffsets AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse;
             92 DeleteShareGroupOffsets DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse;
-            93 StreamsGroupTopologyDescriptionUpdate v4_4::StreamsGroupTopologyDescriptionUpdateRequest, v4_4::StreamsGroupTopologyDescriptionUpdateResponse;
-            94 UnregisterController v4_4::UnregisterControllerRequest, v4_4::UnregisterControllerResponse;
+            93 StreamsGroupTopologyDescriptionUpdate StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse;
+            94 UnregisterController UnregisterControllerRequest, UnregisterControllerResponse;
         }
     };
 }

@@ -8,6 +8,7 @@ use super::super::prelude::*;
 pub struct StreamsGroupDescribeRequest<'a> {
     pub group_ids: Vec<Cow<'a, str>>,
     pub include_authorized_operations: bool,
+    pub include_topology_description: bool,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
 }
@@ -17,6 +18,7 @@ impl Default for StreamsGroupDescribeRequest<'_> {
         Self {
             group_ids: Vec::new(),
             include_authorized_operations: false,
+            include_topology_description: false,
             unknown_tags: UnknownTags::default(),
         }
     }
@@ -28,7 +30,7 @@ impl<'a> StreamsGroupDescribeRequest<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 0;
+    pub const MAX_VERSION: i16 = 1;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 0;
 
@@ -37,13 +39,14 @@ impl<'a> StreamsGroupDescribeRequest<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_decode_version(r, "StreamsGroupDescribeRequest", version));
         }
         let form = Form::of(version >= 0);
         Ok(Self {
             group_ids: r.strings(form)?,
             include_authorized_operations: r.bool()?,
+            include_topology_description: if version >= 1 { r.bool()? } else { false },
             unknown_tags: unknown_tags(r, form)?,
         })
     }
@@ -53,12 +56,15 @@ impl<'a> StreamsGroupDescribeRequest<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_encode_version("StreamsGroupDescribeRequest", version));
         }
         let form = Form::of(version >= 0);
         w.strings(form, &self.group_ids)?;
         w.bool(self.include_authorized_operations);
+        if version >= 1 { w.bool(self.include_topology_description); } else if self.include_topology_description {
+            return Err(not_in_version("includeTopologyDescription", version));
+        }
         if form == Form::Compact {
             self.unknown_tags.encode(w);
         }
@@ -72,6 +78,7 @@ impl<'a> StreamsGroupDescribeRequest<'a> {
         StreamsGroupDescribeRequest {
             group_ids: self.group_ids.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
             include_authorized_operations: self.include_authorized_operations,
+            include_topology_description: self.include_topology_description,
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }

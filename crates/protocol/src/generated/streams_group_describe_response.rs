@@ -29,7 +29,7 @@ impl<'a> StreamsGroupDescribeResponse<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 0;
+    pub const MAX_VERSION: i16 = 1;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 0;
 
@@ -38,7 +38,7 @@ impl<'a> StreamsGroupDescribeResponse<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_decode_version(r, "StreamsGroupDescribeResponse", version));
         }
         let form = Form::of(version >= 0);
@@ -54,7 +54,7 @@ impl<'a> StreamsGroupDescribeResponse<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_encode_version("StreamsGroupDescribeResponse", version));
         }
         let form = Form::of(version >= 0);
@@ -111,6 +111,10 @@ pub struct DescribedGroup<'a> {
     pub members: Vec<Member<'a>>,
     /// Bit field of the ACL operations that the client may perform; the smallest int32 if it was not requested.
     pub authorized_operations: i32,
+    pub topology_description: Option<TopologyDescription<'a>>,
+    /// 0 if the description was not requested, 1 if none is stored, 2 after an error, 3 if it is included.
+    pub topology_description_status: i8,
+    pub assignor_name: Option<Cow<'a, str>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
 }
@@ -127,6 +131,9 @@ impl Default for DescribedGroup<'_> {
             topology: None,
             members: Vec::new(),
             authorized_operations: -2147483648,
+            topology_description: None,
+            topology_description_status: 0,
+            assignor_name: None,
             unknown_tags: UnknownTags::default(),
         }
     }
@@ -149,6 +156,9 @@ impl<'a> DescribedGroup<'a> {
             topology: if r.i8()? < 0 { None } else { Some(Topology::decode(r, version)?) },
             members: r.array(form, version, Member::decode)?,
             authorized_operations: r.i32()?,
+            topology_description: if version >= 1 { if r.i8()? < 0 { None } else { Some(TopologyDescription::decode(r, version)?) } } else { None },
+            topology_description_status: if version >= 1 { r.i8()? } else { 0 },
+            assignor_name: if version >= 1 { r.nullable_string_as(form)? } else { None },
             unknown_tags: unknown_tags(r, form)?,
         })
     }
@@ -168,6 +178,13 @@ impl<'a> DescribedGroup<'a> {
         match &self.topology { Some(value) => { w.i8(1); value.encode(w, version)?; } None => { w.i8(-1); } }
         w.array(form, &self.members, version, Member::encode)?;
         w.i32(self.authorized_operations);
+        if version >= 1 { match &self.topology_description { Some(value) => { w.i8(1); value.encode(w, version)?; } None => { w.i8(-1); } } } else if self.topology_description.is_some() {
+            return Err(not_in_version("topologyDescription", version));
+        }
+        if version >= 1 { w.i8(self.topology_description_status); } else if self.topology_description_status != 0 {
+            return Err(not_in_version("topologyDescriptionStatus", version));
+        }
+        if version >= 1 { match &self.assignor_name { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } }
         if form == Form::Compact {
             self.unknown_tags.encode(w);
         }
@@ -188,6 +205,9 @@ impl<'a> DescribedGroup<'a> {
             topology: self.topology.map(|value| value.into_owned()),
             members: self.members.into_iter().map(Member::into_owned).collect(),
             authorized_operations: self.authorized_operations,
+            topology_description: self.topology_description.map(|value| value.into_owned()),
+            topology_description_status: self.topology_description_status,
+            assignor_name: self.assignor_name.map(|value| Cow::Owned(value.into_owned())),
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }
@@ -829,6 +849,287 @@ impl<'a> TopicInfo<'a> {
             partitions: self.partitions,
             replication_factor: self.replication_factor,
             topic_configs: self.topic_configs.into_iter().map(KeyValue::into_owned).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupDescribeResponse`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescription<'a> {
+    pub subtopologies: Vec<TopologyDescriptionSubtopology<'a>>,
+    pub global_stores: Vec<TopologyDescriptionGlobalStore<'a>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescription<'_> {
+    fn default() -> Self {
+        Self {
+            subtopologies: Vec::new(),
+            global_stores: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescription<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            subtopologies: if version >= 1 { r.array(form, version, TopologyDescriptionSubtopology::decode)? } else { Vec::new() },
+            global_stores: if version >= 1 { r.array(form, version, TopologyDescriptionGlobalStore::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        if version >= 1 { w.array(form, &self.subtopologies, version, TopologyDescriptionSubtopology::encode)?; } else if !self.subtopologies.is_empty() {
+            return Err(not_in_version("subtopologies", version));
+        }
+        if version >= 1 { w.array(form, &self.global_stores, version, TopologyDescriptionGlobalStore::encode)?; } else if !self.global_stores.is_empty() {
+            return Err(not_in_version("globalStores", version));
+        }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescription<'static> {
+        TopologyDescription {
+            subtopologies: self.subtopologies.into_iter().map(TopologyDescriptionSubtopology::into_owned).collect(),
+            global_stores: self.global_stores.into_iter().map(TopologyDescriptionGlobalStore::into_owned).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupDescribeResponse`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionSubtopology<'a> {
+    pub subtopology_id: Cow<'a, str>,
+    pub nodes: Vec<TopologyDescriptionNode<'a>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionSubtopology<'_> {
+    fn default() -> Self {
+        Self {
+            subtopology_id: Cow::Borrowed(""),
+            nodes: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionSubtopology<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            subtopology_id: if version >= 1 { r.string_as(form)? } else { Cow::Borrowed("") },
+            nodes: if version >= 1 { r.array(form, version, TopologyDescriptionNode::decode)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        if version >= 1 { w.string_as(form, &self.subtopology_id)?; } else if !self.subtopology_id.is_empty() {
+            return Err(not_in_version("subtopologyId", version));
+        }
+        if version >= 1 { w.array(form, &self.nodes, version, TopologyDescriptionNode::encode)?; } else if !self.nodes.is_empty() {
+            return Err(not_in_version("nodes", version));
+        }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionSubtopology<'static> {
+        TopologyDescriptionSubtopology {
+            subtopology_id: Cow::Owned(self.subtopology_id.into_owned()),
+            nodes: self.nodes.into_iter().map(TopologyDescriptionNode::into_owned).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupDescribeResponse`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionNode<'a> {
+    pub name: Cow<'a, str>,
+    /// 1 for a source, 2 for a processor, 3 for a sink.
+    pub node_type: i8,
+    pub source_topics: Vec<Cow<'a, str>>,
+    pub sink_topic: Option<Cow<'a, str>>,
+    pub stores: Vec<Cow<'a, str>>,
+    pub successors: Vec<Cow<'a, str>>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionNode<'_> {
+    fn default() -> Self {
+        Self {
+            name: Cow::Borrowed(""),
+            node_type: 0,
+            source_topics: Vec::new(),
+            sink_topic: None,
+            stores: Vec::new(),
+            successors: Vec::new(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionNode<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            name: if version >= 1 { r.string_as(form)? } else { Cow::Borrowed("") },
+            node_type: if version >= 1 { r.i8()? } else { 0 },
+            source_topics: if version >= 1 { r.strings(form)? } else { Vec::new() },
+            sink_topic: if version >= 1 { r.nullable_string_as(form)? } else { None },
+            stores: if version >= 1 { r.strings(form)? } else { Vec::new() },
+            successors: if version >= 1 { r.strings(form)? } else { Vec::new() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        if version >= 1 { w.string_as(form, &self.name)?; } else if !self.name.is_empty() {
+            return Err(not_in_version("name", version));
+        }
+        if version >= 1 { w.i8(self.node_type); } else if self.node_type != 0 {
+            return Err(not_in_version("nodeType", version));
+        }
+        if version >= 1 { w.strings(form, &self.source_topics)?; } else if !self.source_topics.is_empty() {
+            return Err(not_in_version("sourceTopics", version));
+        }
+        if version >= 1 { match &self.sink_topic { Some(value) => { w.string_as(form, value)?; } None => { w.nullable_string_as(form, None)?; } } } else if self.sink_topic.is_some() {
+            return Err(not_in_version("sinkTopic", version));
+        }
+        if version >= 1 { w.strings(form, &self.stores)?; } else if !self.stores.is_empty() {
+            return Err(not_in_version("stores", version));
+        }
+        if version >= 1 { w.strings(form, &self.successors)?; } else if !self.successors.is_empty() {
+            return Err(not_in_version("successors", version));
+        }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionNode<'static> {
+        TopologyDescriptionNode {
+            name: Cow::Owned(self.name.into_owned()),
+            node_type: self.node_type,
+            source_topics: self.source_topics.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            sink_topic: self.sink_topic.map(|value| Cow::Owned(value.into_owned())),
+            stores: self.stores.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            successors: self.successors.into_iter().map(|item| Cow::Owned(item.into_owned())).collect(),
+            unknown_tags: self.unknown_tags.into_owned(),
+        }
+    }
+}
+
+/// A struct within [`StreamsGroupDescribeResponse`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopologyDescriptionGlobalStore<'a> {
+    pub source: TopologyDescriptionNode<'a>,
+    pub processor: TopologyDescriptionNode<'a>,
+    /// Tagged fields that are not in the schema. Leave them empty in values that you build.
+    pub unknown_tags: UnknownTags<'a>,
+}
+
+impl Default for TopologyDescriptionGlobalStore<'_> {
+    fn default() -> Self {
+        Self {
+            source: TopologyDescriptionNode::default(),
+            processor: TopologyDescriptionNode::default(),
+            unknown_tags: UnknownTags::default(),
+        }
+    }
+}
+
+impl<'a> TopologyDescriptionGlobalStore<'a> {
+    /// Decodes a value that was encoded at `version` from the front of `r`.
+    ///
+    /// # Errors
+    /// If the bytes are incomplete or malformed.
+    pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let form = Form::of(version >= 0);
+        Ok(Self {
+            source: if version >= 1 { TopologyDescriptionNode::decode(r, version)? } else { TopologyDescriptionNode::default() },
+            processor: if version >= 1 { TopologyDescriptionNode::decode(r, version)? } else { TopologyDescriptionNode::default() },
+            unknown_tags: unknown_tags(r, form)?,
+        })
+    }
+
+    /// Appends the encoding at `version` to `w`.
+    ///
+    /// # Errors
+    /// If a field is set that `version` cannot express.
+    pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let form = Form::of(version >= 0);
+        if version >= 1 { self.source.encode(w, version)?; } else if self.source != TopologyDescriptionNode::default() {
+            return Err(not_in_version("source", version));
+        }
+        if version >= 1 { self.processor.encode(w, version)?; } else if self.processor != TopologyDescriptionNode::default() {
+            return Err(not_in_version("processor", version));
+        }
+        if form == Form::Compact {
+            self.unknown_tags.encode(w);
+        }
+        Ok(())
+    }
+
+    /// The same value, copied so that it borrows nothing.
+    #[must_use]
+    #[inline]
+    pub fn into_owned(self) -> TopologyDescriptionGlobalStore<'static> {
+        TopologyDescriptionGlobalStore {
+            source: self.source.into_owned(),
+            processor: self.processor.into_owned(),
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }

@@ -69,7 +69,7 @@ impl<'a> StreamsGroupHeartbeatRequest<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 0;
+    pub const MAX_VERSION: i16 = 1;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 0;
 

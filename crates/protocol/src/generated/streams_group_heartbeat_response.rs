@@ -16,15 +16,19 @@ pub struct StreamsGroupHeartbeatResponse<'a> {
     /// Epoch of the member; the coordinator refuses requests with an older one.
     pub member_epoch: i32,
     pub heartbeat_interval_ms: i32,
-    /// A task counts as caught up if its state is at most so many offsets behind.
-    pub acceptable_recovery_lag: i32,
+    /// Always 0.
+    pub acceptable_recovery_lag_legacy: i32,
     pub task_offset_interval_ms: i32,
+    /// A task counts as caught up if its state is at most so many offsets behind.
+    pub acceptable_recovery_lag: i64,
     pub status: Option<Vec<Status<'a>>>,
     pub active_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks of which the member keeps a copy of the state, so that it can take over quickly.
     pub standby_tasks: Option<Vec<TaskIds<'a>>>,
     /// Tasks whose state the member builds up before they are assigned to it.
     pub warmup_tasks: Option<Vec<TaskIds<'a>>>,
+    /// Whether the member is asked to send `StreamsGroupTopologyDescriptionUpdate`.
+    pub topology_description_required: bool,
     pub endpoint_information_epoch: i32,
     pub partitions_by_user_endpoint: Option<Vec<EndpointToPartitions<'a>>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
@@ -40,12 +44,14 @@ impl Default for StreamsGroupHeartbeatResponse<'_> {
             member_id: Cow::Borrowed(""),
             member_epoch: 0,
             heartbeat_interval_ms: 0,
-            acceptable_recovery_lag: 0,
+            acceptable_recovery_lag_legacy: 0,
             task_offset_interval_ms: 0,
+            acceptable_recovery_lag: -1,
             status: Some(Vec::new()),
             active_tasks: None,
             standby_tasks: None,
             warmup_tasks: None,
+            topology_description_required: false,
             endpoint_information_epoch: 0,
             partitions_by_user_endpoint: None,
             unknown_tags: UnknownTags::default(),
@@ -59,7 +65,7 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 0;
+    pub const MAX_VERSION: i16 = 1;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 0;
 
@@ -68,7 +74,7 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_decode_version(r, "StreamsGroupHeartbeatResponse", version));
         }
         let form = Form::of(version >= 0);
@@ -79,12 +85,14 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
             member_id: r.string_as(form)?,
             member_epoch: r.i32()?,
             heartbeat_interval_ms: r.i32()?,
-            acceptable_recovery_lag: r.i32()?,
+            acceptable_recovery_lag_legacy: if version <= 0 { r.i32()? } else { 0 },
             task_offset_interval_ms: r.i32()?,
+            acceptable_recovery_lag: if version >= 1 { r.i64()? } else { -1 },
             status: r.nullable_array(form, version, Status::decode)?,
             active_tasks: r.nullable_array(form, version, TaskIds::decode)?,
             standby_tasks: r.nullable_array(form, version, TaskIds::decode)?,
             warmup_tasks: r.nullable_array(form, version, TaskIds::decode)?,
+            topology_description_required: if version >= 1 { r.bool()? } else { false },
             endpoint_information_epoch: r.i32()?,
             partitions_by_user_endpoint: r.nullable_array(form, version, EndpointToPartitions::decode)?,
             unknown_tags: unknown_tags(r, form)?,
@@ -96,7 +104,7 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=0) {
+        if !matches!(version, 0..=1) {
             return Err(cannot_encode_version("StreamsGroupHeartbeatResponse", version));
         }
         let form = Form::of(version >= 0);
@@ -106,12 +114,18 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
         w.string_as(form, &self.member_id)?;
         w.i32(self.member_epoch);
         w.i32(self.heartbeat_interval_ms);
-        w.i32(self.acceptable_recovery_lag);
+        if version <= 0 { w.i32(self.acceptable_recovery_lag_legacy); } else if self.acceptable_recovery_lag_legacy != 0 {
+            return Err(not_in_version("acceptableRecoveryLagLegacy", version));
+        }
         w.i32(self.task_offset_interval_ms);
+        if version >= 1 { w.i64(self.acceptable_recovery_lag); }
         match &self.status { Some(value) => { w.array(form, value, version, Status::encode)?; } None => { w.null_array_as(form); } }
         match &self.active_tasks { Some(value) => { w.array(form, value, version, TaskIds::encode)?; } None => { w.null_array_as(form); } }
         match &self.standby_tasks { Some(value) => { w.array(form, value, version, TaskIds::encode)?; } None => { w.null_array_as(form); } }
         match &self.warmup_tasks { Some(value) => { w.array(form, value, version, TaskIds::encode)?; } None => { w.null_array_as(form); } }
+        if version >= 1 { w.bool(self.topology_description_required); } else if self.topology_description_required {
+            return Err(not_in_version("topologyDescriptionRequired", version));
+        }
         w.i32(self.endpoint_information_epoch);
         match &self.partitions_by_user_endpoint { Some(value) => { w.array(form, value, version, EndpointToPartitions::encode)?; } None => { w.null_array_as(form); } }
         if form == Form::Compact {
@@ -131,12 +145,14 @@ impl<'a> StreamsGroupHeartbeatResponse<'a> {
             member_id: Cow::Owned(self.member_id.into_owned()),
             member_epoch: self.member_epoch,
             heartbeat_interval_ms: self.heartbeat_interval_ms,
-            acceptable_recovery_lag: self.acceptable_recovery_lag,
+            acceptable_recovery_lag_legacy: self.acceptable_recovery_lag_legacy,
             task_offset_interval_ms: self.task_offset_interval_ms,
+            acceptable_recovery_lag: self.acceptable_recovery_lag,
             status: self.status.map(|value| value.into_iter().map(Status::into_owned).collect()),
             active_tasks: self.active_tasks.map(|value| value.into_iter().map(TaskIds::into_owned).collect()),
             standby_tasks: self.standby_tasks.map(|value| value.into_iter().map(TaskIds::into_owned).collect()),
             warmup_tasks: self.warmup_tasks.map(|value| value.into_iter().map(TaskIds::into_owned).collect()),
+            topology_description_required: self.topology_description_required,
             endpoint_information_epoch: self.endpoint_information_epoch,
             partitions_by_user_endpoint: self.partitions_by_user_endpoint.map(|value| value.into_iter().map(EndpointToPartitions::into_owned).collect()),
             unknown_tags: self.unknown_tags.into_owned(),

@@ -11,6 +11,10 @@ pub struct StreamsGroupMetadataValue<'a> {
     pub metadata_hash: i64,
     pub validated_topology_epoch: i32,
     pub last_assignment_configs: Option<Vec<LastAssignmentConfig<'a>>>,
+    /// Topology epoch of the description that a plugin has stored.
+    pub stored_description_topology_epoch: i32,
+    /// Topology epoch of the description that a plugin has refused.
+    pub failed_description_topology_epoch: i32,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
 }
@@ -22,6 +26,8 @@ impl Default for StreamsGroupMetadataValue<'_> {
             metadata_hash: 0,
             validated_topology_epoch: -1,
             last_assignment_configs: Some(Vec::new()),
+            stored_description_topology_epoch: -1,
+            failed_description_topology_epoch: -1,
             unknown_tags: UnknownTags::default(),
         }
     }
@@ -48,6 +54,8 @@ impl<'a> StreamsGroupMetadataValue<'a> {
             metadata_hash: r.i64()?,
             validated_topology_epoch: -1,
             last_assignment_configs: Some(Vec::new()),
+            stored_description_topology_epoch: -1,
+            failed_description_topology_epoch: -1,
             unknown_tags: UnknownTags::default(),
         };
         if has_tags(r, form) {
@@ -56,6 +64,8 @@ impl<'a> StreamsGroupMetadataValue<'a> {
                 match tag {
                     0 => value.validated_topology_epoch = r.i32()?,
                     1 => value.last_assignment_configs = r.nullable_array(form, version, LastAssignmentConfig::decode)?,
+                    2 => value.stored_description_topology_epoch = r.i32()?,
+                    3 => value.failed_description_topology_epoch = r.i32()?,
                     tag => section.unknown(r, tag)?,
                 }
             }
@@ -74,10 +84,14 @@ impl<'a> StreamsGroupMetadataValue<'a> {
         w.i64(self.metadata_hash);
         
         
+        
+        
         if form == Form::Compact {
             let has_0 = self.validated_topology_epoch != -1;
             let has_1 = self.last_assignment_configs.as_ref().is_none_or(|value| !value.is_empty());
-            tag_count(w, self.unknown_tags.count() + usize::from(has_0) + usize::from(has_1))?;
+            let has_2 = self.stored_description_topology_epoch != -1;
+            let has_3 = self.failed_description_topology_epoch != -1;
+            tag_count(w, self.unknown_tags.count() + usize::from(has_0) + usize::from(has_1) + usize::from(has_2) + usize::from(has_3))?;
             if has_0 {
                 w.uvarint(0);
                 let mark = w.begin_sized();
@@ -90,7 +104,19 @@ impl<'a> StreamsGroupMetadataValue<'a> {
                 match &self.last_assignment_configs { Some(value) => { w.array(form, value, version, LastAssignmentConfig::encode)?; } None => { w.null_array_as(form); } }
                 w.end_sized(mark);
             }
-            self.unknown_tags.encode_between(w, 2, u32::MAX);
+            if has_2 {
+                w.uvarint(2);
+                let mark = w.begin_sized();
+                w.i32(self.stored_description_topology_epoch);
+                w.end_sized(mark);
+            }
+            if has_3 {
+                w.uvarint(3);
+                let mark = w.begin_sized();
+                w.i32(self.failed_description_topology_epoch);
+                w.end_sized(mark);
+            }
+            self.unknown_tags.encode_between(w, 4, u32::MAX);
         }
         Ok(())
     }
@@ -104,6 +130,8 @@ impl<'a> StreamsGroupMetadataValue<'a> {
             metadata_hash: self.metadata_hash,
             validated_topology_epoch: self.validated_topology_epoch,
             last_assignment_configs: self.last_assignment_configs.map(|value| value.into_iter().map(LastAssignmentConfig::into_owned).collect()),
+            stored_description_topology_epoch: self.stored_description_topology_epoch,
+            failed_description_topology_epoch: self.failed_description_topology_epoch,
             unknown_tags: self.unknown_tags.into_owned(),
         }
     }

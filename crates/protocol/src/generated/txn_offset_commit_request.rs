@@ -10,7 +10,7 @@ pub struct TxnOffsetCommitRequest<'a> {
     pub group_id: Cow<'a, str>,
     pub producer_id: i64,
     pub producer_epoch: i16,
-    pub generation_id: i32,
+    pub generation_id_or_member_epoch: i32,
     pub member_id: Cow<'a, str>,
     /// `group.instance.id` of a static member; null for a dynamic one.
     pub group_instance_id: Option<Cow<'a, str>>,
@@ -26,7 +26,7 @@ impl Default for TxnOffsetCommitRequest<'_> {
             group_id: Cow::Borrowed(""),
             producer_id: 0,
             producer_epoch: 0,
-            generation_id: -1,
+            generation_id_or_member_epoch: -1,
             member_id: Cow::Borrowed(""),
             group_instance_id: None,
             topics: Vec::new(),
@@ -41,7 +41,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 5;
+    pub const MAX_VERSION: i16 = 6;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 3;
 
@@ -50,7 +50,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=5) {
+        if !matches!(version, 0..=6) {
             return Err(cannot_decode_version(r, "TxnOffsetCommitRequest", version));
         }
         let form = Form::of(version >= 3);
@@ -59,7 +59,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
             group_id: r.string_as(form)?,
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
-            generation_id: if version >= 3 { r.i32()? } else { -1 },
+            generation_id_or_member_epoch: if version >= 3 { r.i32()? } else { -1 },
             member_id: if version >= 3 { r.string_as(form)? } else { Cow::Borrowed("") },
             group_instance_id: if version >= 3 { r.nullable_string_as(form)? } else { None },
             topics: r.array(form, version, TxnOffsetCommitRequestTopic::decode)?,
@@ -72,7 +72,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=5) {
+        if !matches!(version, 0..=6) {
             return Err(cannot_encode_version("TxnOffsetCommitRequest", version));
         }
         let form = Form::of(version >= 3);
@@ -80,8 +80,8 @@ impl<'a> TxnOffsetCommitRequest<'a> {
         w.string_as(form, &self.group_id)?;
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
-        if version >= 3 { w.i32(self.generation_id); } else if self.generation_id != -1 {
-            return Err(not_in_version("generationId", version));
+        if version >= 3 { w.i32(self.generation_id_or_member_epoch); } else if self.generation_id_or_member_epoch != -1 {
+            return Err(not_in_version("generationIdOrMemberEpoch", version));
         }
         if version >= 3 { w.string_as(form, &self.member_id)?; } else if !self.member_id.is_empty() {
             return Err(not_in_version("memberId", version));
@@ -105,7 +105,7 @@ impl<'a> TxnOffsetCommitRequest<'a> {
             group_id: Cow::Owned(self.group_id.into_owned()),
             producer_id: self.producer_id,
             producer_epoch: self.producer_epoch,
-            generation_id: self.generation_id,
+            generation_id_or_member_epoch: self.generation_id_or_member_epoch,
             member_id: Cow::Owned(self.member_id.into_owned()),
             group_instance_id: self.group_instance_id.map(|value| Cow::Owned(value.into_owned())),
             topics: self.topics.into_iter().map(TxnOffsetCommitRequestTopic::into_owned).collect(),
@@ -126,6 +126,7 @@ impl Request for TxnOffsetCommitRequest<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitRequestTopic<'a> {
     pub name: Cow<'a, str>,
+    pub topic_id: Uuid,
     pub partitions: Vec<TxnOffsetCommitRequestPartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -135,6 +136,7 @@ impl Default for TxnOffsetCommitRequestTopic<'_> {
     fn default() -> Self {
         Self {
             name: Cow::Borrowed(""),
+            topic_id: Uuid::ZERO,
             partitions: Vec::new(),
             unknown_tags: UnknownTags::default(),
         }
@@ -149,7 +151,8 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
-            name: r.string_as(form)?,
+            name: if version <= 5 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 6 { r.uuid()? } else { Uuid::ZERO },
             partitions: r.array(form, version, TxnOffsetCommitRequestPartition::decode)?,
             unknown_tags: unknown_tags(r, form)?,
         })
@@ -161,7 +164,8 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
-        w.string_as(form, &self.name)?;
+        if version <= 5 { w.string_as(form, &self.name)?; }
+        if version >= 6 { w.uuid(self.topic_id); }
         w.array(form, &self.partitions, version, TxnOffsetCommitRequestPartition::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);
@@ -175,6 +179,7 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
     pub fn into_owned(self) -> TxnOffsetCommitRequestTopic<'static> {
         TxnOffsetCommitRequestTopic {
             name: Cow::Owned(self.name.into_owned()),
+            topic_id: self.topic_id,
             partitions: self.partitions.into_iter().map(TxnOffsetCommitRequestPartition::into_owned).collect(),
             unknown_tags: self.unknown_tags.into_owned(),
         }

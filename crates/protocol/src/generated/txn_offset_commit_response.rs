@@ -29,7 +29,7 @@ impl<'a> TxnOffsetCommitResponse<'a> {
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
-    pub const MAX_VERSION: i16 = 5;
+    pub const MAX_VERSION: i16 = 6;
     /// The first flexible version, with compact lengths and tagged fields; the largest `i16` if there is none.
     pub const FLEXIBLE_FROM: i16 = 3;
 
@@ -38,7 +38,7 @@ impl<'a> TxnOffsetCommitResponse<'a> {
     /// # Errors
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        if !matches!(version, 0..=5) {
+        if !matches!(version, 0..=6) {
             return Err(cannot_decode_version(r, "TxnOffsetCommitResponse", version));
         }
         let form = Form::of(version >= 3);
@@ -54,7 +54,7 @@ impl<'a> TxnOffsetCommitResponse<'a> {
     /// # Errors
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        if !matches!(version, 0..=5) {
+        if !matches!(version, 0..=6) {
             return Err(cannot_encode_version("TxnOffsetCommitResponse", version));
         }
         let form = Form::of(version >= 3);
@@ -102,6 +102,7 @@ impl Response for TxnOffsetCommitResponse<'_> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct TxnOffsetCommitResponseTopic<'a> {
     pub name: Cow<'a, str>,
+    pub topic_id: Uuid,
     pub partitions: Vec<TxnOffsetCommitResponsePartition<'a>>,
     /// Tagged fields that are not in the schema. Leave them empty in values that you build.
     pub unknown_tags: UnknownTags<'a>,
@@ -111,6 +112,7 @@ impl Default for TxnOffsetCommitResponseTopic<'_> {
     fn default() -> Self {
         Self {
             name: Cow::Borrowed(""),
+            topic_id: Uuid::ZERO,
             partitions: Vec::new(),
             unknown_tags: UnknownTags::default(),
         }
@@ -125,7 +127,8 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let form = Form::of(version >= 3);
         Ok(Self {
-            name: r.string_as(form)?,
+            name: if version <= 5 { r.string_as(form)? } else { Cow::Borrowed("") },
+            topic_id: if version >= 6 { r.uuid()? } else { Uuid::ZERO },
             partitions: r.array(form, version, TxnOffsetCommitResponsePartition::decode)?,
             unknown_tags: unknown_tags(r, form)?,
         })
@@ -137,7 +140,8 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
     /// If a field is set that `version` cannot express.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let form = Form::of(version >= 3);
-        w.string_as(form, &self.name)?;
+        if version <= 5 { w.string_as(form, &self.name)?; }
+        if version >= 6 { w.uuid(self.topic_id); }
         w.array(form, &self.partitions, version, TxnOffsetCommitResponsePartition::encode)?;
         if form == Form::Compact {
             self.unknown_tags.encode(w);
@@ -151,6 +155,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
     pub fn into_owned(self) -> TxnOffsetCommitResponseTopic<'static> {
         TxnOffsetCommitResponseTopic {
             name: Cow::Owned(self.name.into_owned()),
+            topic_id: self.topic_id,
             partitions: self.partitions.into_iter().map(TxnOffsetCommitResponsePartition::into_owned).collect(),
             unknown_tags: self.unknown_tags.into_owned(),
         }

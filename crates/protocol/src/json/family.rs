@@ -7,7 +7,7 @@ use super::{Json, JsonError};
 use crate::{
     group::{GroupKey, GroupValue},
     messages::*,
-    metadata::{LaterMetadataRecord, MetadataRecord},
+    metadata::MetadataRecord,
     share::{ShareKey, ShareValue},
     transaction::{TransactionKey, TransactionValue},
 };
@@ -56,19 +56,6 @@ macro_rules! metadata_json {
 }
 
 crate::generated::families::metadata_records! { metadata_json }
-
-impl LaterMetadataRecord<'_> {
-    /// The record as Kafka's tools print it: `type`, `version`, `data`.
-    #[must_use]
-    pub fn to_json(&self, version: i16) -> Value {
-        let (name, data) = match self {
-            Self::UnregisterControllerRecord(record) => {
-                ("UnregisterControllerRecord", record.to_json(version))
-            }
-        };
-        json!({"type": type_name(name), "version": version, "data": data})
-    }
-}
 
 macro_rules! coordinator_json {
     ($key:ident $value:ident $what:literal: $($name:ident $name_key:ident $name_value:ident)*) => {

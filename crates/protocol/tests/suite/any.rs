@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_protocol::{
     AnyRequest, AnyResponse, ApiKey, Bytes, DecodeErrorKind, EncodeErrorKind, Reader, Writer,
     encode_request, encode_response,
-    messages::{self as m, RequestHeader, v4_4},
+    messages::{self as m, RequestHeader},
 };
 
 use crate::golden;
@@ -35,7 +35,7 @@ fn messages_of_apache_kafka_keep_their_bytes_and_share_their_records() {
     for line in golden::lines(golden::API) {
         let named = |kind| {
             let name = line.message.strip_suffix(kind)?;
-            ApiKey::KNOWN.iter().find(|it| it.name() == name).copied()
+            ApiKey::ALL.iter().find(|it| it.name() == name).copied()
         };
         let version = line.version;
         let (received, sent) = if let Some(api) = named("Request") {
@@ -75,9 +75,9 @@ fn messages_of_apache_kafka_keep_their_bytes_and_share_their_records() {
 
 #[test]
 fn each_api_accepts_exactly_its_versions() {
-    for &api in ApiKey::KNOWN {
+    for &api in ApiKey::ALL {
         let versions = AnyRequest::versions(api).unwrap();
-        assert_eq!(Some(versions.clone()), api.latest_versions());
+        assert_eq!(Some(versions.clone()), api.versions());
         for version in (-1..=versions.end() + 1).chain([i16::MIN, i16::MAX]) {
             for error in [
                 AnyRequest::decode(&request_frame(api, version, &[])).err(),
@@ -109,19 +109,6 @@ fn a_message_is_not_encoded_at_a_version_that_it_lacks() {
             );
         }
     }
-}
-
-#[test]
-fn an_older_type_accepts_a_later_version_only_if_the_layout_is_the_same() {
-    let header = RequestHeader::default();
-    assert_eq!(
-        encode_request(3, &header, &m::DeleteGroupsRequest::default()).unwrap(),
-        encode_request(3, &header, &v4_4::DeleteGroupsRequest::default()).unwrap()
-    );
-    assert!(encode_request(1, &header, &m::StreamsGroupHeartbeatRequest::default()).is_ok());
-    assert!(encode_response(5, 0, &m::ApiVersionsResponse::default()).is_ok());
-    assert!(encode_response(3, 0, &m::DeleteGroupsResponse::default()).is_err());
-    assert!(encode_request(5, &header, &m::ApiVersionsRequest::default()).is_err());
 }
 
 #[test]

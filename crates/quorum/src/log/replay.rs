@@ -107,7 +107,7 @@ fn apply(
     removals: Option<&Removals>,
 ) -> Result<bool, MetadataLogError> {
     let offset = at.offset.0;
-    let (record, _) = MetadataRecord::decode_any(bytes)
+    let (record, _) = MetadataRecord::decode(bytes)
         .map_err(|source| MetadataLogError::Record { offset, source })?;
     // The records that follow a newer metadata version may be unreadable, or have another meaning.
     if let MetadataRecord::FeatureLevelRecord(feature) = &record

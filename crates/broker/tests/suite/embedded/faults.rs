@@ -199,8 +199,8 @@ fn an_error_arrives_at_every_version_of_every_api() {
     check!(kafka, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, |it, version| if version < 4 {
         it.v3_and_below_topics = one(|topic: &mut add_partitions_to_txn_request::AddPartitionsToTxnTopic<'_>| topic.partitions = any());
     });
-    check!(kafka, v4_4::TxnOffsetCommitRequest, v4_4::TxnOffsetCommitResponse, |it, _| {
-        it.topics = one(|topic: &mut v4_4::txn_offset_commit_request::TxnOffsetCommitRequestTopic<'_>| topic.partitions = any());
+    check!(kafka, TxnOffsetCommitRequest, TxnOffsetCommitResponse, |it, _| {
+        it.topics = one(|topic: &mut txn_offset_commit_request::TxnOffsetCommitRequestTopic<'_>| topic.partitions = any());
     });
     check!(kafka, CreateTopicsRequest, CreateTopicsResponse, |it, _| it.topics = any());
     check!(kafka, DeleteTopicsRequest, DeleteTopicsResponse, |it, version| match version {
@@ -217,7 +217,7 @@ fn an_error_arrives_at_every_version_of_every_api() {
     check!(kafka, ListGroupsRequest, ListGroupsResponse);
     check!(kafka, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
     check!(kafka, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse);
-    check!(kafka, v4_4::StreamsGroupHeartbeatRequest, v4_4::StreamsGroupHeartbeatResponse);
+    check!(kafka, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse);
     check!(kafka, ShareFetchRequest, ShareFetchResponse);
     check!(kafka, ShareAcknowledgeRequest, ShareAcknowledgeResponse);
     check!(kafka, InitProducerIdRequest, InitProducerIdResponse);

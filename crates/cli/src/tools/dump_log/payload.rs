@@ -1,11 +1,7 @@
 //! Decodes keys and values of records to text.
 
 use ottla_protocol::{
-    RecordError,
-    group::GroupKey,
-    json::to_text,
-    metadata::{LaterMetadataRecord, MetadataRecord},
-    share::ShareKey,
+    RecordError, group::GroupKey, json::to_text, metadata::MetadataRecord, share::ShareKey,
     transaction::TransactionKey,
 };
 use ottla_records::RecordView;
@@ -136,11 +132,8 @@ fn metadata(record: &RecordView<'_>) -> String {
 
 fn metadata_json(bytes: &[u8]) -> Result<String, String> {
     let frame = Frame::of(bytes)?;
-    match MetadataRecord::decode_any(bytes) {
-        Ok((value, version)) => Ok(to_text(&match LaterMetadataRecord::wrapped_in(&value) {
-            Some((later, version)) => later.to_json(version),
-            None => value.to_json(version),
-        })),
+    match MetadataRecord::decode(bytes) {
+        Ok((value, version)) => Ok(to_text(&value.to_json(version))),
         Err(RecordError::UnknownType(_)) => Err(frame.unknown()),
         Err(RecordError::Trailing(left)) => Err(format!(
             "Found {left} byte(s) of garbage after {}",

@@ -111,7 +111,7 @@ fn replay(
             epoch: header.partition_leader_epoch(),
             timestamp: WallMs(header.max_timestamp()),
         };
-        let fault = match MetadataRecord::decode_any(record.value.unwrap_or_default()) {
+        let fault = match MetadataRecord::decode(record.value.unwrap_or_default()) {
             Ok((record, _)) => image.apply(at, &record).err().map(|fault| {
                 format!("Error loading metadata log record from offset {offset}: {fault}")
             }),

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 
 use ottla_protocol::{
     ApiKey,
-    messages::v4_4::{
+    messages::{
         StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
         streams_group_describe_response::{self as wire, TopologyDescriptionNode as Node},
     },

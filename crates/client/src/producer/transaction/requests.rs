@@ -147,7 +147,7 @@ impl Requests<'_> {
             group_id: member.group_id.as_str().into(),
             producer_id: self.identity.0.0,
             producer_epoch: self.identity.1.0,
-            generation_id: member.generation,
+            generation_id_or_member_epoch: member.generation,
             member_id: member.member_id.as_str().into(),
             group_instance_id: member.instance_id.as_deref().map(Into::into),
             topics: offset_topics(offsets),

@@ -365,7 +365,7 @@ impl Script {
                     group_id,
                     member_id,
                     group_instance_id,
-                    generation_id,
+                    generation_id_or_member_epoch: generation_id,
                     producer_id: words.number("producer", 1),
                     topics: vec![TxnOffsetCommitRequestTopic {
                         name: words.text("topic", "t").into(),

@@ -7,7 +7,7 @@ use ottla_testkit::TestNode;
 use ottla_types::ErrorCode;
 
 use super::node;
-use crate::latest::{
+use ottla_protocol::messages::{
     self as m, alter_configs_request as legacy, incremental_alter_configs_request as incremental,
     streams_group_heartbeat_request::{KeyValue, Subtopology, TopicInfo, Topology},
 };

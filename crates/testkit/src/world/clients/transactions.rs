@@ -259,7 +259,7 @@ impl<'a> Producer<'a> {
             group_id: group_id.into(),
             producer_id: self.id,
             producer_epoch: self.epoch,
-            generation_id: -1,
+            generation_id_or_member_epoch: -1,
             topics: vec![TxnOffsetCommitRequestTopic {
                 name: TOPIC.into(),
                 partitions: vec![TxnOffsetCommitRequestPartition {

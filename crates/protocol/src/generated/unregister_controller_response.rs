@@ -1,11 +1,11 @@
 // Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.
 
 #[allow(unused_imports, reason = "one list for all messages")]
-use super::super::super::prelude::*;
+use super::super::prelude::*;
 
-/// Answer to `StreamsGroupTopologyDescriptionUpdate`: the result.
+/// Answer to `UnregisterController`: the result.
 #[derive(Clone, Debug, PartialEq)]
-pub struct StreamsGroupTopologyDescriptionUpdateResponse<'a> {
+pub struct UnregisterControllerResponse<'a> {
     /// How long the client is throttled because of a quota.
     pub throttle_time_ms: i32,
     /// 0 for success.
@@ -16,20 +16,20 @@ pub struct StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     pub unknown_tags: UnknownTags<'a>,
 }
 
-impl Default for StreamsGroupTopologyDescriptionUpdateResponse<'_> {
+impl Default for UnregisterControllerResponse<'_> {
     fn default() -> Self {
         Self {
             throttle_time_ms: 0,
             error_code: ErrorCode::NONE,
-            error_message: None,
+            error_message: Some(Cow::Borrowed("")),
             unknown_tags: UnknownTags::default(),
         }
     }
 }
 
-impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
+impl<'a> UnregisterControllerResponse<'a> {
     /// The API of this message.
-    pub const API_KEY: ApiKey = ApiKey(93);
+    pub const API_KEY: ApiKey = ApiKey(94);
     /// The oldest version.
     pub const MIN_VERSION: i16 = 0;
     /// The newest version.
@@ -43,7 +43,7 @@ impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     /// If the bytes are incomplete or malformed, or this type has no such version.
     pub fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         if !matches!(version, 0..=0) {
-            return Err(cannot_decode_version(r, "StreamsGroupTopologyDescriptionUpdateResponse", version));
+            return Err(cannot_decode_version(r, "UnregisterControllerResponse", version));
         }
         let form = Form::of(version >= 0);
         Ok(Self {
@@ -60,7 +60,7 @@ impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     /// If a field is set that `version` cannot express, or this type has no such version.
     pub fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if !matches!(version, 0..=0) {
-            return Err(cannot_encode_version("StreamsGroupTopologyDescriptionUpdateResponse", version));
+            return Err(cannot_encode_version("UnregisterControllerResponse", version));
         }
         let form = Form::of(version >= 0);
         w.i32(self.throttle_time_ms);
@@ -75,8 +75,8 @@ impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     /// The same value, copied so that it borrows nothing.
     #[must_use]
     #[inline]
-    pub fn into_owned(self) -> StreamsGroupTopologyDescriptionUpdateResponse<'static> {
-        StreamsGroupTopologyDescriptionUpdateResponse {
+    pub fn into_owned(self) -> UnregisterControllerResponse<'static> {
+        UnregisterControllerResponse {
             throttle_time_ms: self.throttle_time_ms,
             error_code: self.error_code,
             error_message: self.error_message.map(|value| Cow::Owned(value.into_owned())),
@@ -85,11 +85,11 @@ impl<'a> StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     }
 }
 
-impl Response for StreamsGroupTopologyDescriptionUpdateResponse<'_> {
-    const API_KEY: ApiKey = StreamsGroupTopologyDescriptionUpdateResponse::API_KEY;
+impl Response for UnregisterControllerResponse<'_> {
+    const API_KEY: ApiKey = UnregisterControllerResponse::API_KEY;
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        StreamsGroupTopologyDescriptionUpdateResponse::encode(self, w, version)
+        UnregisterControllerResponse::encode(self, w, version)
     }
 
     fn set_throttle_time_ms(&mut self, milliseconds: i32) {

@@ -1,7 +1,7 @@
 // Written by `cargo xtask codegen` from crates/protocol/schema; do not edit.
 
 #[allow(unused_imports, reason = "one list for all messages")]
-use super::super::super::prelude::*;
+use super::super::prelude::*;
 
 /// Removes the registration of a controller that is gone.
 #[derive(Clone, Debug, PartialEq)]
