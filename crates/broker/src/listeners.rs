@@ -77,7 +77,7 @@ impl Servers {
             faults,
         });
         let server = || {
-            Server::with_response_memory(
+            Server::new(
                 Arc::clone(&service),
                 dispatch.wakers.clone(),
                 limits(config, bounds.requests),

@@ -335,7 +335,7 @@ impl Service for NodeService {
             }
             Early::BeforeReplies => self.dispatch.carry_out_waiting(outputs),
         };
-        self.node.handle_each_as(
+        self.node.handle_each(
             now,
             connection.session.node.caller(),
             requests,
@@ -392,7 +392,7 @@ impl Service for NodeService {
         let stopping = cause == Resume::Stopping;
         let now = self.clock.now();
         connection.session.handled_at = now.mono;
-        let reply = self.node.resume_as(
+        let reply = self.node.resume(
             now,
             connection.session.node.caller(),
             parked,

@@ -192,22 +192,6 @@ impl Coordinator {
         self.handle_with(now, call, request, CallDetails::default());
     }
 
-    /// Like [`handle`](Self::handle), for a client that may describe only the topics that `filter` allows. A member
-    /// that subscribes by a regular expression is assigned no others.
-    pub fn handle_filtered(
-        &mut self,
-        now: Now,
-        call: Call<'_>,
-        request: &GroupRequest,
-        filter: Option<&TopicFilter>,
-    ) {
-        let details = CallDetails {
-            filter,
-            ..CallDetails::default()
-        };
-        self.handle_with(now, call, request, details);
-    }
-
     /// Like [`handle`](Self::handle), with further facts about the request.
     pub fn handle_with(
         &mut self,

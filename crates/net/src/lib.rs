@@ -58,7 +58,8 @@
 //! let address = listener.local_addr();
 //! let limits = Limits::default();
 //! let quota = ConnectionQuota::unlimited();
-//! let server = Server::new(Arc::new(Lengths), Wakers::new(), limits, quota);
+//! let memory = ottla_net::ResponseMemory::new(64 << 20);
+//! let server = Server::new(Arc::new(Lengths), Wakers::new(), limits, quota, memory);
 //!
 //! let runtime = tokio::runtime::Runtime::new()?;
 //! let (stop, stopped) = tokio::sync::oneshot::channel::<()>();

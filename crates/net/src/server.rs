@@ -73,16 +73,9 @@ impl<S: Service> Shared<S> {
 
 impl<S: Service> Server<S> {
     /// A server without listeners. `wakers` must be the registry through which the service wakes
-    /// its parked requests.
+    /// its parked requests. `memory` bounds the unsent responses, and several servers may share it.
     #[must_use]
-    pub fn new(service: Arc<S>, wakers: Wakers, limits: Limits, quota: ConnectionQuota) -> Self {
-        let memory = ResponseMemory::new(usize::MAX);
-        Self::with_response_memory(service, wakers, limits, quota, memory)
-    }
-
-    /// Like [`Self::new`], with a bound on the memory of unsent responses. Several servers may share it.
-    #[must_use]
-    pub fn with_response_memory(
+    pub fn new(
         service: Arc<S>,
         wakers: Wakers,
         limits: Limits,

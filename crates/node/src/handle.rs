@@ -50,7 +50,7 @@ impl Node {
         let request = [(token, frame)];
         self.handle_each(
             now,
-            connection,
+            Caller::anonymous(connection),
             request,
             &mut rest,
             &mut replies,
@@ -66,22 +66,10 @@ impl Node {
     ///
     /// The batches of produce requests that follow one another are appended together. `dispatch_early` gets the
     /// outputs that other clients or these requests wait for: see [`Early`].
+    ///
+    /// For the caller of a [`Session`](crate::Session), a throttled produce request is the last one that is handled: see
+    /// [`Self::throttle`].
     pub fn handle_each<'f>(
-        &self,
-        now: Now,
-        connection: &ConnectionFacts,
-        requests: impl IntoIterator<Item = (RequestToken, &'f [u8])>,
-        out: &mut Vec<Output>,
-        replies: &mut Vec<Reply>,
-        dispatch_early: &mut dyn FnMut(Vec<Output>, Early),
-    ) {
-        let caller = Caller::anonymous(connection);
-        self.handle_each_as(now, caller, requests, out, replies, dispatch_early);
-    }
-
-    /// Like [`Self::handle_each`], for a client that may have authenticated. For the caller of a
-    /// [`Session`](crate::Session), a throttled produce request is the last one that is handled: see [`Self::throttle`].
-    pub fn handle_each_as<'f>(
         &self,
         now: Now,
         connection: Caller<'_>,

@@ -197,7 +197,7 @@ impl Node {
     }
 
     /// Checks the next frame of a connection against its SASL state. `None` if the frame may go to
-    /// [`Self::handle_each_as`], together with the Produce requests that follow it.
+    /// [`Self::handle_each`], together with the Produce requests that follow it.
     ///
     /// A login may wait for a file or an OAuth provider, as a handler may wait for a disk.
     pub fn authenticate(

@@ -215,7 +215,7 @@ impl TestNode {
     fn handle(&mut self, token: RequestToken, request: PendingRequest, frame: &[u8]) {
         let (mut out, mut late, mut replies) = (Vec::new(), Vec::new(), Vec::new());
         let (caller, mut early) = (self.caller_of(&request), |outputs, _| out.extend(outputs));
-        self.node.handle_each_as(
+        self.node.handle_each(
             self.now,
             caller,
             [(token, frame)],

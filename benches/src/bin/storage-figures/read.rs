@@ -60,7 +60,7 @@ fn fetch(log: &Log, starts: &[Offset], is_checked: bool) -> Result<Cost, Failure
     for start in starts {
         black_box(match is_checked {
             true => log.read_for_follower(&FetchRead::new(*start, STRETCH, end))?,
-            false => log.read_to_send(*start, STRETCH, end, true)?,
+            false => log.read_to_send(*start, STRETCH, end, true, usize::MAX)?,
         });
     }
     Ok(watch.stop())

@@ -75,7 +75,7 @@ impl Bench {
         let memory = options
             .memory
             .unwrap_or_else(|| ResponseMemory::new(usize::MAX));
-        let server = Server::with_response_memory(
+        let server = Server::new(
             script,
             wakers.clone(),
             options.limits,

@@ -41,18 +41,6 @@ impl Node {
     pub fn resume(
         &self,
         now: Now,
-        connection: &ConnectionFacts,
-        parked: Parked,
-        stopping: bool,
-        out: &mut Vec<Output>,
-    ) -> Reply {
-        self.resume_as(now, Caller::anonymous(connection), parked, stopping, out)
-    }
-
-    /// Like [`Self::resume`], for a request of [`Self::handle_each_as`].
-    pub fn resume_as(
-        &self,
-        now: Now,
         connection: Caller<'_>,
         parked: Parked,
         stopping: bool,

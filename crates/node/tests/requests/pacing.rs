@@ -39,7 +39,7 @@ fn with_backlog(topic_settings: &[(&str, &str)]) -> (TestNode, CoordinatorTask) 
     let (mut out, mut replies) = (Vec::new(), Vec::new());
     node.node().handle_each(
         node.now(),
-        &connection,
+        ottla_node::Caller::anonymous(&connection),
         requests,
         &mut out,
         &mut replies,

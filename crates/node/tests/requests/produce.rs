@@ -403,8 +403,14 @@ fn pipelined_requests_get_the_same_responses_as_separate_ones() {
         let frames = frames.iter().map(|frame| (RequestToken(9), &**frame));
         if together {
             let dispatch_early = &mut |_, why| assert_eq!(why, Early::BeforeReplies);
-            node.node()
-                .handle_each(now, facts, frames, &mut out, &mut replies, dispatch_early);
+            node.node().handle_each(
+                now,
+                ottla_node::Caller::anonymous(facts),
+                frames,
+                &mut out,
+                &mut replies,
+                dispatch_early,
+            );
         } else {
             for (token, frame) in frames {
                 replies.push(node.node().handle(now, facts, token, frame, &mut out));
@@ -448,8 +454,14 @@ fn a_request_whose_records_are_synced_early_is_answered_at_once() {
             }
         };
         let request = [(RequestToken(9), &*frame)];
-        node.node()
-            .handle_each(now, facts, request, &mut out, &mut replies, dispatch_early);
+        node.node().handle_each(
+            now,
+            ottla_node::Caller::anonymous(facts),
+            request,
+            &mut out,
+            &mut replies,
+            dispatch_early,
+        );
         replies.swap_remove(0)
     };
     assert!(matches!(reply(true), Reply::Ready(_)));
@@ -471,8 +483,14 @@ fn the_sync_of_a_partition_is_ordered_before_flush_messages_syncs_the_next_one()
             let has_sync = outputs.iter().any(|it| matches!(it, Output::Sync(_)));
             is_ordered |= has_sync && why == Early::BeforeNextDisk;
         };
-        node.node()
-            .handle_each(now, facts, request, &mut out, &mut replies, dispatch_early);
+        node.node().handle_each(
+            now,
+            ottla_node::Caller::anonymous(facts),
+            request,
+            &mut out,
+            &mut replies,
+            dispatch_early,
+        );
         is_ordered
     };
     assert_eq!(["2", "3"].map(orders_early), [true, false]);

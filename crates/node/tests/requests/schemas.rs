@@ -250,7 +250,7 @@ fn a_waiting_request_holds_up_the_later_ones() {
     let (node, now, mut replies) = (test.node.node(), test.node.now(), Vec::new());
     node.handle_each(
         now,
-        &connection,
+        ottla_node::Caller::anonymous(&connection),
         requests,
         &mut Vec::new(),
         &mut replies,

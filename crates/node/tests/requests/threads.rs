@@ -79,9 +79,13 @@ impl Process {
                 }
                 Reply::Parked(parked) => {
                     woken.recv_timeout(WAKE_UP_TIMEOUT).expect("to be woken");
-                    reply = self
-                        .node
-                        .resume(self.now, &self.connection, parked, false, &mut out);
+                    reply = self.node.resume(
+                        self.now,
+                        ottla_node::Caller::anonymous(&self.connection),
+                        parked,
+                        false,
+                        &mut out,
+                    );
                 }
                 Reply::NoReply | Reply::Close => panic!("{reply:?}"),
             }

@@ -89,27 +89,15 @@ impl Log {
         })
     }
 
-    /// Reads the same batches in order to send them. A large part stays in its file and is sent from
-    /// there, if the file has a descriptor. Sending it fails once the end of the log was truncated.
+    /// Reads the same batches in order to send them. A large part stays in its file and is sent from there, if the file
+    /// has a descriptor. Sending it fails once the end of the log was truncated.
+    ///
+    /// A small part stays in its file too if it has more than `copy_bytes` and at least 1 KiB. A range keeps its file
+    /// open, so this is not done at the limit of open files.
     ///
     /// # Errors
     /// The errors of [`read`](Self::read).
     pub fn read_to_send(
-        &self,
-        offset: Offset,
-        max_bytes: usize,
-        upper_bound: Offset,
-        at_least_one: bool,
-    ) -> Result<Chunk, ReadError> {
-        self.read_to_send_within(offset, max_bytes, upper_bound, at_least_one, usize::MAX)
-    }
-
-    /// Like [`read_to_send`](Self::read_to_send), but a small part stays in its file too if it has more than
-    /// `copy_bytes` and at least 1 KiB. A range keeps its file open, so this is not done at the limit of open files.
-    ///
-    /// # Errors
-    /// The errors of [`read`](Self::read).
-    pub fn read_to_send_within(
         &self,
         offset: Offset,
         max_bytes: usize,

@@ -283,9 +283,7 @@ impl TestNode {
         };
         let mut out = Vec::new();
         let caller = self.caller_of(&request);
-        let reply = self
-            .node
-            .resume_as(self.now, caller, parked, false, &mut out);
+        let reply = self.node.resume(self.now, caller, parked, false, &mut out);
         self.order(out);
         self.take(token, request, reply);
     }

@@ -68,9 +68,16 @@ macro_rules! causes {
     };
 }
 
+// Findings are sorted in this order.
 causes! {
     /// A partition has no leader.
     NoLeader = "no-leader",
+    /// An internal topic that the group needs cannot be created.
+    NoCoordinatorTopic = "no-coordinator-topic",
+    /// The group stands still while the cluster has a fault that can stop consumers.
+    ClusterFault = "cluster-fault",
+    /// A share group's dead-letter topic is missing, or cannot take letters.
+    DeadLetterTopic = "dead-letter-topic",
     /// The group has no members.
     NoMembers = "no-members",
     /// The group is rebalancing.
@@ -83,6 +90,8 @@ causes! {
     Unassigned = "unassigned",
     /// A committed offset does not advance, and its consumer is not busy with other partitions.
     Stalled = "stalled",
+    /// A group stands still at an offset that is only in the object store.
+    RemoteRead = "remote-read",
     /// A member has not committed any offset for its partition.
     NoCommits = "no-commits",
     /// Records arrive at least as fast as the group consumes them.
@@ -101,6 +110,8 @@ causes! {
     DiskFull = "disk-full",
     /// A follower's log does not grow.
     NotFetching = "not-fetching",
+    /// A follower cannot fetch past offsets that are lost.
+    BlockedByDamage = "blocked-by-damage",
     /// A replication throttle slows a follower.
     Throttled = "throttled",
     /// A reassignment is adding replicas.
@@ -181,8 +192,6 @@ causes! {
     BackupProblem = "backup-problem",
     /// The object store answers, but an object that a broker needs is missing or cannot be decoded.
     ObjectFault = "object-fault",
-    /// A group stands still at an offset that is only in the object store.
-    RemoteRead = "remote-read",
     /// An empty replica of a tiered topic waits for the object store.
     WaitingForStore = "waiting-for-store",
     /// Topics refuse writes, because their restore has not finished.
@@ -201,14 +210,6 @@ causes! {
     ClockSkew = "clock-skew",
     /// A write, read, offset commit or transaction of the probe has failed.
     ProbeFailed = "probe-failed",
-    /// An internal topic that the group needs cannot be created.
-    NoCoordinatorTopic = "no-coordinator-topic",
-    /// The group stands still while the cluster has a fault that can stop consumers.
-    ClusterFault = "cluster-fault",
-    /// A share group's dead-letter topic is missing, or cannot take letters.
-    DeadLetterTopic = "dead-letter-topic",
-    /// A follower cannot fetch past offsets that are lost.
-    BlockedByDamage = "blocked-by-damage",
     /// Records of a share group wait for an earlier record with the same key.
     KeyBlocked = "key-blocked",
     /// Released records of a share group wait for their retry.
@@ -217,20 +218,6 @@ causes! {
     LeaderChange = "leader-change",
     /// The group has committed past records that were deleted before it committed them.
     RecordsSkipped = "records-skipped",
-}
-
-impl Cause {
-    /// The key by which findings are sorted. Released variants keep their discriminants, so a new one is declared last, and
-    /// names the variant that it follows here.
-    pub(super) const fn rank(self) -> (Self, Self) {
-        let place = match self {
-            Self::NoCoordinatorTopic | Self::ClusterFault | Self::DeadLetterTopic => Self::NoLeader,
-            Self::RemoteRead => Self::Stalled,
-            Self::BlockedByDamage => Self::NotFetching,
-            _ => self,
-        };
-        (place, self)
-    }
 }
 
 impl Diagnosis {
@@ -245,7 +232,7 @@ impl Diagnosis {
     }
 
     pub(super) fn new(summary: String, mut findings: Vec<Finding>) -> Self {
-        findings.sort_by_key(|finding| finding.cause.rank());
+        findings.sort_by_key(|finding| finding.cause);
         Self {
             summary,
             findings,

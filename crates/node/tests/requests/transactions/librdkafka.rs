@@ -44,7 +44,7 @@ impl Scene {
         let (mut out, mut replies) = (Vec::new(), Vec::new());
         let requests = [(RequestToken(u64::MAX), &frame[4..])];
         let mut early = Vec::new();
-        node.handle_each_as(
+        node.handle_each(
             now,
             caller,
             requests,
@@ -61,7 +61,7 @@ impl Scene {
             }
         }
         let reply = match replies.remove(0) {
-            Reply::Parked(parked) => node.resume_as(now, caller, parked, false, &mut out),
+            Reply::Parked(parked) => node.resume(now, caller, parked, false, &mut out),
             reply => reply,
         };
         assert!(matches!(reply, Reply::Ready(_)), "{reply:?}");

@@ -13,7 +13,7 @@ use crate::log::{
     trust::{Aborts, Moment},
 };
 
-/// The arguments of a checked read. The first five are those of [`Log::read_to_send_within`].
+/// The arguments of a checked read. The first five are those of [`Log::read_to_send`].
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct FetchRead {
@@ -69,7 +69,7 @@ impl Log {
         Ok(found.unwrap_or_default())
     }
 
-    /// Like [`Self::read_to_send_within`], with the checks of [`Self::read_checked`].
+    /// Like [`Self::read_to_send`], with the checks of [`Self::read_checked`].
     ///
     /// # Errors
     /// The errors of [`Self::read_checked`].

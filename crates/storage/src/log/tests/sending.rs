@@ -56,7 +56,7 @@ fn sending_and_reading_give_the_same_bytes() {
             for at_least_one in [false, true] {
                 let (from, bound) = (Offset(from), Offset(bound));
                 let read = log.read(from, max_bytes, bound, at_least_one).unwrap();
-                let chunk = log.read_to_send(from, max_bytes, bound, at_least_one);
+                let chunk = log.read_to_send(from, max_bytes, bound, at_least_one, usize::MAX);
                 let (bytes, in_file) = sent(&chunk.unwrap());
                 assert!(
                     bytes == read.data,
@@ -77,7 +77,7 @@ fn a_small_part_stays_in_its_file_if_it_may_not_be_copied() {
     fill_log(&log, 1);
     let whole = log.read(Offset(0), 1, Offset(2), true).unwrap().data;
     for (copy_bytes, in_file) in [(0, true), (whole.len() - 1, true), (whole.len(), false)] {
-        let chunk = log.read_to_send_within(Offset(0), 1 << 20, Offset(2), true, copy_bytes);
+        let chunk = log.read_to_send(Offset(0), 1 << 20, Offset(2), true, copy_bytes);
         assert!(sent(&chunk.unwrap()) == (whole.to_vec(), in_file));
     }
 }
@@ -89,7 +89,7 @@ fn a_batch_larger_than_max_bytes_is_sent_whole_or_not_at_all() {
     append(&log, &[&"a".repeat(400 << 10)]);
     append(&log, &["b"]);
     let read = |max_bytes, at_least_one| {
-        let chunk = log.read_to_send(Offset(0), max_bytes, Offset(2), at_least_one);
+        let chunk = log.read_to_send(Offset(0), max_bytes, Offset(2), at_least_one, usize::MAX);
         chunk.unwrap()
     };
     let whole = log.read(Offset(0), 1, Offset(2), true).unwrap().data;
@@ -104,7 +104,9 @@ fn a_large_first_batch_is_sent_from_its_file_even_if_fewer_bytes_were_asked_for(
     let log = open(&directory);
     append(&log, &["a", &"b".repeat(400 << 10)]);
     let whole = log.read(Offset(1), 1, Offset(2), true).unwrap().data;
-    let chunk = log.read_to_send(Offset(1), 1, Offset(2), true).unwrap();
+    let chunk = log
+        .read_to_send(Offset(1), 1, Offset(2), true, usize::MAX)
+        .unwrap();
     assert!(sent(&chunk) == (whole.to_vec(), true));
 }
 
@@ -114,7 +116,7 @@ fn a_range_to_send_outlives_its_segment() {
     let log = open(&directory);
     fill_log(&log, 12);
     let read = log.read(Offset(0), usize::MAX, Offset(24), true).unwrap();
-    let chunk = log.read_to_send(Offset(0), usize::MAX, Offset(24), true);
+    let chunk = log.read_to_send(Offset(0), usize::MAX, Offset(24), true, usize::MAX);
     log.delete_records_before(Offset(20)).unwrap();
     assert!(!log.apply_retention(at(0), Offset(24)).unwrap().is_empty());
     log.apply_retention(at(1_000_000_000), Offset(24)).unwrap();
@@ -137,7 +139,7 @@ fn a_range_found_before_a_truncation_is_not_sent() {
     let log = open(&directory);
     fill_log(&log, 4);
     let chunk = log
-        .read_to_send(Offset(0), usize::MAX, Offset(8), true)
+        .read_to_send(Offset(0), usize::MAX, Offset(8), true, usize::MAX)
         .unwrap();
     assert!(sent(&chunk).1);
     log.truncate_to(at(0), Offset(4)).unwrap();
@@ -151,7 +153,7 @@ fn a_range_found_before_a_truncation_is_not_sent() {
     };
     assert!(range.descriptor().is_err());
     let again = log
-        .read_to_send(Offset(0), usize::MAX, Offset(8), true)
+        .read_to_send(Offset(0), usize::MAX, Offset(8), true, usize::MAX)
         .unwrap();
     assert!(sent(&again).1);
 }
@@ -162,7 +164,7 @@ fn a_file_system_without_descriptors_gives_bytes() {
     let (log, _) = open_with(&fs, LogConfig::default(), OpenState::default());
     fill_log(&log, 4);
     let chunk = log
-        .read_to_send(Offset(0), usize::MAX, Offset(8), true)
+        .read_to_send(Offset(0), usize::MAX, Offset(8), true, usize::MAX)
         .unwrap();
     let (bytes, in_file) = sent(&chunk);
     assert!(!in_file && bytes.len() > 4 * VALUE);

@@ -74,7 +74,7 @@ pub(super) fn diagnose(health: &Health, facts: &Facts) -> Diagnosis {
             .filter(|it| !LEFT_OUT.contains(&it.cause) && !is_refuted(it))
             .cloned(),
     );
-    findings.sort_by_key(|it| (it.cause != Cause::QuorumLost, it.cause.rank()));
+    findings.sort_by_key(|it| (it.cause != Cause::QuorumLost, it.cause));
     let checks = health
         .checks
         .iter()

@@ -116,7 +116,7 @@ fn before_the_acls_are_loaded_only_super_users_are_served_on_early_listeners() {
             let identity = Identity::new(Principal::user(user), Authentication::Certificate);
             let (caller, mut replies) = (Caller::new(running.connection(), &identity), Vec::new());
             let request = [(RequestToken(1), &frame[4..])];
-            node.handle_each_as(
+            node.handle_each(
                 now,
                 caller,
                 request,

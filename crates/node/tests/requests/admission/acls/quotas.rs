@@ -230,7 +230,7 @@ fn serve(
     let frame = encode_request(version, &m::RequestHeader::default(), request).expect("a request");
     let (frame, now, mut replies) = (frame.to_vec().expect("bytes"), node.now(), Vec::new());
     let requests = (0..copies).map(|number| (RequestToken(1000 + number), &frame[4..]));
-    node.node().handle_each_as(
+    node.node().handle_each(
         now,
         session.caller(),
         requests,
