@@ -120,9 +120,13 @@ impl MetadataLog {
             log_start_offset: Offset(0),
             now,
         };
-        let (log, recovered) =
-            Log::open_unlisted(Arc::clone(&fs), directory.to_owned(), config, start)
-                .map_err(MetadataLogError::of_storage)?;
+        let (log, recovered) = Log::open(
+            Arc::clone(&fs),
+            directory.to_owned(),
+            config,
+            start.in_mode(ottla_storage::OpenMode::Unlisted),
+        )
+        .map_err(MetadataLogError::of_storage)?;
         if let Some(newest) = snapshots.last()
             && begins_after_gap(&log, newest.end_offset)
         {

@@ -89,7 +89,7 @@ pub(crate) use durability::{
 use epochs::SavedEpochs;
 pub use error::{AppendError, ReadError, StorageError};
 pub use lookup::{AbortedTransaction, TimestampedOffset};
-pub use open::{Cut, Evidence, OpenState, Recovered};
+pub use open::{Cut, Evidence, OpenMode, OpenOptions, OpenState, Recovered};
 pub use own_directory::OpenError;
 use own_directory::OwnDirectory;
 pub use producers::{

@@ -125,7 +125,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! With tiered storage, [`Log::open_tiered`] opens a log whose first records are only in a remote
+//! With tiered storage, [`OpenMode::Tiered`] opens a log whose first records are only in a remote
 //! store. [`Log::seal_segment`] gives the parts of an upload, and [`Log::apply_local_retention`]
 //! removes uploaded segments without moving the log start offset.
 //!
@@ -148,7 +148,8 @@ pub use ottla_wire::Chunk;
 pub use crate::log::{
     AbortedTransaction, AppendError, Appended, CleanError, CleanTools, Cleaned, Cut, Dirtiness,
     LocalRetention, Log, LogConfig, LogSlice, LogSummary, OffsetMap, OffsetMapFull, OpenError,
-    OpenState, ProducerBatch, ProducerState, ReadError, Recovered, RestartError, SealedSegment,
-    SegmentReader, SegmentSummary, StorageError, Throttle, TimestampedOffset, UnverifiedBatch,
-    Verification, VerificationGuard, close_together, next_to_clean, sync_together,
+    OpenMode, OpenOptions, OpenState, ProducerBatch, ProducerState, ReadError, Recovered,
+    RestartError, SealedSegment, SegmentReader, SegmentSummary, StorageError, Throttle,
+    TimestampedOffset, UnverifiedBatch, Verification, VerificationGuard, close_together,
+    next_to_clean, sync_together,
 };

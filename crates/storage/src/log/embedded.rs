@@ -121,7 +121,7 @@ impl Log {
                 ..Evidence::default()
             },
         );
-        let (log, recovered) = Self::open_as(fs, dir.to_owned(), config, state, mode)?;
+        let (log, recovered) = Self::open_once(fs, dir.to_owned(), config, state, mode)?;
         Ok(Unconfirmed {
             log,
             recovered,

@@ -121,17 +121,61 @@ pub struct Evidence {
     pub outlasts_segments: bool,
 }
 
-/// The ways of opening a log.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum OpenMode {
+/// How [`Log::open`] opens a log. An [`OpenState`] alone stands for [`OpenMode::Plain`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct OpenOptions {
+    /// The state that the caller has stored.
+    pub state: OpenState,
+    /// The role of the log, which decides how damage is treated.
+    pub mode: OpenMode,
+}
+
+impl From<OpenState> for OpenOptions {
+    fn from(state: OpenState) -> Self {
+        state.in_mode(OpenMode::Plain)
+    }
+}
+
+impl OpenState {
+    /// The options for this state and `mode`.
+    #[must_use]
+    pub const fn in_mode(self, mode: OpenMode) -> OpenOptions {
+        OpenOptions { state: self, mode }
+    }
+}
+
+/// The role of a log that is opened.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum OpenMode {
     /// No broker repairs the log, so recovery ends it at its first damage.
-    Plain {
-        is_tiered: bool,
-    },
-    /// The log has no other replica.
-    Sole(ReplicaState, Evidence),
-    Replica(ReplicaState, Evidence),
+    #[default]
+    Plain,
+    /// Like `Plain`, for a log whose first records may be only in a remote store.
+    ///
+    /// The log starts at the stored offset, or at its first leader epoch or first segment, whichever
+    /// comes first, if that is later. If the leader epoch checkpoint was lost, it starts at the stored
+    /// offset, and [`Log::epoch_at`] knows no remote offset.
+    Tiered,
+    /// Like `Plain`, without a segment list. For the metadata log, whose owner checks and moves the files itself.
     Unlisted,
+    /// A broker's log that has other replicas. Its end is checked more strictly, a loss is noted in [`Log::incomplete`], and
+    /// unreadable bytes count as damaged.
+    Replica(ReplicaState, Evidence),
+    /// Like `Replica`, for a log without other replicas. Its stored high watermark must cover only synced records. The log
+    /// ends no earlier, and damage before that offset becomes a hole.
+    Sole(ReplicaState, Evidence),
+}
+
+impl OpenMode {
+    /// [`Self::Replica`] for a log that has other replicas, and otherwise [`Self::Sole`].
+    #[must_use]
+    pub const fn hosted(has_others: bool, replica: ReplicaState, evidence: Evidence) -> Self {
+        if has_others {
+            Self::Replica(replica, evidence)
+        } else {
+            Self::Sole(replica, evidence)
+        }
+    }
 }
 
 impl Log {
@@ -152,55 +196,24 @@ impl Log {
         fs: Arc<dyn FileSystem>,
         dir: PathBuf,
         config: impl Into<Arc<LogConfig>>,
-        start: OpenState,
+        options: impl Into<OpenOptions>,
     ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(
-            fs,
-            dir,
-            config.into(),
-            start,
-            OpenMode::Plain { is_tiered: false },
-        )
+        let OpenOptions { state, mode } = options.into();
+        let config = config.into();
+        match mode {
+            OpenMode::Plain | OpenMode::Tiered | OpenMode::Unlisted => {
+                Self::open_once(fs, dir, config, state, mode)
+            }
+            OpenMode::Replica(replica, evidence) => {
+                Self::open_hosted(&fs, &dir, &config, state, replica, true, evidence)
+            }
+            OpenMode::Sole(replica, evidence) => {
+                Self::open_hosted(&fs, &dir, &config, state, replica, false, evidence)
+            }
+        }
     }
 
-    /// Like [`open`](Self::open), without a segment list. For the metadata log, whose owner checks and moves the files itself.
-    ///
-    /// # Errors
-    /// The errors of [`open`](Self::open).
-    #[doc(hidden)]
-    pub fn open_unlisted(
-        fs: Arc<dyn FileSystem>,
-        dir: PathBuf,
-        config: LogConfig,
-        start: OpenState,
-    ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(fs, dir, config.into(), start, OpenMode::Unlisted)
-    }
-
-    /// Like [`open`](Self::open), for a log whose first records may be only in a remote store.
-    ///
-    /// The log starts at the stored offset, or at its first leader epoch or first segment, whichever
-    /// comes first, if that is later. If the leader epoch checkpoint was lost, it starts at the stored
-    /// offset, and [`epoch_at`](Self::epoch_at) knows no remote offset.
-    ///
-    /// # Errors
-    /// The errors of [`open`](Self::open).
-    pub fn open_tiered(
-        fs: Arc<dyn FileSystem>,
-        dir: PathBuf,
-        config: impl Into<Arc<LogConfig>>,
-        start: OpenState,
-    ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_as(
-            fs,
-            dir,
-            config.into(),
-            start,
-            OpenMode::Plain { is_tiered: true },
-        )
-    }
-
-    pub(super) fn open_as(
+    pub(super) fn open_once(
         fs: Arc<dyn FileSystem>,
         dir: PathBuf,
         config: Arc<LogConfig>,
@@ -208,8 +221,8 @@ impl Log {
         mode: OpenMode,
     ) -> Result<(Self, Recovered), StorageError> {
         let (is_tiered, sole, replica, evidence) = match mode {
-            OpenMode::Unlisted => (false, None, None, Evidence::default()),
-            OpenMode::Plain { is_tiered } => (is_tiered, None, None, Evidence::default()),
+            OpenMode::Plain | OpenMode::Unlisted => (false, None, None, Evidence::default()),
+            OpenMode::Tiered => (true, None, None, Evidence::default()),
             OpenMode::Sole(it, evidence) => (it.is_tiered, Some(it), None, evidence),
             OpenMode::Replica(it, evidence) => (it.is_tiered, None, Some(it), evidence),
         };

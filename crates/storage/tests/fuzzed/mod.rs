@@ -78,7 +78,16 @@ fn check_replica(fs: MemoryFileSystem, start: OpenState) {
         syncs: true,
         has_gaps: false,
     };
-    let (log, _) = Log::open_replica(&disk, DIR.as_ref(), &Arc::default(), start, state).unwrap();
+    let (log, _) = Log::open(
+        Arc::clone(&disk),
+        DIR.into(),
+        LogConfig::default(),
+        start.in_mode(ottla_storage::OpenMode::Replica(
+            state,
+            ottla_storage::Evidence::default(),
+        )),
+    )
+    .unwrap();
     let mut check = log.check_segment(Offset(0)).unwrap();
     check.step(&log, u64::MAX);
     assert!(check.is_done());

@@ -305,7 +305,13 @@ fn open(fs: &Arc<dyn FileSystem>) -> Result<Log, Box<dyn std::error::Error + Sen
         index_interval_bytes: 1,
         ..log_scenario::config()
     };
-    Ok(Log::open_tiered(Arc::clone(fs), "/orders-0".into(), config, state)?.0)
+    Ok(Log::open(
+        Arc::clone(fs),
+        "/orders-0".into(),
+        config,
+        state.in_mode(ottla_storage::OpenMode::Tiered),
+    )?
+    .0)
 }
 
 /// Panics unless the upload of a segment is the same as the leader's.

@@ -8,7 +8,7 @@ use std::{
 
 use ottla_metadata::{deleted::Source, state::Topic};
 use ottla_storage::{
-    ChangedFiles, Evidence, Fault, Log, LogConfig, OpenState, ReplicaState, StorageError,
+    ChangedFiles, Evidence, Fault, Log, LogConfig, OpenMode, OpenState, ReplicaState, StorageError,
     directory::{
         OffsetCheckpoint, PartitionDirectory, incomplete::Incomplete, inventory::ReplicaId,
         kept::KeptFile, partition_metadata::PARTITION_METADATA,
@@ -145,8 +145,14 @@ impl Directories {
                 ..replica
             };
             let (fs, path, has_others) = (&self.fs, &found.path, is_replicated && !is_new);
-            let open_log =
-                |start| Log::open_hosted(fs, path, config, start, replica, has_others, evidence);
+            let open_log = |start: OpenState| {
+                Log::open(
+                    Arc::clone(fs),
+                    path.into(),
+                    Arc::clone(config),
+                    start.in_mode(OpenMode::hosted(has_others, replica, evidence)),
+                )
+            };
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();
             if recovered.cut.is_none()
@@ -329,14 +335,11 @@ impl Directories {
                 Ok(_) | Err(StorageError::Closed) => {}
                 Err(error) => return Err(error),
             }
-            let (log, _) = Log::open_hosted(
-                &self.fs,
-                old.dir(),
-                &old.config(),
-                start,
-                replica,
-                is_replicated,
-                evidence,
+            let (log, _) = Log::open(
+                Arc::clone(&self.fs),
+                old.dir().into(),
+                old.config(),
+                start.in_mode(OpenMode::hosted(is_replicated, replica, evidence)),
             )?;
             if log.log_end_offset() != end {
                 let cause = format!(

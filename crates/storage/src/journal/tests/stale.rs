@@ -54,7 +54,13 @@ fn a_journal_that_is_newer_than_its_segment_continues_it_after_a_gap() {
     };
     let fs: Arc<dyn FileSystem> = Arc::new(fs.requiring_reasons());
     let (path, start) = (Path::new("/data/a-0"), OpenState::default());
-    let (log, _) = Log::open_sole(&fs, path, &Arc::default(), start, replica).unwrap();
+    let (log, _) = Log::open(
+        Arc::clone(&fs),
+        path.into(),
+        LogConfig::default(),
+        start.in_mode(crate::OpenMode::Sole(replica, crate::Evidence::default())),
+    )
+    .unwrap();
     log.bridge_all().unwrap();
     assert_eq!(values(&log), ["a", "c"]);
     assert_eq!(log.damaged_segments()[0].holes, [Offset(1)..Offset(2)]);

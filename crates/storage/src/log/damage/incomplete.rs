@@ -249,42 +249,8 @@ fn replace_unreadable(fs: &dyn FileSystem, dir: &Path, path: &Path) -> Result<bo
 
 #[doc(hidden)]
 impl Log {
-    /// Like [`Self::open`], for a log that has other replicas. It checks the end of the log more strictly, notes a loss in
-    /// [`Self::incomplete`], and takes unreadable bytes for damaged ones.
-    ///
-    /// # Errors
-    /// The errors of [`Self::open`].
-    pub fn open_replica(
-        fs: &Arc<dyn FileSystem>,
-        dir: &Path,
-        config: &Arc<LogConfig>,
-        start: OpenState,
-        replica: ReplicaState,
-    ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_hosted(fs, dir, config, start, replica, true, Evidence::default())
-    }
-
-    /// Like [`Self::open_replica`], for a log without other replicas. Its stored high watermark must cover only synced records.
-    /// The log ends no earlier, and damage before that offset becomes a hole.
-    ///
-    /// # Errors
-    /// The errors of [`Self::open`].
-    pub fn open_sole(
-        fs: &Arc<dyn FileSystem>,
-        dir: &Path,
-        config: &Arc<LogConfig>,
-        start: OpenState,
-        replica: ReplicaState,
-    ) -> Result<(Self, Recovered), StorageError> {
-        Self::open_hosted(fs, dir, config, start, replica, false, Evidence::default())
-    }
-
-    /// Like [`Self::open_replica`] or [`Self::open_sole`], with the `evidence` for the stored offsets. Tries again after each failure
-    /// that damage explains.
-    ///
-    /// # Errors
-    /// The errors of [`Self::open`].
-    pub fn open_hosted(
+    /// Opens a broker's log, and tries again after each failure that damage explains.
+    pub(in crate::log) fn open_hosted(
         fs: &Arc<dyn FileSystem>,
         dir: &Path,
         config: &Arc<LogConfig>,
@@ -293,19 +259,14 @@ impl Log {
         is_replicated: bool,
         evidence: Evidence,
     ) -> Result<(Self, Recovered), StorageError> {
-        let mode = if is_replicated {
-            OpenMode::Replica
-        } else {
-            OpenMode::Sole
-        };
         let mut suspects = Vec::new();
         loop {
-            let error = match Self::open_as(
+            let error = match Self::open_once(
                 Arc::clone(fs),
                 dir.to_owned(),
                 Arc::clone(config),
                 start,
-                mode(replica, evidence),
+                OpenMode::hosted(is_replicated, replica, evidence),
             ) {
                 Ok((log, recovered)) => {
                     suspects

@@ -67,14 +67,11 @@ fn try_hosted(
         has_end: true,
         outlasts_segments: true,
     };
-    Log::open_hosted(
-        &fs,
-        DIR.as_ref(),
-        &Arc::new(config),
-        state,
-        replica,
-        false,
-        evidence,
+    Log::open(
+        Arc::clone(&fs),
+        DIR.into(),
+        Arc::new(config),
+        state.in_mode(crate::OpenMode::hosted(false, replica, evidence)),
     )
     .ok()
 }

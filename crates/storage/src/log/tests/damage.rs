@@ -79,9 +79,14 @@ fn sole(fs: &MemoryFileSystem, stop: Option<(bool, Offset)>) -> Log {
         committed: END,
         ..STATE
     };
-    Log::open_sole(&fs, DIR.as_ref(), &Arc::new(small()), start, state)
-        .unwrap()
-        .0
+    Log::open(
+        Arc::clone(&fs),
+        DIR.into(),
+        Arc::new(small()),
+        start.in_mode(crate::OpenMode::Sole(state, crate::Evidence::default())),
+    )
+    .unwrap()
+    .0
 }
 
 fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
@@ -91,9 +96,14 @@ fn replica(fs: &MemoryFileSystem, clean: bool) -> Log {
         recovery_point: if clean { END } else { Offset(0) },
         ..OpenState::default()
     };
-    Log::open_replica(&fs, DIR.as_ref(), &Arc::new(small()), start, STATE)
-        .unwrap()
-        .0
+    Log::open(
+        Arc::clone(&fs),
+        DIR.into(),
+        Arc::new(small()),
+        start.in_mode(crate::OpenMode::Replica(STATE, crate::Evidence::default())),
+    )
+    .unwrap()
+    .0
 }
 
 /// Checks all segments, and returns the holes.

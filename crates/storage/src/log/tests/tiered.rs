@@ -15,9 +15,14 @@ fn open_tiered(fs: &MemoryFileSystem, start: OpenState) -> Log {
         index_interval_bytes: 1,
         ..LogConfig::default()
     };
-    Log::open_tiered(Arc::new(fs.clone()), DIR.into(), config, start)
-        .unwrap()
-        .0
+    Log::open(
+        Arc::new(fs.clone()),
+        DIR.into(),
+        config,
+        start.in_mode(crate::OpenMode::Tiered),
+    )
+    .unwrap()
+    .0
 }
 
 fn open_new(fs: &MemoryFileSystem) -> Log {
@@ -196,11 +201,11 @@ fn the_epochs_tell_a_log_start_that_was_not_stored_kafka_16146() {
 fn the_local_start_moves_before_segments_go_kafka_16073() {
     let fs = disk();
     let stalling = Arc::new(StallingFileSystem::new(Arc::new(fs.clone())));
-    let opened = Log::open_tiered(
+    let opened = Log::open(
         stalling.clone(),
         DIR.into(),
         LogConfig::default(),
-        OpenState::default(),
+        OpenState::default().in_mode(crate::OpenMode::Tiered),
     );
     let log = fill_log(opened.unwrap().0);
     log.checkpoint().unwrap();
@@ -394,11 +399,11 @@ fn a_restart_with_invalid_input_changes_nothing() {
 fn a_power_cut_never_leaves_a_restarted_log_without_its_state() {
     let upload = sealed(&filled(&disk()), 4);
     let run = |fs: &MemoryFileSystem| {
-        let opened = Log::open_tiered(
+        let opened = Log::open(
             Arc::new(fs.clone()),
             DIR.into(),
             small(),
-            OpenState::default(),
+            OpenState::default().in_mode(crate::OpenMode::Tiered),
         );
         opened.is_ok_and(|(log, _)| restart(&log, 0, &upload).is_ok())
     };

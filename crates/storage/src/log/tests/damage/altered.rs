@@ -53,14 +53,11 @@ fn hosted(fs: &MemoryFileSystem, compact: bool, is_replicated: bool, clean: bool
         ..STATE
     };
     let (config, evidence) = (Arc::new(config(compact)), crate::Evidence::default());
-    let opened = Log::open_hosted(
-        &fs,
-        DIR.as_ref(),
-        &config,
-        start,
-        state,
-        is_replicated,
-        evidence,
+    let opened = Log::open(
+        Arc::clone(&fs),
+        DIR.into(),
+        Arc::clone(&config),
+        start.in_mode(crate::OpenMode::hosted(is_replicated, state, evidence)),
     );
     opened.unwrap().0
 }

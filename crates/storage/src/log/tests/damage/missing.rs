@@ -134,7 +134,13 @@ fn a_clean_stop_removes_the_epochs_of_a_log_whose_records_have_all_expired() {
         recovery_point: END,
         ..OpenState::default()
     };
-    let (log, _) = Log::open_tiered(Arc::new(fs), DIR.into(), small(), start).unwrap();
+    let (log, _) = Log::open(
+        Arc::new(fs),
+        DIR.into(),
+        small(),
+        start.in_mode(crate::OpenMode::Tiered),
+    )
+    .unwrap();
     assert_eq!(log.log_start_offset(), END);
 }
 
@@ -258,9 +264,14 @@ fn a_repair_keeps_the_abort_of_a_transaction_whose_records_are_remote() {
             recovery_point: END,
             ..OpenState::default()
         };
-        Log::open_tiered(Arc::new(fs.clone()), DIR.into(), small(), start)
-            .unwrap()
-            .0
+        Log::open(
+            Arc::new(fs.clone()),
+            DIR.into(),
+            small(),
+            start.in_mode(crate::OpenMode::Tiered),
+        )
+        .unwrap()
+        .0
     };
     let fs = without(&fs, &[SEGMENT_LIST, &stem(0)]);
     drop(open(&fs));

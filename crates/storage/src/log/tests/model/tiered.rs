@@ -101,11 +101,11 @@ impl World {
 
     /// Opens the log. Its start may fall back as far as the stored one, but never rises past a record.
     pub(super) fn open_tiered(&mut self, state: OpenState) -> Recovered {
-        let opened = Log::open_tiered(
+        let opened = Log::open(
             Arc::new(self.fs.clone()),
             DIR.into(),
             self.config.clone(),
-            state,
+            state.in_mode(crate::OpenMode::Tiered),
         );
         let (log, recovered) = opened.unwrap();
         let start = log.log_start_offset().0;
