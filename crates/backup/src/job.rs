@@ -36,7 +36,6 @@ use crate::{
 
 /// A topic to back up, from the broker's metadata. A client's listing would leave out topics for which it lacks a right.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ListedTopic {
     /// The name of the topic.
     pub name: String,
@@ -77,7 +76,6 @@ impl ListedTopic {
 
 /// The result of a round that has written a state.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Outcome {
     /// The time at which the oldest part of the state was read, and never later than the clock; `None` if a part has never
     /// been read, or its age is unknown.
@@ -94,7 +92,6 @@ pub struct Outcome {
 
 /// A reason why a new backup is not a complete and consistent copy of a healthy cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct OutcomeMark {
     /// The name of its kind, as `ottla backup list` shows it.
     pub kind: &'static str,
@@ -160,7 +157,6 @@ impl Job {
     }
 
     /// Makes each round add the topics that the caller's list lacks, and names the topic of the schema registry.
-    #[doc(hidden)]
     pub fn cover_cluster(&mut self, registry_topic: &str) {
         self.options.covers_cluster = true;
         self.options.registry_topic = Some(registry_topic.to_owned());

@@ -14,7 +14,6 @@ mod format;
 mod job;
 mod manifest;
 mod pack;
-#[doc(hidden)]
 pub mod points;
 pub mod restore;
 mod shares;
@@ -34,7 +33,6 @@ fn endpoint_of(bucket: &ottla_objects::Bucket) -> Endpoint {
 }
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `backup`.
-#[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     format::fuzz(bytes);
     restore::fuzz(bytes);

@@ -35,14 +35,12 @@ pub const UNREADABLE: &str = "unreadable";
 ///
 /// # Errors
 /// When the object is damaged, or has an unknown version.
-#[doc(hidden)]
 pub fn chunk_batches(object: &[u8]) -> Result<Option<&[u8]>, StoreError> {
     crate::format::batches(object)
 }
 
 /// A choice of restore points. The default is all.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Filter {
     /// `CLUSTER_ID[/INCARNATION[/TIME]]`
     pub backup: Option<String>,
@@ -56,7 +54,6 @@ pub struct Filter {
 
 /// One state of a backup. With a topic in the [`Filter`], the figures, marks and events are those of that topic.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RestorePoint {
     /// The backup to which it belongs.
     pub backup: BackupId,
@@ -84,7 +81,6 @@ pub struct RestorePoint {
 
 /// A mark or an event of a [`RestorePoint`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PointMark {
     /// A stable name, such as `records-lost`.
     pub kind: &'static str,

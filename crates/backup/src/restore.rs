@@ -91,7 +91,6 @@ impl Source {
 
 /// The options of `ottla restore`. The default restores everything.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The topics, each as `NAME` or `NAME:ID`; none for the whole cluster.
     pub topics: Vec<String>,

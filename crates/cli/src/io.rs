@@ -137,7 +137,6 @@ impl Sink {
     }
 
     /// Like [`text`](Self::text), but nothing is escaped. `text` must not contain a user's text.
-    #[doc(hidden)]
     pub fn styled(&self, text: impl fmt::Display) {
         self.state.writes.fetch_add(1, Ordering::Relaxed);
         let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
@@ -233,7 +232,6 @@ impl Io {
 
     /// Runs `command` with the conventions of `ottla COMMAND` in place of those of Kafka's scripts: help and
     /// errors are in plain words, and the exit code is not 0 if anything failed.
-    #[doc(hidden)]
     pub fn run_as_ottla(mut self, command: impl FnOnce(Self) -> i32) -> i32 {
         self.out.is_ottla = true;
         self.err.is_ottla = true;

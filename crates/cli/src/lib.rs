@@ -26,24 +26,18 @@ mod shared;
 mod spelling;
 mod tools;
 
-#[doc(hidden)]
 pub use args::{
     own::{check_arguments, parse_arguments},
     suggest::closest,
     syntax::profile_option,
 };
 pub use controller::{Probe, active_controller, is_serving};
-#[doc(hidden)]
 pub use front::profile::expand_profile;
 pub use io::{Captured, Io, Sink};
 pub use java::KAFKA_VERSION;
-#[doc(hidden)]
 pub use local::LocalServer;
-#[doc(hidden)]
 pub use properties::given::check_client_file;
-#[doc(hidden)]
 pub use shared::runtime::heed_hang_up;
-#[doc(hidden)]
 pub use spelling::{complete_word, respell};
 pub use tools::{
     TOOLS, Tool, broker_api_versions, console_consumer, console_producer, dump_log, storage,

@@ -66,7 +66,6 @@ pub struct Tool {
 
 impl Tool {
     /// The heading under which the help lists the tool. It omits `Aliases`.
-    #[doc(hidden)]
     #[must_use]
     pub fn section(&self) -> &'static str {
         let found = DEFINITIONS.iter().find(|(_, it)| it.name == self.name);
@@ -82,7 +81,6 @@ impl Tool {
     }
 
     /// The tool's options, for shell completion and man pages.
-    #[doc(hidden)]
     #[must_use]
     pub fn command(&self) -> clap::Command {
         definition(self.name).map_or_else(|| clap::Command::new(self.name), Definition::command)

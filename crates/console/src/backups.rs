@@ -13,7 +13,6 @@ pub trait RestorePoints: fmt::Debug + Send + Sync {
 
 /// One state of the backup. A figure is `None` if it is unknown.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct RestorePoint {
     /// Its value for `--backup`.
     pub name: String,
@@ -31,7 +30,6 @@ pub struct RestorePoint {
 
 /// A fact about a [`RestorePoint`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Remark {
     /// The name that `ottla backup list` shows.
     pub kind: &'static str,

@@ -154,7 +154,6 @@ impl Console {
     }
 
     /// Shows the restore points of `source` to visitors who may describe the cluster.
-    #[doc(hidden)]
     pub fn restore_points(mut self, source: impl RestorePoints + 'static) -> Self {
         self.settings.restore_points = Some(Arc::new(source));
         self

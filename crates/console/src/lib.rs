@@ -17,7 +17,6 @@
 //! The module `pages` describes how to add a page.
 
 mod assets;
-#[doc(hidden)]
 pub mod backups;
 mod change;
 mod command;

@@ -9,7 +9,6 @@ use ottla_security::{
 /// The principals with which a node connects to other nodes. See [`Console::node`](crate::Console::node).
 #[derive(Clone, Debug)]
 #[must_use]
-#[non_exhaustive]
 pub struct NodeIdentity {
     pub(crate) id: i32,
     pub(crate) authorizer: Option<Authorizer>,
@@ -18,7 +17,6 @@ pub struct NodeIdentity {
 
 /// The nodes at the other end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Peers {
     /// The other brokers, on the inter-broker listener.
     Brokers,

@@ -19,15 +19,12 @@
 
 mod eviction;
 mod idle;
-#[doc(hidden)]
 pub mod logins;
 mod progress;
-#[doc(hidden)]
 pub mod receipt;
 mod server;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod withdrawal;
 
 use std::{
@@ -40,7 +37,6 @@ pub use server::serve;
 
 /// The options of a server. The default is plain HTTP with the default limits.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The context for HTTPS. After [`SharedContext::replace`], new connections use the new certificate.
     pub tls: Option<SharedContext>,
@@ -53,7 +49,6 @@ pub struct Options {
 /// At a limit on their number, a new connection replaces an idle one, or else one whose peer is slow to send a body or
 /// to read a response, or else one of more than four that serve a GET or HEAD request. Otherwise it is closed at once.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Limits {
     /// The number of open connections. Default: 512.
     pub connections: usize,
@@ -86,7 +81,6 @@ impl Default for Limits {
 
 /// The connection of a request. Handlers extract it with `Extension<Peer>`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Peer {
     /// The client's address. An IPv4 client of an IPv6 socket has its IPv4 address.
     pub address: SocketAddr,

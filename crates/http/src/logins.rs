@@ -37,7 +37,6 @@ type Login = (Instant, Arc<OnceCell<Arc<Session>>>);
 
 /// A client that has logged in.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Session {
     /// The connections with the client's credentials.
     pub admin: Admin,

@@ -31,7 +31,6 @@ pub trait Host: Debug + Send + Sync {
 
 /// The part of a broker's metadata that links need.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct View {
     /// The id of this broker.
     pub broker: i32,
@@ -57,7 +56,6 @@ pub struct View {
 
 /// A copy, or a sealed topic.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct LocalTopic {
     /// Its id.
     pub id: TopicId,
@@ -75,7 +73,6 @@ pub struct LocalTopic {
 
 /// The state of a led partition.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Position {
     /// The leader epoch.
     pub epoch: i32,
@@ -101,7 +98,6 @@ pub struct Position {
 
 /// A transaction of the source that has no marker in the copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct OpenTransaction {
     /// Its first offset.
     pub first_offset: i64,

@@ -30,7 +30,6 @@ mod store;
 mod sync;
 mod tool;
 
-#[doc(hidden)]
 pub use self::{
     host::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View},
     report::{Cause, Problem, Remark, Report, Subject},
@@ -55,7 +54,6 @@ fn listed<T: std::fmt::Display>(names: &[T]) -> String {
 }
 
 /// Runs the parsers of this crate on `bytes`, for the fuzz target `linking`.
-#[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Ok(properties) = ottla_config::Properties::decode(bytes) {
         drop(Settings::of(&properties));

@@ -23,7 +23,6 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The reason why a copy does not advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Cause {
     /// An outage, or anything else that may end by itself.
     Passing,
@@ -47,7 +46,6 @@ pub enum Cause {
 
 /// A [`Cause`], and a sentence that explains it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Problem {
     /// The kind.
     pub cause: Cause,
@@ -74,7 +72,6 @@ impl Problem {
 
 /// The resource that a reader must be allowed to describe.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Subject {
     /// None but the cluster.
     Link,
@@ -86,7 +83,6 @@ pub enum Subject {
 
 /// A finding about topics, settings, ACLs or groups.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Remark {
     /// Whether something is not copied that should be. Otherwise it is a note.
     pub is_problem: bool,

@@ -29,7 +29,6 @@ const STALL_MS: u64 = 300_000;
 /// The state of a copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
-#[non_exhaustive]
 pub enum State {
     /// The copy follows the source, or waits for it.
     Mirroring,
@@ -68,7 +67,6 @@ impl State {
 
 /// All links of a cluster.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Status {
     /// The links, by name.
     pub links: Vec<LinkStatus>,
@@ -80,7 +78,6 @@ pub struct Status {
 
 /// One link.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct LinkStatus {
     /// Its name.
     pub name: String,
@@ -123,7 +120,6 @@ pub struct LinkStatus {
 
 /// A group whose offsets are copied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct GroupStatus {
     /// Its id.
     pub name: String,
@@ -133,7 +129,6 @@ pub struct GroupStatus {
 
 /// The place at which a copy has stopped following its source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ForkStatus {
     /// For each partition, the first offset that was not copied.
     pub ends: Vec<i64>,
@@ -145,7 +140,6 @@ pub struct ForkStatus {
 
 /// One copy.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct TopicStatus {
     /// Its name.
     pub name: String,
@@ -169,7 +163,6 @@ pub struct TopicStatus {
 
 /// One partition of a copy.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct PartitionStatus {
     /// Its index.
     pub index: i32,

@@ -44,7 +44,6 @@ const GLANCE_TIME: Duration = Duration::from_secs(15);
 
 /// The options of the commands that switch or compare topics.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Switch {
     /// The topics; `None` for all of the link.
     pub topics: Option<Patterns>,

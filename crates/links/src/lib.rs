@@ -26,7 +26,6 @@
 mod greeting;
 pub mod sasl;
 // Shared by `ottla-quorum` and `ottla-node`, and not part of the public API.
-#[doc(hidden)]
 pub mod silence;
 
 use std::{
@@ -133,7 +132,6 @@ impl fmt::Debug for OutgoingRequest {
 
 /// The result of a request.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum RequestResult {
     /// The other node has answered.
     Answered(RawResponse),
@@ -265,7 +263,6 @@ impl<P: Copy + Ord, T> Links<P, T> {
 
     /// Opens a connection with `check` as its first request, unless the connection exists. Later requests wait until
     /// [`Self::accept`] is called, and fail if the connection is closed instead (K3).
-    #[doc(hidden)]
     pub fn open_checked(
         &mut self,
         now: Mono,
@@ -284,7 +281,6 @@ impl<P: Copy + Ord, T> Links<P, T> {
     }
 
     /// Sends the requests that wait behind the check of [`Self::open_checked`].
-    #[doc(hidden)]
     pub fn accept(&mut self, purpose: P, address: &Address) {
         // A connection that has not sent its check is newer than the one that the caller has judged.
         if let Some(link) = self.links.get_mut(&(purpose, address.clone()))

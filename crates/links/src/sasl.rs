@@ -19,7 +19,6 @@ const CORRELATION_ID: i32 = i32::MAX;
 
 /// Why a login cannot go on.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum LoginFault {
     /// A request cannot be encoded, or a response does not match its request.
     #[error("a SASL message is malformed")]

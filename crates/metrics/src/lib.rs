@@ -14,7 +14,6 @@
 //! # Ok::<(), ottla_metrics::UnknownStyle>(())
 //! ```
 
-#[doc(hidden)]
 pub mod build;
 pub mod catalog;
 mod documentation;

@@ -4,7 +4,6 @@ use crate::Style;
 
 /// The Prometheus type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind {
     /// A total since the process started.
     Counter,
@@ -28,7 +27,6 @@ impl Kind {
 
 /// A measured value, and all names under which it is served.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Metric {
     pub(crate) help: &'static str,
     /// The type, unless a name has its own.
@@ -68,7 +66,6 @@ impl Metric {
 
 /// The name of a metric in one style.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Name {
     /// The style that the name belongs to.
     pub style: Style,
@@ -139,7 +136,6 @@ impl Name {
 
 /// Related metrics: one module of the catalog, and one section of the documentation.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Section {
     /// The heading.
     pub title: &'static str,

@@ -4,7 +4,6 @@ use std::str::FromStr;
 
 /// A family of metric names. Each exporter of Kafka's metrics has its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Style {
     /// Names that `Jmx`, `Confluent` and `Reporter` share.
     Core,

@@ -37,7 +37,6 @@ const MAX_SETTINGS: usize = 10_000;
 
 /// The reason why a configuration cannot be used.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ConfigError {
     /// All faults of the file, one line each, in the order of the file.
     #[error("{}", .0.join("\n"))]
@@ -55,7 +54,6 @@ impl ConfigError {
 
 /// The inputs of [`MirrorConfig::parse_with`] other than the file.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct ParseOptions {
     /// `--clusters`: only flows to these clusters are run. Empty for all.
     pub targets: Vec<String>,

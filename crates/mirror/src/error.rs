@@ -6,7 +6,6 @@ use thiserror::Error;
 
 /// The reason why a mirror cannot continue, or has not stopped cleanly.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MirrorError {
     /// TLS or SASL failed at the first contact with a cluster. Later failures are logged and retried.
     #[error("Authentication with cluster {cluster} failed: {reason}")]

@@ -107,10 +107,8 @@ mod workers;
 #[cfg(feature = "tls")]
 pub use handshake::TlsOptions;
 pub use limits::Limits;
-#[doc(hidden)]
 pub use listener::fit_buffer;
 pub use listener::{BindOptions, Listener, ListenerRole, prepare_connection};
-#[doc(hidden)]
 pub use outages::LimitWatch;
 pub use pacing::Pace;
 pub use pool::BufferPool;
@@ -118,10 +116,8 @@ pub use quota::{ConnectionQuota, DescriptorBudget, QuotaLimits};
 pub use response_memory::ResponseMemory;
 pub use server::Server;
 pub use service::{ConnectionContext, Order, Peer, Reply, Resume, Service};
-#[doc(hidden)]
 pub use shadowing::refuse_shadowing;
 pub use timeline::{Activity, RequestTimes};
 pub use wakers::Wakers;
 pub use workers::let_others_run;
-#[doc(hidden)]
 pub use workers::thread_time;

@@ -18,7 +18,6 @@ pub struct Listener {
 
 /// The peers of a listener, which decide how a [`ConnectionQuota`](crate::ConnectionQuota) counts its connections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ListenerRole {
     /// Clients. A connection above the limit waits.
     #[default]
@@ -174,7 +173,6 @@ pub fn prepare_connection(stream: &TcpStream) -> io::Result<()> {
 /// # Errors
 ///
 /// The operating system has refused the option for another reason.
-#[doc(hidden)]
 pub fn fit_buffer(mut bytes: usize, set: impl Fn(usize) -> io::Result<()>) -> io::Result<()> {
     loop {
         match set(bytes) {

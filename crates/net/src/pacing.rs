@@ -13,7 +13,6 @@ const MAX_HELD: usize = 128;
 
 /// The service's decision about a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Pace {
     /// Serve it after this time, during which the listener accepts no other.
     ServeAfter(Duration),

@@ -138,7 +138,6 @@ impl<S: Service> Server<S> {
     }
 
     /// A view of the limits that keep connections or requests waiting. It does not keep the service alive.
-    #[doc(hidden)]
     #[must_use]
     pub fn limit_watch(&self) -> LimitWatch {
         let shared = &self.shared;

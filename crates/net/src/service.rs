@@ -117,7 +117,6 @@ pub trait Service: Send + Sync + 'static {
     fn active(&self, _connection: &mut ConnectionContext<Self::Session>, _activity: &Activity) {}
 
     /// Called at the time of [`ConnectionContext::set_check_at`]. The default does nothing.
-    #[doc(hidden)]
     fn check(&self, _connection: &mut ConnectionContext<Self::Session>) {}
 
     /// Reports the duration of a TLS handshake, or `None` if it has failed. The default does nothing.
@@ -283,7 +282,6 @@ impl<S> ConnectionContext<S> {
     }
 
     /// Sets or removes the time at which [`Service::check`] is called once. The call waits until all requests are answered.
-    #[doc(hidden)]
     pub fn set_check_at(&mut self, time: Option<Mono>) {
         self.check_at = time;
     }

@@ -9,7 +9,6 @@ use ottla_types::Mono;
 
 /// The times of one or more requests of the same class, for [`Service::completed`](crate::Service::completed).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RequestTimes {
     /// The result of [`Service::classify`](crate::Service::classify).
     pub class: u32,
@@ -29,7 +28,6 @@ pub struct RequestTimes {
 
 /// The work of a connection in one wake-up, for [`Service::active`](crate::Service::active).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Activity {
     /// The time since the previous wake-up ended.
     pub waited: Duration,

@@ -24,7 +24,6 @@ mod context;
 mod coordinators;
 mod fetch_session;
 mod handle;
-#[doc(hidden)]
 pub mod health;
 mod loggers;
 mod messages;
@@ -48,21 +47,17 @@ pub use context::{
 };
 pub use loggers::{LogLevel, Loggers};
 pub use messages::Message;
-#[doc(hidden)]
 pub use node::MirrorReporter;
 pub use node::{BackupReport, BackupStatus, ConfigCheck, Node};
-#[doc(hidden)]
 pub use partitions::MirrorPosition;
 pub use partitions::{
     ApplyFault, CleaningFault, CleaningJob, CoordinatorTask, Directories, Directory,
     DirectoryError, FailedDirectory, FormatError, Move, MoveFault, MoveStep, OpenedStorage, Output,
     Partition, open_storage,
 };
-#[doc(hidden)]
 pub use peers::FetcherGroup;
 pub use peers::{Messenger, PeerClient, ReplicaFetchers};
 pub use publish::Publication;
-#[doc(hidden)]
 pub use remote::BucketUse;
 pub use remote::{RemoteCounts, RemoteStore, TieredPartition, TieringStatus};
 pub use request::{Early, Parked, Reply, SLOW_REQUEST};

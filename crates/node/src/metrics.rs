@@ -26,7 +26,6 @@ const LATE_MARGIN_MS: i64 = 5 * 60 * 1000;
 
 /// The figures of a node at one moment.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Snapshot {
     /// The topics of which this node has replicas in service.
     pub topics: Vec<TopicMetrics>,
@@ -74,7 +73,6 @@ pub struct Snapshot {
 
 /// The figures of one topic on this node.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct TopicMetrics {
     /// The name.
     pub name: Arc<str>,
@@ -98,7 +96,6 @@ impl TopicMetrics {
 
 /// The figures of the transaction coordinators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TransactionMetrics {
     /// The number of transactional ids.
     pub ids: usize,
@@ -118,7 +115,6 @@ pub struct TransactionMetrics {
 
 /// The dead letters of one share group, for the partitions that this node leads.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DeadLetterMetrics {
     /// The id of the group.
     pub group: Arc<str>,

@@ -153,7 +153,6 @@ impl Node {
     }
 
     /// Panics if an invariant of a partition leader, a coordinator or a share partition is broken. For the simulation.
-    #[doc(hidden)]
     pub fn check_invariants(&self) {
         for partition in self.all_partitions() {
             partition.check_invariants();

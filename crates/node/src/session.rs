@@ -104,7 +104,6 @@ impl Session {
     }
 
     /// Whether the last frame was refused because the SASL session had expired.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_expired(&self) -> bool {
         self.login.as_ref().is_some_and(|it| it.has_expired())
@@ -144,7 +143,6 @@ impl Session {
     }
 
     /// Reads the client's library from an ApiVersions request, which most clients send only before their login. Ignores other frames.
-    #[doc(hidden)]
     pub fn note_software(&mut self, frame: &[u8]) {
         if !frame.starts_with(&ApiKey::API_VERSIONS.0.to_be_bytes()) {
             return;
@@ -184,7 +182,6 @@ impl Node {
     }
 
     /// Adds a connection to the list of clients, until [`Self::connection_closed`]. Its TLS handshake must have ended.
-    #[doc(hidden)]
     pub fn list_client(&self, now: Mono, session: &mut Session) {
         let facts = &session.facts;
         if !facts.is_controller {

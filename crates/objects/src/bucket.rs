@@ -22,7 +22,6 @@ const MAX_OBJECT_BYTES: u64 = 1 << 31;
 
 /// An entry of a listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ObjectInfo {
     /// The key, without the key prefix.
     pub key: String,
@@ -80,7 +79,6 @@ impl Bucket {
 
     /// The same bucket, but it repeats a request for up to five minutes while the store is overloaded or does not answer.
     /// So do the [`Segments`](crate::Segments) on it.
-    #[doc(hidden)]
     #[must_use]
     pub fn patient(mut self) -> Self {
         self.patience.get_or_insert_default();
@@ -88,7 +86,6 @@ impl Bucket {
     }
 
     /// The id of the key pair that [`Self::seal`] and new uploads use. `None` without encryption.
-    #[doc(hidden)]
     #[must_use]
     pub fn key_pair_id(&self) -> Option<&str> {
         self.keys.as_deref().map(KeyRing::active_id)
@@ -124,7 +121,6 @@ impl Bucket {
     ///
     /// # Errors
     /// As for [`Self::get`], and `Corrupt` if the object ends before the range does.
-    #[doc(hidden)]
     pub async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
         self.read_range(&self.full_key(key), range).await
     }
@@ -148,7 +144,6 @@ impl Bucket {
     ///
     /// # Errors
     /// When the store fails or does not exist.
-    #[doc(hidden)]
     pub async fn delete_abandoned(&self, folder: &str) -> Result<(), StoreError> {
         let folder = self.full_key(folder);
         let request = async {
@@ -284,7 +279,6 @@ impl Bucket {
     }
 
     /// The store and the key prefix, for messages.
-    #[doc(hidden)]
     pub fn location(&self) -> String {
         let prefix = if self.is_prefix_masked {
             "<prefix>/"

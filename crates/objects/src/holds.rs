@@ -42,7 +42,6 @@ pub fn backed_up_topic(key: &str) -> Option<TopicId> {
 
 /// The note that tiered storage has deleted a segment from its catalogue, and left the objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Note {
     /// The manifest of the segment.
     pub segment: ObjectName,
@@ -84,7 +83,6 @@ impl Note {
 
 /// The request to keep deleted segments. Times are in ms since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Lease {
     /// The time at which it was written. The newest lease counts.
     pub time: i64,

@@ -9,9 +9,7 @@ mod backend;
 mod bucket;
 mod cipher;
 mod error;
-#[doc(hidden)]
 pub mod holds;
-#[doc(hidden)]
 pub mod identity;
 mod keys;
 mod layout;
@@ -24,17 +22,13 @@ mod tests;
 mod threads;
 
 pub use bucket::{Bucket, ObjectInfo};
-#[doc(hidden)]
 pub use cipher::Cipher;
 pub use error::SettingsError;
 pub use layout::name::{ObjectKind, ObjectName};
-#[doc(hidden)]
 pub use listing::Listing;
 pub use segments::{CacheStatistics, Segments};
 pub use settings::StoreSettings;
-#[doc(hidden)]
 pub use threads::BLOCKING_THREADS;
 
 // For the fuzz target, and not part of the public API.
-#[doc(hidden)]
 pub use layout::exercise_parsers;

@@ -13,7 +13,6 @@ const MAX_LISTED: usize = 10_000_000;
 
 /// The result of [`Bucket::list_level`], in the order of the keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Listing {
     /// The objects on this level.
     pub objects: Vec<ObjectInfo>,
@@ -40,7 +39,6 @@ impl Bucket {
     ///
     /// # Errors
     /// As for [`Self::list`].
-    #[doc(hidden)]
     pub async fn list_after(
         &self,
         prefix: &str,
@@ -62,7 +60,6 @@ impl Bucket {
     ///
     /// # Errors
     /// As for [`Self::list`].
-    #[doc(hidden)]
     pub async fn list_level(&self, prefix: &str) -> Result<Listing, StoreError> {
         let query = ListQuery {
             prefix: self.full_key(prefix),

@@ -36,7 +36,6 @@ pub const MAX_PARTITIONS: u32 = 9000;
 
 /// The choices of one command.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Options {
     /// The new number of partitions. `None` means that of the repartition that is under way.
     pub partitions: Option<u32>,
@@ -70,7 +69,6 @@ impl Default for Options {
 
 /// A step of a command. An interruption after any of them leaves the topic whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Step {
     /// Reads the records that are not copied yet.
     Check,
@@ -94,7 +92,6 @@ pub enum Step {
 
 /// The progress of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Event {
     /// A step begins.
     Began(Step),

@@ -50,7 +50,6 @@ pub use ottla_schemas::{
     Format,
     wire::{Guid, SchemaId},
 };
-#[doc(hidden)]
 pub use ottla_schemas::{
     Notation, Schema,
     subjects::{context_prefix, topic_of},

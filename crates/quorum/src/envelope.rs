@@ -20,7 +20,6 @@ use crate::{MetadataCommand, remote};
 
 /// The client for which a broker forwards a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ForwardedClient {
     /// The client's principal.
     pub identity: Identity,
@@ -185,7 +184,6 @@ pub struct ForwardedResponse {
 
 impl ForwardedResponse {
     /// The API of the response.
-    #[doc(hidden)]
     #[must_use]
     pub const fn api(&self) -> ApiKey {
         self.api

@@ -13,7 +13,6 @@
 
 mod active_controller;
 // The wire forms are shared with `ottla-node`, and are not part of the public API.
-#[doc(hidden)]
 pub mod alter_partition;
 mod command;
 mod committed_end;
@@ -40,7 +39,6 @@ mod problems;
 mod quorum;
 pub mod quorum_state;
 mod raft_orders;
-#[doc(hidden)]
 pub mod raft_wire;
 mod recovery;
 mod remote;
@@ -57,7 +55,6 @@ mod turn;
 mod voters;
 
 pub use command::{MemberCall, MetadataCommand, MetadataReply, MetadataRequest};
-#[doc(hidden)]
 pub use end_mark::had_metadata_records;
 pub use envelope::{Envelope, ForwardedClient, ForwardedResponse};
 pub use features::check_level as check_feature_level;
@@ -67,10 +64,8 @@ pub use log_cut::LogCut;
 pub use metrics::{ControllerCounts, QuorumMetrics};
 pub use open::QuorumStart;
 pub use quorum::{Quorum, QuorumOutput};
-#[doc(hidden)]
 pub use removals::{Removal, Removals};
 pub use settings::{is_sole_voter, metadata_directory};
 pub use status::{QuorumReplica, QuorumStatus};
-#[doc(hidden)]
 pub use summary::Summary;
 pub use voters::{VoterChange, VoterChangeKind};

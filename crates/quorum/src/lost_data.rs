@@ -21,7 +21,6 @@ impl Quorum {
 
     /// Declares that the directories are missing that would show whether the metadata log is outdated. Call it before
     /// the first [`Self::turn`].
-    #[doc(hidden)]
     pub fn doubt_log(&mut self) {
         if self.raft.doubt_log() {
             warn!(

@@ -6,7 +6,6 @@ use super::Quorum;
 
 /// Totals of the decisions that this node has made as the active controller.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ControllerCounts {
     /// Elections of another leader for an existing partition.
     pub leader_elections: u64,
@@ -18,7 +17,6 @@ pub struct ControllerCounts {
 
 /// The state of this member of the quorum and of its metadata log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QuorumMetrics {
     /// The name of the role, as in Apache Kafka's `current-state` metric.
     pub role: &'static str,

@@ -75,7 +75,6 @@ impl Quorum {
     }
 
     /// The log line about a quorum member of another cluster, unless this node has heard its own leader since.
-    #[doc(hidden)]
     #[must_use]
     pub fn other_cluster(&self) -> Option<&str> {
         let mut problems = self.problems.0.iter();

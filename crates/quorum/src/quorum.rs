@@ -250,7 +250,6 @@ impl Quorum {
     }
 
     /// Panics if an invariant of Raft, the committed image or the active controller is broken. For the simulation.
-    #[doc(hidden)]
     pub fn check_invariants(&self) {
         self.raft.check_invariants();
         self.committed.check_invariants();

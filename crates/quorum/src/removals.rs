@@ -15,7 +15,6 @@ use crate::{Quorum, log::MetadataLog};
 
 /// A record that has deleted a replica's topic, or has moved the replica to another broker.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Removal {
     offset: Offset,
     /// The time of the record.
@@ -113,7 +112,6 @@ impl MetadataLog {
 
 impl Quorum {
     /// The removals of this broker's replicas. Call it before the first turn.
-    #[doc(hidden)]
     #[must_use]
     pub fn removals(&self) -> Option<Removals> {
         self.log.removals.clone()

@@ -19,7 +19,6 @@ use super::{
 
 /// A request to add, remove or update a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct VoterChange {
     /// The kind of change.
     pub kind: VoterChangeKind,
@@ -37,7 +36,6 @@ pub struct VoterChange {
 
 /// The kind of a [`VoterChange`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum VoterChangeKind {
     /// AddRaftVoter.
     Add,
@@ -46,7 +44,6 @@ pub enum VoterChangeKind {
     /// UpdateRaftVoter.
     Update,
     /// The leader hands over to the voter, or to any voter if its id is negative. The voter set stays as it is.
-    #[doc(hidden)]
     Resign,
 }
 

@@ -29,7 +29,6 @@ const INSPECTION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A lasting problem of a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Problem {
     /// The problem, in sentences.
     pub text: String,
@@ -48,7 +47,6 @@ type MayExist = Arc<dyn Fn() -> bool + Send + Sync>;
 
 /// The settings of a registry. All instances on one topic should have the same.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// The topic with the state. Default: `_schemas`.
     pub topic: String,
@@ -103,7 +101,6 @@ impl Catalog {
     }
 
     /// Like [`Self::new`], but an idle catalog sends no requests while `may_exist` says that the topic is missing.
-    #[doc(hidden)]
     pub fn in_broker(
         settings: Settings,
         connect: impl Fn() -> Result<Connector, String> + Send + Sync + 'static,
@@ -156,7 +153,6 @@ impl Catalog {
 
     /// The current problem: the topic is unreadable, has the wrong shape, or has lost records. This reads only memory, and
     /// is `None` before the catalog's first use.
-    #[doc(hidden)]
     #[must_use]
     pub fn problem(&self) -> Option<Problem> {
         self.0.store.problem()

@@ -32,7 +32,6 @@ mod rights;
 mod store;
 
 pub use access::Access;
-#[doc(hidden)]
 pub use catalog::Problem;
 pub use catalog::{Catalog, Settings};
 pub use ottla_schemas::subjects::{Compatibility, Stored};

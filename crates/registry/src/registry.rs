@@ -67,7 +67,6 @@ impl Registry {
     }
 
     /// Like [`Self::call`]. `sender` describes the caller in the log of changes.
-    #[doc(hidden)]
     pub async fn call_as(
         &self,
         caller: &Admin,

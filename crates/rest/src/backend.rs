@@ -31,7 +31,6 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
 
 /// The reason why a backend does not take a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Denial {
     /// The request may succeed later.
     Unavailable(String),

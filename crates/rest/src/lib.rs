@@ -43,7 +43,6 @@ mod topics;
 mod upload;
 
 pub use backend::Remote;
-#[doc(hidden)]
 pub use backend::{Admission, Backend, Denial, logins};
 pub use proxy::Proxy;
 pub use settings::{InvalidSetting, Settings};

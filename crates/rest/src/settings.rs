@@ -5,7 +5,6 @@ use ottla_types::text::Quoted;
 
 /// The settings of a [`Proxy`](crate::Proxy).
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// The URL at which clients reach this proxy, for the `base_uri` of consumer instances. By default it has the machine's
     /// host name, if that is known, or the address that the client has reached.
@@ -22,7 +21,6 @@ pub struct Settings {
 
 /// A setting that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum InvalidSetting {
     /// The advertised URL.
     #[error("the URL {} must have the form http://HOST:PORT or https://HOST:PORT, with an optional path", Quoted(.0))]

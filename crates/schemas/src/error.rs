@@ -3,7 +3,6 @@
 /// A schema that is invalid, or exceeds one of the [`limits`](crate::limits).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-#[non_exhaustive]
 pub struct SchemaError(String);
 
 impl SchemaError {
@@ -15,7 +14,6 @@ impl SchemaError {
 /// Data that does not fit its schema, or exceeds one of the [`limits`](crate::limits).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-#[non_exhaustive]
 pub struct DataError(String);
 
 impl DataError {

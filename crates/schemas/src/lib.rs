@@ -31,7 +31,6 @@ pub mod subjects;
 pub mod wire;
 
 pub use error::{DataError, SchemaError};
-#[doc(hidden)]
 pub use notation::{Notation, Numbers};
 #[cfg(feature = "protobuf")]
 pub use protobuf::decode_protobuf_fields;

@@ -2,7 +2,6 @@
 
 /// The way in which a record is written as JSON. The default is that of [`Schema::decode`](crate::Schema::decode).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Notation {
     /// The form of numbers that JSON cannot hold exactly.
     pub numbers: Numbers,
@@ -14,13 +13,11 @@ pub struct Notation {
     /// only that is among them.
     pub names: Vec<String>,
     /// Whether a Protobuf field that the schema lacks is an error. Otherwise it is left out.
-    #[doc(hidden)]
     pub refuses_unknown_fields: bool,
 }
 
 /// The form of Avro's decimals and Protobuf's 64-bit integers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Numbers {
     /// A string of digits.
     #[default]

@@ -8,7 +8,6 @@ use crate::{DataError, Notation, SchemaError, limits};
 
 /// A schema language. Confluent's API calls it `schemaType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum Format {
     /// Apache Avro.
     Avro,
@@ -40,7 +39,6 @@ impl Format {
 
 /// A schema that another one refers to.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Import<'a> {
     /// The name of the reference: an Avro full name, the target of a `$ref`, or a Protobuf import path.
     pub name: &'a str,
@@ -58,7 +56,6 @@ impl<'a> Import<'a> {
 
 /// The strictness of a comparison of JSON schemas, Confluent's `compatibilityPolicy`. The other formats have one set of rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Policy {
     /// The new schema must accept everything that the old one accepts.
     #[default]
@@ -217,7 +214,6 @@ impl Schema {
     }
 
     /// Like [`Self::decode_to_text`], in another notation.
-    #[doc(hidden)]
     pub fn decode_as(
         &self,
         message: &[i32],
@@ -234,7 +230,6 @@ impl Schema {
     }
 
     /// Like [`Self::encode`]. `notation` decides whether the string of an Avro decimal has digits or bytes.
-    #[doc(hidden)]
     pub fn encode_from(
         &self,
         message: &[i32],

@@ -37,7 +37,6 @@ mod tests;
 
 pub use api::{Answer, Caller, Request, Right, Unrestricted};
 pub use config::Compatibility;
-#[doc(hidden)]
 pub use name::{context_prefix, topic_of};
 pub use record::{InvalidRecord, Record};
 pub use state::Subjects;

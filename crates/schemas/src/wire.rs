@@ -51,7 +51,6 @@ impl fmt::Display for Guid {
 
 /// The way in which a record names its schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[non_exhaustive]
 pub enum SchemaId {
     /// The number that one registry has assigned.
     Number(i32),

@@ -7,7 +7,6 @@ use thiserror::Error;
 /// A SASL setting that is missing, invalid or not supported.
 #[derive(Clone, Debug, Eq, Error)]
 #[error("{key}: {reason}")]
-#[non_exhaustive]
 pub struct ConfigError {
     /// The key of the setting.
     pub key: String,

@@ -46,7 +46,6 @@ pub trait Host: fmt::Debug + Send + Sync {
 
 /// A request to an OAuth provider, or to another service that answers with JSON.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct HttpRequest {
     /// The `http` or `https` URL.
     pub url: String,

@@ -4,7 +4,6 @@ use crate::{Principal, sasl::Mechanism};
 
 /// The way in which a client has proved who it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Authentication {
     /// No proof: a plaintext connection, or TLS without a client certificate.
     Anonymous,
@@ -23,7 +22,6 @@ pub enum Authentication {
 
 /// The principal of a connection, and how it was authenticated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Identity {
     /// The principal.
     pub principal: Principal,

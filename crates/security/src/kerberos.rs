@@ -9,7 +9,6 @@ use thiserror::Error;
 
 /// The identity of a Kerberos client or service, and the source of its keys.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Login {
     /// The principal. `None` for that of the ticket cache, or for any in a service's keytab.
     pub principal: Option<String>,
@@ -21,7 +20,6 @@ pub struct Login {
 
 /// The location of a keytab or ticket cache.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Store {
     /// The library's default.
     Default,

@@ -9,7 +9,6 @@ pub mod jvm;
 pub mod kerberos;
 mod mapping;
 mod principal;
-#[doc(hidden)]
 pub mod provider;
 pub mod quota;
 pub mod sasl;

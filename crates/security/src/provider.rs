@@ -27,7 +27,6 @@ pub trait Provider: fmt::Debug + Send + Sync {
 
 /// A lasting failure of a [`Provider`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProviderFailure {
     /// The setting or JAAS option with the provider's URL.
     pub setting: &'static str,

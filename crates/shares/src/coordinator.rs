@@ -419,13 +419,11 @@ impl Coordinator {
     }
 
     /// The share partitions with a state.
-    #[doc(hidden)]
     pub fn keys(&self) -> impl Iterator<Item = &SharePartitionKey> {
         self.entries.keys()
     }
 
     /// Whether a share partition has a state.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_state(&self, key: &SharePartitionKey) -> bool {
         self.entries.contains_key(key)

@@ -156,7 +156,6 @@ pub(crate) fn problems(
 
 impl TestNode {
     /// The problems in the node's health report, each as `Severity: brief. Text`.
-    #[doc(hidden)]
     pub fn problems(&mut self) -> Vec<String> {
         problems(|request| self.ask(4, request))
     }

@@ -27,7 +27,6 @@ pub mod history;
 #[cfg(test)]
 mod quorum_tests;
 mod test_node;
-#[doc(hidden)]
 pub mod undelete;
 mod volumes;
 pub mod world;

@@ -583,7 +583,6 @@ impl TestNode {
     }
 
     /// The member of the metadata quorum.
-    #[doc(hidden)]
     #[must_use]
     pub const fn quorum(&self) -> &Quorum {
         &self.quorum

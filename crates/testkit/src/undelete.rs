@@ -74,7 +74,6 @@ pub fn lossless(name: &str, copies: Vec<KeptCopy>) -> Action {
     })
 }
 
-#[doc(hidden)]
 impl TestNode {
     /// This node's copies of a deleted topic.
     pub fn kept_copies(&mut self, topic: TopicId) -> Vec<KeptCopy> {

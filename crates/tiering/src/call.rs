@@ -12,7 +12,6 @@ use crate::{
 
 /// A read of batches from one remote segment.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FetchQuery {
     /// The segment that covers `offset`.
     pub segment: Arc<RemoteSegment>,
@@ -51,7 +50,6 @@ impl FetchQuery {
 
 /// An aborted transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AbortedRange {
     /// Its producer.
     pub producer_id: ProducerId,
@@ -63,7 +61,6 @@ pub struct AbortedRange {
 
 /// The result of a [`FetchQuery`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FetchedRecords {
     /// Whole batches with valid checksums. Empty if compaction has left none between the query's offset and end.
     pub records: Bytes,
@@ -79,7 +76,6 @@ pub struct FetchedRecords {
 
 /// A search for the first record whose timestamp is at least `timestamp`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct SearchQuery {
     /// The timestamp.
     pub timestamp: WallMs,
@@ -103,7 +99,6 @@ impl SearchQuery {
 
 /// The record that a [`SearchQuery`] has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FoundRecord {
     /// Its offset.
     pub offset: Offset,
@@ -115,7 +110,6 @@ pub struct FoundRecord {
 
 /// The work of a [`StoreCall`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum StoreRequest {
     /// [`SegmentStore::copy`]. The outcome is [`StoreOutcome::Copied`].
     Copy(Arc<RemoteSegment>, Arc<dyn SegmentData>, SegmentIndexes),
@@ -130,13 +124,11 @@ pub enum StoreRequest {
     /// A search by timestamp. The outcome is [`StoreOutcome::Found`].
     Search(SearchQuery),
     /// [`SegmentStore::last_change`]. The outcome is [`StoreOutcome::LastChange`].
-    #[doc(hidden)]
     LastChange(TopicId, Option<WallMs>),
 }
 
 /// The result of a [`StoreRequest`] that has succeeded.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum StoreOutcome {
     /// The custom metadata of the uploaded segment.
     Copied(Option<Bytes>),
@@ -149,13 +141,11 @@ pub enum StoreOutcome {
     /// The record, if a segment has one.
     Found(Option<FoundRecord>),
     /// The time of the latest change of settings that the store knows of.
-    #[doc(hidden)]
     LastChange(Option<WallMs>),
 }
 
 /// A request to the store. The node must get exactly one [`StoreReply`] for it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StoreCall {
     /// The number by which the node recognizes the reply.
     pub id: u64,
@@ -165,7 +155,6 @@ pub struct StoreCall {
 
 /// The reply to a [`StoreCall`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StoreReply {
     /// The id of the call.
     pub id: u64,
@@ -190,7 +179,6 @@ impl StoreCall {
     }
 
     /// The reply for a check or a deletion that the caller has carried out itself.
-    #[doc(hidden)]
     #[must_use]
     pub fn done(&self, result: Result<(), StoreError>) -> StoreReply {
         StoreReply {

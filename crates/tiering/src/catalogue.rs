@@ -15,7 +15,6 @@ use crate::{
 
 /// The step that a record has made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Change {
     /// Id of the topic.
     pub topic_id: TopicId,

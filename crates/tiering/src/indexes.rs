@@ -13,7 +13,6 @@ const PRODUCER_ENTRY_LEN: usize = 46;
 
 /// An entry of a transaction index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TransactionIndexEntry {
     /// The aborted transaction.
     pub aborted: AbortedRange,

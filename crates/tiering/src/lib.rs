@@ -9,7 +9,6 @@
 mod aborted;
 mod call;
 mod catalogue;
-#[doc(hidden)]
 pub mod cut;
 mod fetch;
 mod history;
@@ -37,7 +36,6 @@ pub use remote_log::{RemoteLog, Span};
 pub use report::{BackupReport, PartitionReport, ReportError, TieringReport};
 pub use retention::retained_start;
 pub use segment::{RemoteSegment, SegmentState};
-#[doc(hidden)]
 pub use store::StoreCause;
 pub use store::{SegmentData, SegmentIndexes, SegmentStore, StoreError, StoreErrorKind};
 

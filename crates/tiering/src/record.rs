@@ -26,7 +26,6 @@ const FRAME_VERSION: u32 = 1;
 
 /// Why a record of `__remote_log_metadata` cannot be read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum RecordError {
     /// The version of the frame is not 1.
     #[error("frame version {0} is not known")]

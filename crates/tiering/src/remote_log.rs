@@ -22,7 +22,6 @@ use crate::{History, RemoteSegment, SegmentState, history::segment_epoch_run, re
 
 /// A part of a log that one remote segment holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Span {
     /// The segment.
     pub segment: Arc<RemoteSegment>,

@@ -18,7 +18,6 @@ const MAX_TEXT_BYTES: usize = 512;
 
 /// The state of tiered storage on one broker. The default is the report of a broker that has it turned off.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TieringReport {
     /// Whether the broker has tiered storage.
     pub is_enabled: bool,
@@ -49,7 +48,6 @@ pub struct TieringReport {
 
 /// The state of the backup of metadata, group offsets and compacted topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct BackupReport {
     /// The age of the last complete backup, if the broker knows of one.
     pub age: Option<Duration>,
@@ -63,7 +61,6 @@ pub struct BackupReport {
 
 /// The state of one tiered replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PartitionReport {
     /// Name of the topic.
     pub topic: Arc<str>,
@@ -89,7 +86,6 @@ pub struct PartitionReport {
 
 /// The reason why a report cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ReportError {
     /// The report is from a later release.
     #[error("the report on tiered storage has the unknown version {0}")]
@@ -106,7 +102,6 @@ impl TieringReport {
     /// The tag in the request and in the response.
     pub const TAG: u32 = tags::TIERING_REPORT;
     /// The beginning of the `store_failure` of a broker that refuses its location. Older tools show it as an outage.
-    #[doc(hidden)]
     pub const WRONG_BUCKET: &str = "The location is not this cluster's bucket.";
     /// The value of the tag in a request.
     pub const QUESTION: &[u8] = &[VERSION];

@@ -7,7 +7,6 @@ use ottla_types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid, 
 
 /// One upload of a log segment. Each attempt has its own id.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RemoteSegment {
     /// Name of the topic.
     pub topic: Arc<str>,
@@ -37,13 +36,10 @@ pub struct RemoteSegment {
     pub custom_metadata: Option<Bytes>,
     /// The checksum of its last batch, which tells apart logs with equal offsets and leader epochs. `None` if the uploader
     /// has not recorded it, or compaction may have changed that batch.
-    #[doc(hidden)]
     pub last_checksum: Option<u32>,
     /// The `retention.ms` and `retention.bytes` that a leader last applied; `None` if none has recorded them.
-    #[doc(hidden)]
     pub retention: Option<(i64, i64)>,
     /// The highest leader epoch in which a leader has recorded `retention` again, after the upload.
-    #[doc(hidden)]
     pub renewed_in: Option<LeaderEpoch>,
 }
 
@@ -77,7 +73,6 @@ impl RemoteSegment {
     }
 
     /// The highest leader epoch in which the segment is known to have been in use.
-    #[doc(hidden)]
     #[must_use]
     pub fn last_used_in(&self) -> Option<LeaderEpoch> {
         self.epochs.last().map(|it| it.0).max(self.renewed_in)
@@ -92,7 +87,6 @@ impl RemoteSegment {
 
 /// The state of an upload in `__remote_log_metadata`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum SegmentState {
     /// The objects may be incomplete.
     CopyStarted,

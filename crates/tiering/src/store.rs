@@ -9,7 +9,6 @@ use crate::RemoteSegment;
 
 /// The files that accompany a segment, in Kafka's formats.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SegmentIndexes {
     /// The `.index` file.
     pub offset: Bytes,
@@ -34,7 +33,6 @@ pub trait SegmentData: fmt::Debug + Send + Sync {
 
 /// The class of a [`StoreError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StoreErrorKind {
     /// The store has answered that the object does not exist.
     NotFound,
@@ -47,9 +45,7 @@ pub enum StoreErrorKind {
 }
 
 /// The reason for a [`StoreError`], in more detail than its [`StoreErrorKind`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StoreCause {
     /// The store has answered that the object does not exist.
     Missing,
@@ -103,7 +99,6 @@ impl StoreError {
     }
 
     /// Creates an error whose kind follows from `cause`.
-    #[doc(hidden)]
     #[must_use]
     pub fn because(cause: StoreCause, message: impl fmt::Display) -> Self {
         Self {
@@ -130,7 +125,6 @@ impl StoreError {
     }
 
     /// The reason for the error.
-    #[doc(hidden)]
     #[must_use]
     pub const fn reason(&self) -> StoreCause {
         self.cause
@@ -174,7 +168,6 @@ pub trait SegmentStore: Send + Sync {
 
     /// Returns the time of the latest change of settings in a cluster, after raising it to `time`. The cluster is named by the id
     /// of its `__remote_log_metadata`. The default stores nothing, so a rollback of all disks goes unnoticed.
-    #[doc(hidden)]
     fn last_change(
         &self,
         _cluster: TopicId,

@@ -14,7 +14,6 @@ pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 /// A new key and its certificate, both as PEM.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Issued {
     /// The private key, in PKCS #8 and not encrypted.
     pub key: Secret,

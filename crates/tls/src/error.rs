@@ -7,7 +7,6 @@ use thiserror::Error;
 
 /// A setting that cannot be used. The text names the setting and the cause, and contains no secret.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub struct ConfigError {
     /// The setting that has to be corrected, without a listener prefix.
     pub setting: &'static str,

@@ -43,12 +43,10 @@ pub use authority::{Authority, Issued};
 pub use certificate::Certificate;
 pub use context::Context;
 pub use error::{ConfigError, TlsError};
-#[doc(hidden)]
 pub use fuzzing::fuzz_chain;
 pub use https::https_agent;
 pub use rotation::{RotationRules, SharedContext};
 pub use settings::{ClientAuth, KeyStore, Settings, TrustStore};
-#[doc(hidden)]
 pub use store::fuzz;
 pub use stream::TlsStream;
 /// The HTTP client of [`https_agent`].

@@ -79,7 +79,6 @@ impl SharedContext {
 
 /// The changes that [`Context::check_replacement`] allows. By default, a certificate must keep its names.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct RotationRules {
     /// Whether subjects may change (`ssl.allow.dn.changes`).
     pub allow_dn_changes: bool,

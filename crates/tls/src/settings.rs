@@ -46,7 +46,6 @@ const JAVA_SETTINGS: [(&str, &[&str]); 4] = [
 /// The default is a client without a certificate that trusts the system's certificate authorities and verifies host
 /// names.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// This side's private key and certificates.
     pub key_store: Option<KeyStore>,
@@ -74,7 +73,6 @@ pub struct Settings {
 
 /// The source of a private key and its certificate chain.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum KeyStore {
     /// A JKS, JCEKS or PKCS12 file.
     File {
@@ -107,7 +105,6 @@ pub enum KeyStore {
 
 /// The source of trusted certificates.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum TrustStore {
     /// A JKS, JCEKS or PKCS12 file.
     File {
@@ -126,7 +123,6 @@ pub enum TrustStore {
 
 /// Whether a server asks its clients for certificates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ClientAuth {
     /// It does not ask.
     #[default]

@@ -35,7 +35,6 @@ const MAX_ACTIVE_MS: i64 = 20 * 60_000;
 
 /// The plan of an erasure.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Erasure {
     /// The things that are erased.
     pub steps: Vec<ErasureStep>,
@@ -47,7 +46,6 @@ pub struct Erasure {
 
 /// The erasure of one thing from one backup.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct ErasureStep {
     /// The name of the backup or of the restore point.
     pub backup: String,

@@ -9,7 +9,6 @@ const PAGE: usize = 10_000;
 
 /// The objects of all restore points of one backup. The segments of tiered storage are not among them.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Stored {
     /// The number of objects.
     pub objects: usize,

@@ -19,7 +19,6 @@ const CONCURRENT_CHUNKS: usize = 8;
 
 /// The findings about a restore point. The caller reads the segments, and then calls [`Self::finish`].
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Verification {
     /// The restore point, with its marks.
     pub point: RestorePoint,

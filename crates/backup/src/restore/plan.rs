@@ -190,7 +190,6 @@ impl Plan {
     }
 
     /// Whether some object needs a key pair or a permission. A run leaves its topic closed, and finishes the others.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_blocked(&self) -> bool {
         let mut partitions = self.topics.iter().flat_map(|it| &it.partitions);

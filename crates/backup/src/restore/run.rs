@@ -28,7 +28,6 @@ const READ_ATTEMPTS: u32 = 4;
 
 /// The progress of a run.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Event<'a> {
     /// This many more bytes of [`Plan::size`] are done.
     Copied(u64),
@@ -44,7 +43,6 @@ pub enum Event<'a> {
 
 /// The result of a run. `Display` shows it to the user.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Summary {
     /// The topics that are restored and accept producers.
     pub topics: Vec<String>,

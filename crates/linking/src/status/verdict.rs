@@ -10,7 +10,6 @@ use crate::Subject;
 
 /// A summary of a link's facts.
 #[derive(Clone, Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Verdict {
     /// Whether the link has copies, all follow their source, and nothing is known to be left behind apart from their lag.
     pub is_ready: bool,

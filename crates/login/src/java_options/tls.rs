@@ -67,7 +67,6 @@ const UNUSED_PARTS: [&str; 13] = [
 
 /// The use of TLS settings, which decides the JVM options that apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum TlsRole {
     /// Connections to brokers and controllers.
     Client,

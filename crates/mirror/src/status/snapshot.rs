@@ -4,7 +4,6 @@ use std::time::Duration;
 
 /// The status of a [`Mirror`](crate::Mirror). It covers this process only: other processes report their own partitions.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Snapshot {
     /// The clusters that the flows use, by alias.
     pub clusters: Vec<ClusterSnapshot>,
@@ -23,7 +22,6 @@ impl Snapshot {
 
 /// The result of the last attempt to reach a cluster. Before the first result, it is unreachable and has no error.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ClusterSnapshot {
     /// The alias of the cluster.
     pub alias: String,
@@ -35,7 +33,6 @@ pub struct ClusterSnapshot {
 
 /// The status of a flow.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FlowSnapshot {
     /// The alias of the source cluster.
     pub source: String,
@@ -78,7 +75,6 @@ impl FlowSnapshot {
 
 /// The totals of a flow since the start of the process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FlowCounts {
     /// Transactions that were committed.
     pub commits: u64,
@@ -96,7 +92,6 @@ pub struct FlowCounts {
 
 /// The status of a source topic.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct TopicSnapshot {
     /// The name on the source.
     pub name: String,
@@ -137,7 +132,6 @@ impl TopicSnapshot {
 
 /// The totals of a topic since the start of the process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TopicCounts {
     /// Records that were committed on the target.
     pub records: u64,
@@ -153,7 +147,6 @@ pub struct TopicCounts {
 
 /// The status of a source partition.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct PartitionSnapshot {
     /// The index of the partition.
     pub index: i32,

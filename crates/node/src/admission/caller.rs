@@ -20,7 +20,6 @@ static ANONYMOUS: LazyLock<Identity> = LazyLock::new(Identity::anonymous);
 
 /// The sender of a request. Dereferences to the facts of its connection.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Caller<'a> {
     /// The connection.
     pub facts: &'a ConnectionFacts,

@@ -98,7 +98,6 @@ fn name_in<'e>(entity: &'e QuotaEntity, entity_type: &str) -> Name<'e> {
 
 /// The recent usage of the clients that share a quota.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct QuotaUsage {
     /// The user; empty if the quota is not per user.
     pub user: String,

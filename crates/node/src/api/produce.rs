@@ -535,7 +535,6 @@ fn destination<'t>(
 
 impl Node {
     /// Notes that a test refuses the batches of `request` on `connection`, so that no later batch overtakes them.
-    #[doc(hidden)]
     pub fn postpone_batches(
         &self,
         now: Mono,

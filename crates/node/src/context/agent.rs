@@ -18,7 +18,6 @@ pub trait PolicyAgent: fmt::Debug + Send + Sync {
 
 /// An action, with the request and the connection that need it.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct PolicyQuery<'a> {
     /// The principal and its address.
     pub client: Client<'a>,
@@ -51,7 +50,6 @@ pub struct PolicyQuery<'a> {
 
 /// The outcome of a [`PolicyQuery`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum PolicyVerdict {
     /// The policy allows the action.
     Allowed,

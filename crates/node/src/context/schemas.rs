@@ -34,7 +34,6 @@ pub trait RecordValidator {
 
 /// The reason why a record is not accepted, with a sentence for its producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum SchemaFault {
     /// The record is invalid, whatever is registered later.
     Invalid(String),

@@ -59,7 +59,6 @@ impl ConnectionFacts {
 
     /// Waits for the turn of a request that is expected to take `work`, unless it is a request between nodes. Returns false
     /// if the connection has to be closed.
-    #[doc(hidden)]
     #[must_use]
     pub fn takes_turn(&self, frame: &[u8], work: Duration) -> bool {
         let key = frame

@@ -10,7 +10,6 @@ use crate::health::{Problem, Severity};
 
 /// The outcome of the latest backups, from the broker that writes them.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct BackupReport {
     /// The time at which this broker took the backup over.
     pub started_at: WallMs,
@@ -49,7 +48,6 @@ impl BackupReport {
 
 /// The state of the backup at one time.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct BackupStatus {
     /// The age of the oldest part of the newest backup; `None` if this broker knows no complete backup.
     pub age: Option<Duration>,
@@ -69,13 +67,11 @@ pub struct BackupStatus {
 
 impl Node {
     /// Chooses whether new producers wait until the cluster has a floor of producer ids. The caller has to set that floor.
-    #[doc(hidden)]
     pub fn await_producer_id_floor(&self, is_awaited: bool) {
         self.producer_ids().set_needs_floor(is_awaited);
     }
 
     /// The brokers in `ottla.backup.brokers`; `None` if the cluster is not meant to have a backup.
-    #[doc(hidden)]
     #[must_use]
     pub fn backup_brokers(&self) -> Option<BTreeSet<BrokerId>> {
         let image = self.image();

@@ -13,20 +13,17 @@ use crate::{
 
 impl Node {
     /// Adds a subsystem outside this crate to the health report. It must not keep the node alive.
-    #[doc(hidden)]
     pub fn add_health_source(&self, source: Arc<dyn HealthSource>) {
         self.health_sources.lock().push(source);
     }
 
     /// The board on which subsystems raise their problems.
-    #[doc(hidden)]
     #[must_use]
     pub fn problems(&self) -> &ProblemBoard {
         self.context.problems()
     }
 
     /// Whether the published metadata lacks a change of settings that a broker or the bucket knows of. For the simulation.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_older_metadata(&self) -> bool {
         self.directories().lost_change(&self.image()).is_some()

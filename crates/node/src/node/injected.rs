@@ -11,7 +11,6 @@ impl Node {
     ///
     /// # Errors
     /// The error of the session, for the whole request.
-    #[doc(hidden)]
     pub fn skip_share_fetch(
         &self,
         connection: u64,
@@ -48,7 +47,6 @@ impl Node {
     ///
     /// # Errors
     /// The error of the session, for the whole request.
-    #[doc(hidden)]
     pub fn skip_share_acknowledge(
         &self,
         group: Option<&str>,

@@ -16,7 +16,6 @@ pub trait MirrorReporter: fmt::Debug + Send + Sync {
 
 impl Node {
     /// Sets the source of the report, which must not keep the node alive. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn set_mirror_reporter(&self, reporter: Arc<dyn MirrorReporter>) {
         self.mirror_reporter.get_or_init(|| reporter);
     }
@@ -26,7 +25,6 @@ impl Node {
     }
 
     /// The local replica of a partition.
-    #[doc(hidden)]
     #[must_use]
     pub fn hosted_partition(
         &self,

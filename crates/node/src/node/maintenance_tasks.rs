@@ -101,19 +101,16 @@ impl Node {
     }
 
     /// Stores the last use of topics, if that is due and the log directory is the one that holds it. A failure is logged.
-    #[doc(hidden)]
     pub fn store_topic_use(&self, now: Now, directory: Uuid) {
         self.partitions.store_use(now.wall, directory);
     }
 
     /// Stores the last use of topics at a shutdown, after the last client has gone. A failure is logged.
-    #[doc(hidden)]
     pub fn store_last_topic_use(&self, now: Now) {
         self.partitions.store_last_use(now.wall);
     }
 
     /// The number of logs in a log directory that the cleaner skips after an error. Never waits for a disk.
-    #[doc(hidden)]
     pub fn uncleanable_logs(&self, directory: Uuid) -> usize {
         self.partitions.uncleanable_logs(directory)
     }
@@ -165,7 +162,6 @@ impl Node {
     ///
     /// # Errors
     /// When its dirty range cannot be determined.
-    #[doc(hidden)]
     pub fn take_for_cleaning(
         &self,
         now: Now,
@@ -175,7 +171,6 @@ impl Node {
     }
 
     /// Notes how far `other`, a node in the same process, has compacted its replica `copy`.
-    #[doc(hidden)]
     pub fn learn_cleaned_offset(&self, other: &Self, copy: &Partition) {
         let broker = (other.node_id(), other.broker_epoch());
         let offset = other.partitions.cleaned_offset(copy);
@@ -197,7 +192,6 @@ impl Node {
     }
 
     /// The logs that may have empty batches which Apache Kafka would not have written.
-    #[doc(hidden)]
     pub fn unhealed(&self) -> Vec<Arc<Partition>> {
         self.partitions.unhealed()
     }
@@ -206,7 +200,6 @@ impl Node {
     ///
     /// # Errors
     /// The errors of [`Node::clean`].
-    #[doc(hidden)]
     pub fn heal(
         &self,
         now: Now,

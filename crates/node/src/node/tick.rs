@@ -17,7 +17,6 @@ impl Node {
 
     /// Whether the response to `frame` must not be sent: it is an `acks=1` write, and the process has paused since its
     /// handling `began`, so that another broker may lead by now.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_ack_outdated(&self, frame: &[u8], began: Mono, now: Mono) -> bool {
         self.partitions.has_paused_since(began, now)

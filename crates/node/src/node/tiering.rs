@@ -33,27 +33,23 @@ impl Node {
     }
 
     /// The cluster's use of a bucket so far; `None` until enough of the catalogue is read.
-    #[doc(hidden)]
     #[must_use]
     pub fn bucket_use(&self) -> Option<BucketUse> {
         self.remote.bucket_use()
     }
 
     /// Whether the catalogue lists a remote segment as finished, or its part for this partition cannot be read.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_read_segment(&self, partition: (TopicId, PartitionIndex), segment: Uuid) -> bool {
         self.remote.may_read(partition, segment)
     }
 
     /// Asks the controller to set `ottla.tiering.bucket.id`. A refusal is logged.
-    #[doc(hidden)]
     pub fn record_bucket_id(&self, id: String, out: &mut Vec<Output>) {
         self.remote.notify(Event::BucketId(id), out);
     }
 
     /// Notes why the store's location is not the cluster's bucket, or that it is.
-    #[doc(hidden)]
     pub fn report_bucket(&self, now: Now, problem: Option<String>) {
         self.remote.report_bucket(now.mono, problem);
     }

@@ -65,7 +65,6 @@ pub struct CleaningJob {
 
 /// Why cleaning a log has failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum CleaningFault {
     /// The log could not be cleaned.
     #[error(transparent)]

@@ -29,7 +29,6 @@ macro_rules! traffic {
 
         /// The totals of one topic or of all topics since the node started.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-        #[non_exhaustive]
         pub struct Traffic {
             $($(#[$doc])+ pub $field: u64,)+
         }
@@ -56,10 +55,8 @@ traffic! {
     /// The bytes of batches that were too large.
     bytes_rejected,
     /// Batches whose checksum was wrong.
-    #[doc(hidden)]
     invalid_checksums,
     /// Batches with a record without a key, for a compacted topic.
-    #[doc(hidden)]
     keyless_batches,
     /// Batches that schema validation has refused for invalid records.
     schema_invalid_batches,

@@ -92,7 +92,6 @@ pub enum MoveStep {
 
 /// The error that ended a move. The next start continues it.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "each variant is the error it holds")]
 pub enum MoveFault {
     #[error(transparent)]

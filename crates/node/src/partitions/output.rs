@@ -164,14 +164,12 @@ impl CoordinatorTask {
 
     /// Whether the task only writes early what the next sync would write. Such tasks can keep a thread busy for as long as
     /// a load lasts, and a node that is stopping can skip them.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_optional(&self) -> bool {
         matches!(&self.0, Work::Disk(task) if task.urgency == Urgency::Optional)
     }
 
     /// Whether the task may compute for long, so that other tasks should not queue behind it.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_computation(&self) -> bool {
         matches!(&self.0, Work::Task(task) if task.is_computation())

@@ -304,7 +304,6 @@ impl Partition {
     }
 
     /// The topic's configuration.
-    #[doc(hidden)]
     #[must_use]
     pub fn config(&self) -> Arc<TopicConfig> {
         self.config.load_full()

@@ -42,7 +42,6 @@ use crate::support::{Random, with_causes};
 
 /// Why a node's log directories cannot be opened or formatted.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum FormatError {
     /// A log directory cannot be used.
     #[error(transparent)]

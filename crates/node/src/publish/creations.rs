@@ -13,7 +13,6 @@ use crate::{node::Node, partitions::Directories};
 
 impl Node {
     /// The published topics that a reply to CreateTopics or CreatePartitions names. Other replies name none.
-    #[doc(hidden)]
     #[must_use]
     pub fn topics_created_by(&self, reply: &MetadataReply) -> Vec<TopicId> {
         let image = self.image();
@@ -48,14 +47,12 @@ impl Node {
     }
 
     /// The log directories with partitions of `topics` that are not hosted yet.
-    #[doc(hidden)]
     #[must_use]
     pub fn directories_creating(&self, topics: &[TopicId]) -> BTreeSet<Uuid> {
         self.partitions().directories_creating(topics)
     }
 
     /// The number of replicas that a log directory has yet to keep or to rename. New logs of the same names wait for them.
-    #[doc(hidden)]
     #[must_use]
     pub fn pending_removals(&self, directory: Uuid) -> usize {
         self.directories()

@@ -23,7 +23,6 @@ pub(super) struct BucketState {
 
 /// The cluster's use of a bucket so far.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct BucketUse {
     /// Finished segments from all over the catalogue. Empty only if it has none.
     pub segments: Vec<Arc<RemoteSegment>>,

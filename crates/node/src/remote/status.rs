@@ -9,7 +9,6 @@ use super::{PartitionId, RemoteLogs};
 
 /// The state of tiered storage on one broker.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct TieringStatus {
     /// Whether `__remote_log_metadata` was read to its end, or is not needed yet.
     pub is_catalogue_loaded: bool,
@@ -39,7 +38,6 @@ pub struct TieringStatus {
 
 /// The calls to the store for one topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RemoteCounts {
     /// Bytes of uploaded segments, before compression.
     pub copy_bytes: u64,
@@ -65,7 +63,6 @@ pub struct RemoteCounts {
 
 /// A tiered replica. The values are at most one `remote.log.manager.task.interval.ms` old.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TieredPartition {
     /// Name of the topic.
     pub topic: Arc<str>,

@@ -32,7 +32,6 @@ impl Session {
     }
 
     /// The time for the next call of [`Node::must_reconnect`]; `None` while the client cannot hang.
-    #[doc(hidden)]
     #[must_use]
     pub fn next_check(&self, now: Mono) -> Option<Mono> {
         let first = self.offsets_call()?.answered_at + PATIENCE;
@@ -46,7 +45,6 @@ impl Session {
 
 impl Node {
     /// Whether the connection has to be closed, since its client may wait for a former group coordinator.
-    #[doc(hidden)]
     #[must_use]
     pub fn must_reconnect(&self, now: Mono, session: &Session) -> bool {
         let overdue = session

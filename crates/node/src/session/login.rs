@@ -40,7 +40,6 @@ const MAX_GREETINGS: u8 = 5;
 
 /// The reply to a frame that belongs to a login, or that is refused for lack of one.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum LoginReply {
     /// Send this frame, if there is one, and go on.
     Continue(Option<Frame>),

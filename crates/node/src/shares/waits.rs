@@ -11,7 +11,6 @@ use crate::partitions::Partition;
 
 /// The waiting records of one share group, in the partitions that this node leads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueueMetrics {
     /// The records whose retry backoff is not over.
     pub for_retry: u64,

@@ -65,7 +65,6 @@ impl Guard {
 
 impl Bucket {
     /// The same bucket, but it fails while its location lacks the cluster's marker.
-    #[doc(hidden)]
     #[must_use]
     pub fn guarded(mut self, identity: Arc<Identity>) -> Self {
         self.guard = None;
@@ -82,7 +81,6 @@ impl Bucket {
     ///
     /// # Errors
     /// When the location is not the cluster's bucket, or the store fails.
-    #[doc(hidden)]
     pub async fn confirmed_id(&self) -> Result<Option<String>, StoreError> {
         match &self.guard {
             Some(guard) => guard.check().await.map(Some),
@@ -91,7 +89,6 @@ impl Bucket {
     }
 
     /// Keeps the report and the setting of a guarded bucket up to date, until the future is dropped.
-    #[doc(hidden)]
     pub async fn watch(self) {
         let Some(guard) = &self.guard else { return };
         let cluster = &guard.identity.cluster;

@@ -132,7 +132,6 @@ impl Bucket {
     ///
     /// # Errors
     /// When the marker is missing, or the store fails.
-    #[doc(hidden)]
     pub async fn check_marker(&self, setting: &str) -> Result<(), StoreError> {
         let key = format!("{MARKERS}{setting}");
         if !is_id(setting) || self.has(&key).await? {
@@ -148,7 +147,6 @@ impl Bucket {
     ///
     /// # Errors
     /// When it has neither a topic's directory nor objects of Ottla, or the store fails.
-    #[doc(hidden)]
     pub async fn check_used(&self) -> Result<(), StoreError> {
         let is_topic = |folder: &String| {
             let id = folder

@@ -10,7 +10,6 @@ const ID_LENGTH: usize = 22;
 
 /// One of the three objects of a segment, in the order of their upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum ObjectKind {
     /// The batches.
     Log,
@@ -34,7 +33,6 @@ impl ObjectKind {
 
 /// The parts of a key without the key prefix. `Display` writes the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ObjectName {
     /// Name of the topic.
     pub topic: Arc<str>,

@@ -26,7 +26,6 @@ const ADMISSION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The counters of the cache for cold reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CacheStatistics {
     /// Reads of a manifest, of indexes or of a block that found it cached or being downloaded.
     pub hits: u64,

@@ -80,7 +80,6 @@ impl Segments {
     ///
     /// # Errors
     /// When one of these is missing, damaged or refused.
-    #[doc(hidden)]
     pub async fn probe(&self, segment: &RemoteSegment) -> Result<(), StoreError> {
         let stored = StoredSegment::open(self.bucket.clone(), self.reads.decoders.clone(), segment);
         Arc::new(stored.await?).check_end().await
@@ -93,7 +92,6 @@ impl Segments {
     }
 }
 
-#[doc(hidden)]
 impl Segments {
     /// The bucket of the segments.
     #[must_use]

@@ -22,7 +22,6 @@ const PROTECTED: &str = "ottla.protected.topics.pattern";
 
 /// The settings of the running brokers that concern deletions.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct DeletionPolicy {
     /// The shortest time for which a broker keeps a deleted topic. It is 0 for Apache Kafka.
     brokers_retention_ms: i64,

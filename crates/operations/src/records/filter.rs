@@ -20,7 +20,6 @@ pub(super) const MAX_MARKS: usize = 20;
 
 /// The way in which the text of a search is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum SearchKind {
     /// Text in the key, the value or a header, ignoring case. A header is read as `name=value`.
     Text,

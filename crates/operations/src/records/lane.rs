@@ -27,7 +27,6 @@ const MAX_DECODED_BYTES: usize = 8 << 20;
 
 /// The order in which a scan returns records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Direction {
     /// Oldest first.
     Forward,
@@ -37,7 +36,6 @@ pub enum Direction {
 
 /// The offsets `low..high` of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Range {
     /// The index of the partition.
     pub partition: i32,

@@ -20,7 +20,6 @@ const PREVIEW_HEADER_BYTES: usize = 120;
 
 /// The part of each record that a scan keeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Keep {
     /// The beginning of the key, the value and the first headers.
     Preview,
@@ -30,7 +29,6 @@ pub enum Keep {
 
 /// The outcome of the transaction that wrote a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Transaction {
     /// The record is not transactional, or its outcome was not looked up.
     None,
@@ -59,7 +57,6 @@ pub type Headers = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 
 /// The key, value and headers of a record. `None` is null, which differs from empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Content {
     /// The key.
     pub key: Option<Vec<u8>>,
@@ -90,7 +87,6 @@ impl Content {
 
 /// A record that has been copied out of its batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Record {
     /// The index of its partition.
     pub partition: i32,
@@ -120,7 +116,6 @@ pub struct Record {
 
 /// The places at which a value matches a search.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Marks {
     /// The first matches, as ranges of the whole value.
     pub places: Vec<Range<usize>>,

@@ -36,7 +36,6 @@ const MAX_SCHEMA_FAILURES: usize = 3;
 
 /// The limits of a scan.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Budget {
     /// The most records to return.
     pub records: usize,
@@ -59,7 +58,6 @@ impl Budget {
 
 /// The records that a scan is to return.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Plan {
     /// The offsets to read, with one range for each partition.
     pub ranges: Vec<Range>,
@@ -97,7 +95,6 @@ impl Plan {
 
 /// The reason why a scan has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Stop {
     /// Nothing is left, except in the partitions that [`Scan::problems`] names.
     End,
@@ -111,7 +108,6 @@ pub enum Stop {
 
 /// An event of a scan.
 #[derive(Debug)]
-#[non_exhaustive]
 #[expect(clippy::large_enum_variant, reason = "most steps are records")]
 pub enum Step {
     /// The next matching record.
@@ -124,7 +120,6 @@ pub enum Step {
 
 /// The result of a whole scan.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Outcome {
     /// The matching records.
     pub records: Vec<Record>,

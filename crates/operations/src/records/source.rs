@@ -4,7 +4,6 @@ use ottla_client::ClientError;
 
 /// A request for the batches of one partition.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Want {
     pub(super) partition: i32,
     pub(super) offset: i64,
@@ -15,7 +14,6 @@ pub struct Want {
 
 /// The response for one partition.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Fetched {
     /// The last batch may be incomplete. There are none if other partitions filled the response.
     Batches {

@@ -20,7 +20,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The offsets of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Bounds {
     /// The log start offset.
     pub start: i64,

@@ -18,7 +18,6 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// The result of a finish. Its texts are complete sentences.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Finished {
     /// The topic's new number of partitions.
     pub partitions: u32,

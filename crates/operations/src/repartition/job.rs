@@ -232,7 +232,6 @@ impl Tool<'_> {
 
 /// The result of [`Tool::cancel`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cancelled {
     /// There was no repartition.
     Nothing,

@@ -26,7 +26,6 @@ use super::{
 
 /// The state in which a command finds a topic.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Situation {
     /// There is nothing to do. The topic has this many partitions.
     Done(u32),
@@ -38,7 +37,6 @@ pub enum Situation {
 
 /// The plan of a repartition. Its texts are complete sentences.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Plan {
     /// The topic's committed records.
     pub records: u64,
@@ -61,7 +59,6 @@ pub struct Plan {
 
 /// The effect of a repartition on one group.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct GroupPlan {
     /// The group's id.
     pub id: String,

@@ -30,7 +30,6 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
 
 /// The place of the schema id in a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum IdPlace {
     /// The id comes before the data.
     Prefix,
@@ -40,7 +39,6 @@ pub enum IdPlace {
 
 /// An encoded key or value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Encoded {
     /// The key or value.
     pub data: Vec<u8>,
@@ -86,7 +84,6 @@ impl LoadedSchema {
     }
 
     /// Like [`Self::encode`], for JSON in another notation.
-    #[doc(hidden)]
     pub fn encode_from(
         &self,
         json: &str,

@@ -15,7 +15,6 @@ use crate::records::{Content, Record};
 
 /// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Part {
     /// The key.
     Key,
@@ -48,7 +47,6 @@ impl Part {
 
 /// The schema with which data was decoded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SchemaUse {
     /// The id or GUID in the record.
     pub id: SchemaId,
@@ -60,7 +58,6 @@ pub struct SchemaUse {
 
 /// A decoded key or value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Decoded {
     /// The reading that was applied. It is never [`Reading::Auto`] or [`Reading::Text`].
     pub reading: Reading,
@@ -128,7 +125,6 @@ impl DecodeError {
     }
 
     /// Whether the registry has refused the caller's credentials or rights. This counts as an outage too.
-    #[doc(hidden)]
     pub const fn is_denied(&self) -> bool {
         self.is_denied
     }
@@ -211,7 +207,6 @@ impl Decoder {
     }
 
     /// Sets the notation of Avro and Protobuf.
-    #[doc(hidden)]
     #[must_use]
     pub fn notation(mut self, notation: Notation) -> Self {
         self.notation = notation;
@@ -219,7 +214,6 @@ impl Decoder {
     }
 
     /// Makes a search report the records in which `part` is binary data with a schema id, but is not decoded.
-    #[doc(hidden)]
     #[must_use]
     pub fn assuming_text(mut self, part: Part) -> Self {
         self.assumed_text.push(part);

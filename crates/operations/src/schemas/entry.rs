@@ -10,7 +10,6 @@ use super::{RegistryError, context_prefix};
 
 /// A version of a subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Version {
     /// The newest version that is not deleted.
     Latest,
@@ -39,7 +38,6 @@ impl fmt::Display for Version {
 
 /// A schema's reference to a version of another subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Reference {
     /// An Avro full name, the target of a `$ref`, or a Protobuf import path.
     pub name: String,
@@ -63,7 +61,6 @@ impl Reference {
 /// A schema's text with everything that belongs to its identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Definition {
     /// The name of the format, such as `AVRO`. A registry may have formats that [`Format`] lacks.
     #[serde(default = "avro")]
@@ -107,7 +104,6 @@ impl Definition {
 
 /// A version of a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Entry {
     /// The subject, with its context unless that is the default one.
     pub subject: String,
@@ -131,7 +127,6 @@ pub struct Entry {
 
 /// The name of a version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SubjectVersion {
     /// The subject.
     pub subject: String,
@@ -141,7 +136,6 @@ pub struct SubjectVersion {
 
 /// The result of a compatibility check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Compatibility {
     /// Whether the schema may be registered.
     pub is_compatible: bool,
@@ -152,7 +146,6 @@ pub struct Compatibility {
 
 /// The settings of a subject, a context or the registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Config {
     /// The compatibility level, such as `BACKWARD`.
     #[serde(

@@ -34,7 +34,6 @@ pub trait TokenSource: fmt::Debug + Send + Sync {
 
 /// The content of the `Authorization` header.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Credentials {
     /// No header, unless the URL has a user name.
     None,
@@ -106,7 +105,6 @@ impl HttpTransport {
     }
 
     /// A transport for the same URLs that sends `credentials` instead.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_credentials(&self, credentials: &Credentials) -> Self {
         let server = |it: &Server| Server {

@@ -28,7 +28,6 @@ type Versions<'a> = BTreeMap<Name<'a>, &'a Entry>;
 
 /// The changes that give a registry everything in a snapshot. Its other subjects stay as they are.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct ImportPlan<'a> {
     /// The versions to store, each after those that it refers to.
     pub additions: Vec<&'a Entry>,

@@ -10,7 +10,6 @@ use super::{DecodeError, Part};
 
 /// The way in which the bytes of a key or value are read. Numbers are big-endian, as Kafka's serializers write them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Reading {
     /// [`Self::Internal`] in Kafka's internal topics, [`Self::Schema`] for data with a schema id, and otherwise [`Self::Text`].
     #[default]

@@ -6,7 +6,6 @@ use super::RegistryError;
 
 /// An HTTP method.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Method {
     /// `GET`.
     Get,
@@ -32,7 +31,6 @@ impl Method {
 
 /// A call of the REST API.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Request {
     /// The method.
     pub method: Method,
@@ -44,7 +42,6 @@ pub struct Request {
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Response {
     /// The HTTP status.
     pub status: u16,

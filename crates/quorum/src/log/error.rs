@@ -13,7 +13,6 @@ use crate::problems::DIVERGED;
 
 /// Why the metadata log cannot be used.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "each variant is the error it holds")]
 pub enum MetadataLogError {
     #[error(transparent)]
@@ -44,7 +43,6 @@ pub enum MetadataLogError {
     #[error("committed records of the metadata quorum would be truncated: {0}. {DIVERGED}")]
     Quorum(ottla_raft::Fault),
     #[error("the active controller lacks records of the metadata log in {}. {DIVERGED}", path.display())]
-    #[doc(hidden)]
     OtherHistory { path: PathBuf },
     #[error(
         "this controller is formatted as the only voter of a new cluster, but other nodes already have the metadata log of \

@@ -27,7 +27,6 @@ const MAX_REFERRERS: usize = 1_000;
 
 /// A right on a subject. It is named after the Kafka operation that grants it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Right {
     /// Seeing the subject, its version numbers and its settings.
     Describe,
@@ -57,7 +56,6 @@ pub trait Caller {
 
 /// A caller with all rights.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Unrestricted;
 
 impl Caller for Unrestricted {
@@ -72,7 +70,6 @@ impl Caller for Unrestricted {
 
 /// The response to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Answer {
     /// The HTTP status.
     pub status: u16,

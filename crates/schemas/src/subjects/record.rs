@@ -16,7 +16,6 @@ use crate::Format;
 
 /// A record for the topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Record {
     /// The key, as JSON.
     pub key: Vec<u8>,
@@ -27,7 +26,6 @@ pub struct Record {
 /// A record that cannot be applied. It has changed no subject.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-#[non_exhaustive]
 pub struct InvalidRecord(pub(super) String);
 
 const REDPANDA: &str = "The key has Redpanda's format";

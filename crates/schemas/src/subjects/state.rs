@@ -414,14 +414,12 @@ impl Subjects {
     }
 
     /// The highest id or floor of any context in the applied records. Those before [`Self::emptied`] do not count.
-    #[doc(hidden)]
     #[must_use]
     pub const fn highest_applied_id(&self) -> i32 {
         self.highest_applied_id
     }
 
     /// The record after which all contexts give out only ids above `id`.
-    #[doc(hidden)]
     #[must_use]
     pub fn floor_record(&self, name: &str, id: i32) -> Record {
         let mut raised = self.clone();
@@ -430,7 +428,6 @@ impl Subjects {
     }
 
     /// Whether a [`Self::floor_record`] with this name was applied.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_floor(&self, name: &str) -> bool {
         self.highest_ids.get(&*format!("{FLOOR}{name}")).is_some()

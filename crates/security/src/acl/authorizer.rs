@@ -10,7 +10,6 @@ use crate::Principal;
 
 /// The principal and address of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Client<'a> {
     /// The authenticated principal.
     pub principal: &'a Principal,
@@ -53,7 +52,6 @@ impl fmt::Display for JavaAddress {
 
 /// An operation on one resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Action<'a> {
     /// The operation.
     pub operation: AclOperation,
@@ -93,7 +91,6 @@ impl<'a> Action<'a> {
 
 /// The outcome of an authorization, with the rule that decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Decision<'a> {
     /// Allowed: the principal is in `super.users`.
     SuperUser,

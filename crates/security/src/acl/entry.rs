@@ -17,7 +17,6 @@ pub(super) const ANY_PRINCIPAL: &str = "User:*";
 
 /// An access control entry with its resource pattern.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub struct Acl {
     /// Type of the resources.
     pub resource_type: ResourceType,
@@ -134,7 +133,6 @@ pub(super) fn covers(pattern: &str, pattern_type: PatternType, name: &str) -> bo
 
 /// A selection of ACLs. `None` and `ANY` match everything, and so does the default filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AclFilter {
     /// Type of the resources.
     pub resource_type: ResourceType,

@@ -19,7 +19,6 @@ impl<'a> Client<'a> {
 
 /// The user or the client id of a quota's entity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Name<'a> {
     /// This one.
     Exact(&'a str),

@@ -242,7 +242,6 @@ enum State {
 
 impl ClientExchange {
     /// The salt of the user's SCRAM credential, between the client's proof and the server's answer to it.
-    #[doc(hidden)]
     #[must_use]
     pub fn scram_salt(&self) -> Option<&[u8]> {
         match &self.state {

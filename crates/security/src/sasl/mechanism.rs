@@ -8,7 +8,6 @@ use super::{ConfigError, scram::Hash};
 
 /// A SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Mechanism {
     /// User name and password (RFC 4616).
     Plain,

@@ -18,7 +18,6 @@ const SALT_BYTES: usize = 20;
 
 /// The hash function of a SCRAM mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Hash {
     /// That of SCRAM-SHA-256.
     Sha256,
@@ -104,7 +103,6 @@ fn xor(left: &[u8], right: &[u8]) -> Vec<u8> {
 
 /// The data with which a server checks one user's password. `Debug` hides it.
 #[derive(Clone)]
-#[non_exhaustive]
 pub struct Credential {
     /// The salt.
     pub salt: Vec<u8>,

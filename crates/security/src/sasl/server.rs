@@ -102,7 +102,6 @@ impl Server {
     }
 
     /// The endpoints of OAuth providers that the mechanisms use. Unless the caller polls them, logins refresh the keys.
-    #[doc(hidden)]
     #[must_use]
     pub fn providers(&self) -> Vec<Arc<dyn Provider>> {
         let all = self.enabled.iter().flat_map(|it| match &it.verifier {

@@ -45,7 +45,6 @@ impl DelegationToken {
 }
 
 /// A server's answer to a client's token.
-#[non_exhaustive]
 pub struct Step {
     /// The token to send. `None` if the mechanism ends without one.
     pub token: Option<Vec<u8>>,
@@ -92,7 +91,6 @@ impl fmt::Debug for Step {
 /// A server's refusal of a login. `Display` gives the cause for the server's log, and contains no secret.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{cause}")]
-#[non_exhaustive]
 pub struct Rejection {
     cause: String,
     /// The message for the client. `None` if it may only learn that its credentials are invalid.
@@ -139,7 +137,6 @@ pub(super) fn quoted(name: &str) -> String {
 
 /// A failure on the client's side of an exchange.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum LoginError {
     /// The credentials could not be obtained from a file, a token endpoint or a KDC.
     #[error("{0}")]

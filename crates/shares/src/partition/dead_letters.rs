@@ -20,7 +20,6 @@ use crate::batch::{DeliveryState, StateBatch};
 
 /// The reason why a share group has given up a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum DeadLetterCause {
     /// A member has rejected the record.
     Rejected,
@@ -41,7 +40,6 @@ impl DeadLetterCause {
 
 /// A record whose dead letter has to be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DeadLetter {
     /// The offset of the record.
     pub offset: Offset,

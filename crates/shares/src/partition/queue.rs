@@ -21,7 +21,6 @@ const MAX_SPAN: i64 = 10_000_000;
 
 /// Ottla's own settings of a share group. The default is Apache Kafka's behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueueConfig {
     /// `ottla.share.retry.backoff.ms`: the wait after the release of a first delivery. It doubles with each delivery.
     pub retry_backoff: Duration,
@@ -55,7 +54,6 @@ impl QueueConfig {
 
 /// The records in flight that cannot be delivered yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueueWaits {
     /// The number of records whose retry backoff is not over.
     pub for_retry: i64,
@@ -69,7 +67,6 @@ pub struct QueueWaits {
 
 /// An unfinished record for which later records with the same key wait.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Blocker {
     /// The offset of the record.
     pub offset: Offset,

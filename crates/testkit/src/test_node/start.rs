@@ -26,7 +26,6 @@ use super::{Hold, Loopback, TestNode, disks::Disks};
 
 /// Why a node did not start.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "each variant is the error it holds")]
 pub enum StartError {
     #[error(transparent)]

@@ -168,7 +168,6 @@ impl Cluster {
     }
 
     /// Lets no sync complete for a time in the log directory that has a broker's replica of `topic`.
-    #[doc(hidden)]
     pub fn hang_directory_of(&mut self, id: i32, topic: &str, time: Duration) {
         let node = self.world.machines[place_of(id)]
             .node
@@ -229,7 +228,6 @@ impl Cluster {
     }
 
     /// The recorded losses of all partitions of a topic, including the acknowledged ones.
-    #[doc(hidden)]
     #[must_use]
     pub fn losses(&self, topic: &str) -> Vec<Loss> {
         let (id, settings) = (
@@ -242,7 +240,6 @@ impl Cluster {
     }
 
     /// Acknowledges the recorded losses of a topic.
-    #[doc(hidden)]
     pub fn acknowledge_losses(&mut self, topic: &str) {
         for loss in self.losses(topic).into_iter().filter(Loss::is_open) {
             let key = loss.with_acknowledgement(Some(loss.time)).key();

@@ -16,11 +16,9 @@ mod checks;
 mod expected;
 mod files;
 mod harm;
-#[doc(hidden)]
 pub mod mixed;
 mod offsets;
 mod plots;
-#[doc(hidden)]
 pub mod single;
 mod stage;
 #[cfg(test)]

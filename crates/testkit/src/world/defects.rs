@@ -25,7 +25,6 @@ const META_PROPERTIES: &str = "/data/meta.properties";
 /// A bug that [`run_with`](super::run_with) or [`damage::run`](super::damage::run) can inject, in addition to those of
 /// [`Bug`](super::Bug).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Defect {
     /// A broker creates no logs on a replaced disk.
     ReplacedDiskStaysEmpty,

@@ -31,7 +31,6 @@ const MAX_WAIT: Duration = Duration::from_secs(3);
 
 /// A kind of run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Kind {
     /// One fault of one node, for 10 to 40 seconds (F1 to F4, F8).
     SingleFault,

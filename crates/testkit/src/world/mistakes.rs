@@ -95,7 +95,6 @@ pub fn setups(is_long: bool) -> Vec<Setup> {
 
 /// The result of [`enumerate`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Outcome {
     /// Number of steps that were tried.
     pub steps: u64,

@@ -14,7 +14,6 @@ impl Cluster {
     ///
     /// # Panics
     /// When the nodes do not start.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_version(brokers: usize, version: MetadataVersion) -> Self {
         let world = World::idle(1, Layout::separate(brokers, 1).configs(&[]), None, None);

@@ -9,7 +9,6 @@ use crate::TestNode;
 
 /// A fault of one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Fault {
     /// The process is killed, which closes its connections. It starts again afterwards.
     Killed,

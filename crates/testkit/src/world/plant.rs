@@ -127,7 +127,6 @@ pub const BUGS: &[(&str, Bug)] = &[
 ];
 
 /// The names in [`BUGS`] that a node survives, since it has a second copy of its vote.
-#[doc(hidden)]
 pub const HARMLESS_BUGS: &[&str] = &["forgets-vote", "vote-sync-skipped"];
 
 /// A frame without its length prefix.

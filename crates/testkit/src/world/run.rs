@@ -84,7 +84,6 @@ impl Seen {
 
 /// Statistics of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Report {
     /// Faults, elections and records.
     pub seen: Seen,

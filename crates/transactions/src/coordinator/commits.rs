@@ -9,7 +9,6 @@ use crate::TransactionState;
 
 impl Coordinator {
     /// The partitions of a transaction, from the append of its prepared commit until its last marker is written.
-    #[doc(hidden)]
     #[must_use]
     pub fn unfinished_commit(&self, id: &str) -> Option<&BTreeSet<TopicPartition>> {
         let transaction = if self
@@ -26,7 +25,6 @@ impl Coordinator {
     }
 
     /// The transactional ids that are prepared to commit or to abort.
-    #[doc(hidden)]
     pub fn prepared_ids(&self) -> impl Iterator<Item = &Arc<str>> {
         self.missing_markers.keys()
     }

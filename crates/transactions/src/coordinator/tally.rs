@@ -9,7 +9,6 @@ use crate::transaction::{Transaction, TransactionState};
 
 /// The events since the last call of [`Coordinator::take_tally`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Tally {
     /// Transactions whose abort was started because they had timed out.
     pub timeouts: u64,

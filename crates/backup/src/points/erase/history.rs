@@ -27,7 +27,6 @@ impl Erasure {
     ///
     /// # Errors
     /// When the store fails, or the newest restore point is unreadable, lacks the topic, or lacks some of its records.
-    #[doc(hidden)]
     pub async fn plan_history(
         bucket: &Bucket,
         filter: &Filter,

@@ -6,7 +6,6 @@ use crate::{PartitionStatus, Tool, TopicStatus, listed};
 
 /// The forks of the selected topics.
 #[derive(Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Stopped {
     /// Whether the listed partitions were opened. Those of a plan may still advance.
     pub(super) executed: bool,

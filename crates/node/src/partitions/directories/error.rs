@@ -7,7 +7,6 @@ use ottla_storage::{Fault, StorageError, directory::DirectoryError as StorageDir
 
 /// Why a partition's directory cannot be used.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "each variant is the error it holds")]
 pub enum DirectoryError {
     #[error(transparent)]

@@ -75,7 +75,6 @@ impl History {
 impl Directories {
     /// Whether the node has had directories besides that of the metadata log, and all that are configured are empty or
     /// unreadable. Only they could show that the node has run with another metadata log since.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_have_outdated_metadata(&self) -> bool {
         let is_other = |id: Uuid| Some(id) != self.history.metadata_id;

@@ -38,21 +38,18 @@ pub(super) struct Latest {
 
 impl Directories {
     /// The file system for the node's other files. It erases kept replicas before it refuses a write.
-    #[doc(hidden)]
     #[must_use]
     pub fn file_system(&self) -> Arc<dyn FileSystem> {
         Arc::clone(&self.fs)
     }
 
     /// The replicas of deleted topics. Their roots have the order of [`Self::all`].
-    #[doc(hidden)]
     #[must_use]
     pub fn kept(&self) -> &KeptReplicas {
         &self.kept
     }
 
     /// Sets the image whose notes decide about the replicas of deleted topics.
-    #[doc(hidden)]
     pub fn use_notes(&self, image: &Image, config: Arc<BrokerConfig>) {
         *self.latest.lock() = Some(Arc::new(Latest {
             image: image.clone(),

@@ -14,7 +14,6 @@ use crate::support::Counter;
 
 /// The state of a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DirectoryMetrics {
     /// Whether the journal accepts commits.
     pub has_journal: bool,

@@ -52,7 +52,6 @@ pub(super) fn spaces(kept: &Arc<KeptReplicas>, handles: &[LogDirectory]) -> Vec<
 
 impl Directory {
     /// The account of its volume at the last measurement, which is a few seconds old. Does not access the disk.
-    #[doc(hidden)]
     #[must_use]
     pub fn account(&self) -> Option<Account> {
         self.space.volume().latest()

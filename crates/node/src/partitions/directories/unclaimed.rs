@@ -95,7 +95,6 @@ impl UnclaimedReplicas {
 
 impl Directories {
     /// Lets the start delete the replicas that were moved or deleted while this node was down.
-    #[doc(hidden)]
     pub fn use_removals(&self, removals: Option<Removals>) {
         *self.unclaimed.removals.lock() = removals;
     }

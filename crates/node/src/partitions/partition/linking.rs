@@ -14,7 +14,6 @@ use crate::partitions::output::Output;
 
 /// The state of a led partition, for its link.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct MirrorPosition {
     /// The leader epoch.
     pub epoch: LeaderEpoch,
@@ -28,7 +27,6 @@ pub struct MirrorPosition {
 
 impl Partition {
     /// `None` unless this broker leads the partition. Never blocks.
-    #[doc(hidden)]
     #[must_use]
     pub fn mirror_position(&self) -> Option<MirrorPosition> {
         let (epoch, state) = (self.leader_epoch(), self.config.load().mirror_state());
@@ -54,7 +52,6 @@ impl Partition {
     ///
     /// # Errors
     /// The reason for a refusal.
-    #[doc(hidden)]
     pub fn append_mirrored(
         self: &Arc<Self>,
         now: Now,
@@ -73,7 +70,6 @@ impl Partition {
     ///
     /// # Errors
     /// When the topic is no copy that follows its source, or the log cannot be changed.
-    #[doc(hidden)]
     pub fn raise_mirrored_start(
         self: &Arc<Self>,
         now: Now,

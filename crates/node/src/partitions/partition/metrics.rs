@@ -16,7 +16,6 @@ use crate::{
 
 /// The state of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReplicaMetrics {
     /// The index of the partition.
     pub index: PartitionIndex,
@@ -37,16 +36,13 @@ pub struct ReplicaMetrics {
     /// The committed records that this follower lacks, if its leader has answered.
     pub lag: Option<i64>,
     /// The offsets between the last stable offset and the high watermark.
-    #[doc(hidden)]
     pub unstable_offsets: i64,
     /// The producers whose state is kept.
-    #[doc(hidden)]
     pub producers: usize,
 }
 
 /// The replication of a partition, as its leader sees it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaderMetrics {
     /// The number of replicas, without those that a reassignment adds.
     pub replicas: usize,
