@@ -5,7 +5,9 @@ use std::{fs, path::Path};
 
 /// Runs `run` on every file of the corpus of `target`. The last file named is the one that failed.
 pub(crate) fn replay(target: &str, run: fn(&[u8])) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fuzz/corpus");
+    let folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let mut corpora = folders.map(|folder| folder.join("fuzz/corpus"));
+    let root = corpora.find(|corpus| corpus.is_dir()).unwrap();
     let mut count = 0;
     for entry in fs::read_dir(root.join(target)).unwrap() {
         let path = entry.unwrap().path();

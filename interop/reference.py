@@ -18,9 +18,9 @@ from lab.apache import NEWEST, Apache, cache_folder
 ROOT = Path(__file__).resolve().parents[1]
 # Each recording, with the program in interop/recordings that prints it, and that program's arguments.
 SECURITY = {
-    "crates/security/tests/data/names.jsonl": ("Vectors.java",),
-    "crates/security/tests/data/tokens.jsonl": ("Tokens.java",),
-    "crates/tls/tests/data/keystores.jsonl": ("Keystores.java", str(ROOT / "crates/tls/tests/stores")),
+    "crates/server/security/tests/data/names.jsonl": ("Vectors.java",),
+    "crates/server/security/tests/data/tokens.jsonl": ("Tokens.java",),
+    "crates/server/tls/tests/data/keystores.jsonl": ("Keystores.java", str(ROOT / "crates/server/tls/tests/stores")),
 }
 
 

@@ -18,7 +18,7 @@ import org.apache.kafka.common.errors.RebalanceInProgressException;
 
 /**
  * A producer and a member of a group at the client's defaults. They go on until standard input ends, whatever happens to
- * the brokers, and print what they do and are told, as crates/testkit/src/history/notes.rs reads it.
+ * the brokers, and print what they do and are told, as crates/tools/testkit/src/history/notes.rs reads it.
  */
 final class Stream {
     private static final Duration POLL = Duration.ofMillis(100);

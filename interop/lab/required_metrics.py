@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-TABLE = Path(__file__).resolve().parents[2] / "crates/metrics/tests/data/required.tsv"
+TABLE = Path(__file__).resolve().parents[2] / "crates/server/metrics/tests/data/required.tsv"
 SAMPLE = re.compile(r"([A-Za-z_:][\w:]*)(?:\{(.*)\})?\s+\S+")
 LABEL = re.compile(r'([A-Za-z_]\w*)="(?:\\.|[^"\\])*"')
 SUFFIX = re.compile(r"_(count|sum|bucket|total|created|info)$")

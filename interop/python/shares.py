@@ -2,7 +2,7 @@
 
     shares.py PORT FILE...
 
-The language of the files is that of `crates/shares/tests/script`, whose recorded answers are made
+The language of the files is that of `crates/server/shares/tests/script`, whose recorded answers are made
 with this program. Files in a folder `partition` are about one share partition, those in a folder
 `coordinator` about the share coordinator. Each file has its own topic and group. The broker needs
 record locks of ten seconds, and has to allow shorter ones.

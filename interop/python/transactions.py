@@ -2,7 +2,7 @@
 
     transactions.py PORT FILE...
 
-The language of the files is that of `crates/transactions/tests/script`, whose recorded answers are
+The language of the files is that of `crates/server/transactions/tests/script`, whose recorded answers are
 made with this program. The coordinator must be new, and have a topic `a` with 4 partitions.
 """
 

@@ -47,7 +47,7 @@ pub(crate) fn strays(settings: &str, place: &str, text: &str) -> Vec<String> {
     // Tests spell the values out, so that they notice a change. The configuration's schema declares the types of all settings.
     let exempt = [
         "/tests",
-        "crates/testkit/",
+        "crates/tools/testkit/",
         "config/src/schema/table/",
         TABLE,
     ];
@@ -119,15 +119,15 @@ mod tests {
             r#"join("ottla.new-file")"#,
             r#"format!("ottla-drained-{id}")"#,
         ] {
-            assert_eq!(count("crates/node/src/a.rs", line), 1, "{line}");
-            assert_eq!(count("crates/node/tests/a.rs", line), 0, "{line}");
+            assert_eq!(count("crates/server/node/src/a.rs", line), 1, "{line}");
+            assert_eq!(count("crates/server/node/tests/a.rs", line), 0, "{line}");
         }
         for line in [
             r#"get("ottla.log.format")"#,
             "const SIZE_TAG: u32 = 0;",
             "// 0x4f43",
         ] {
-            assert_eq!(count("crates/node/src/a.rs", line), 0, "{line}");
+            assert_eq!(count("crates/server/node/src/a.rs", line), 0, "{line}");
         }
     }
 

@@ -6,7 +6,7 @@
 //! docs, and files that are too long. Reports all findings.
 
 mod assertions;
-mod crate_groups;
+mod crates;
 mod docs;
 mod footprint;
 mod functions;
@@ -126,8 +126,8 @@ pub fn run(root: &Path) -> Result<(), TidyError> {
     }
     findings.extend(docs::check(root, &files)?);
     let manifest = read(&root.join("Cargo.toml"))?;
-    findings.extend(crate_groups::check(root, &manifest)?);
-    findings.extend(signatures::check(root, &manifest)?);
+    findings.extend(crates::check(root)?);
+    findings.extend(signatures::check(root)?);
     for path in files {
         let place = path
             .strip_prefix(root)
@@ -163,9 +163,8 @@ fn read(path: &Path) -> Result<String, TidyError> {
 fn manifests(root: &Path) -> Result<BTreeMap<String, BTreeSet<String>>, TidyError> {
     let mut found = BTreeMap::new();
     let mut folders = vec![root.join("benches")];
-    for top in ["crates", "bins"] {
-        folders.extend(entries(&root.join(top))?);
-    }
+    folders.extend(crates::folders(root)?);
+    folders.extend(entries(&root.join("bins"))?);
     for folder in folders {
         let path = folder.join("Cargo.toml");
         if path.is_file() {
@@ -191,7 +190,7 @@ fn edges_of(manifest: &str) -> BTreeSet<String> {
         if let Some(rest) = line.strip_prefix("ottla-").filter(|_| inside) {
             edges.insert(
                 rest.chars()
-                    .take_while(char::is_ascii_alphanumeric)
+                    .take_while(|c| c.is_ascii_alphanumeric() || *c == '-')
                     .collect(),
             );
         }

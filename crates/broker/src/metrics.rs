@@ -54,7 +54,7 @@ struct Shared {
     #[cfg(feature = "tiering")]
     store: store::StoreMetrics,
     #[cfg(feature = "linking")]
-    links: OnceLock<Weak<ottla_linking::Service>>,
+    links: OnceLock<Weak<ottla_cluster_links::Service>>,
     remote_totals: Mutex<tiering::Totals>,
     /// Locked for a whole scrape, and by nothing else.
     meters: Mutex<Meters<RateKey>>,
@@ -112,7 +112,7 @@ impl NodeMetrics {
     }
 
     #[cfg(feature = "linking")]
-    pub(crate) fn attach_links(&self, service: &Arc<ottla_linking::Service>) {
+    pub(crate) fn attach_links(&self, service: &Arc<ottla_cluster_links::Service>) {
         self.0.links.get_or_init(|| Arc::downgrade(service));
     }
 

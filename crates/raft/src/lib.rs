@@ -20,7 +20,7 @@
 //!
 //! [`Raft`] is responsible for electing the leader, for deciding which records are committed, and for the order
 //! of disk writes and messages. It is not responsible for records, files or sockets: the state machine
-//! deals in offsets and epochs, and its caller (in Ottla, `crates/quorum`) appends, reads,
+//! deals in offsets and epochs, and its caller (in Ottla, `crates/server/quorum`) appends, reads,
 //! syncs and sends. The only record contents that it knows are the voter sets.
 //!
 //! - Q1: a node votes at most once in an epoch, and only for a candidate whose log is as up to date as its own

@@ -1,5 +1,5 @@
 //! Requests and responses between the nodes of the quorum, without their wire format, which
-//! `crates/quorum/src/raft_wire.rs` adds.
+//! `crates/server/quorum/src/raft_wire.rs` adds.
 //!
 //! The cluster id and the topic-partition of a request are checked there too.
 //!

@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/cli/src/shared/perf/date_format.rs"]
+#[path = "../../../crates/tools/cli/src/shared/perf/date_format.rs"]
 mod date_format;
 
 use jiff::{Timestamp, tz::TimeZone};

@@ -1,8 +1,8 @@
 #![no_main]
 
-#[path = "../../../crates/cli/src/tools/console_producer/json.rs"]
+#[path = "../../../crates/tools/cli/src/tools/console_producer/json.rs"]
 mod json;
-#[path = "../../../crates/cli/src/tools/console_producer/quote.rs"]
+#[path = "../../../crates/tools/cli/src/tools/console_producer/quote.rs"]
 mod quote;
 
 use ottla_operations::records::Record;

@@ -1,8 +1,8 @@
 #![no_main]
 
-#[path = "../../../crates/cli/src/shared/schema_type.rs"]
+#[path = "../../../crates/tools/cli/src/shared/schema_type.rs"]
 mod schema_type;
-#[path = "../../../crates/cli/src/tools/console_producer/utf16.rs"]
+#[path = "../../../crates/tools/cli/src/tools/console_producer/utf16.rs"]
 mod utf16;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,11 +1,11 @@
 #![no_main]
 
-#[path = "../../../crates/operations/src/records/cursor.rs"]
+#[path = "../../../crates/tools/operations/src/records/cursor.rs"]
 #[allow(dead_code, reason = "only the parser is used")]
 mod cursor;
-#[path = "../../../crates/console/src/pages/records/syntax/input.rs"]
+#[path = "../../../crates/services/console/src/pages/records/syntax/input.rs"]
 mod input;
-#[path = "../../../crates/console/src/pages/records/syntax/json.rs"]
+#[path = "../../../crates/services/console/src/pages/records/syntax/json.rs"]
 mod json;
 
 libfuzzer_sys::fuzz_target!(|data: (&str, &[u8])| {

@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|data: &[u8]| ottla_linking::fuzz(data));
+libfuzzer_sys::fuzz_target!(|data: &[u8]| ottla_cluster_links::fuzz(data));

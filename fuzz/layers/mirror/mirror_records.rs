@@ -1,7 +1,7 @@
 //! The key and value of a heartbeat, a checkpoint or an offset sync, or of its header.
 #![no_main]
 
-#[path = "../../../crates/mirror/src/format.rs"]
+#[path = "../../../crates/services/mirror-maker/src/format.rs"]
 mod format;
 
 use format::{Checkpoint, Heartbeat, OffsetSync, RemoteId};

@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/operations/tests/suite/fuzzed.rs"]
+#[path = "../../../crates/tools/operations/tests/suite/fuzzed.rs"]
 mod fuzzed;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::json_query(data));

@@ -1,10 +1,10 @@
 #![no_main]
 
-#[path = "../../../crates/rest/src/json/compact.rs"]
+#[path = "../../../crates/services/rest/src/json/compact.rs"]
 mod compact;
-#[path = "../../../crates/rest/src/read/event_id.rs"]
+#[path = "../../../crates/services/rest/src/read/event_id.rs"]
 mod event_id;
-#[path = "../../../crates/rest/src/produce/splitter.rs"]
+#[path = "../../../crates/services/rest/src/produce/splitter.rs"]
 #[allow(dead_code, reason = "only the parser is used")]
 mod splitter;
 

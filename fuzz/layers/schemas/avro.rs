@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/schemas/tests/avro/fuzzed.rs"]
+#[path = "../../../crates/services/schemas/tests/avro/fuzzed.rs"]
 mod fuzzed;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::avro(data));

@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/schemas/tests/formats/fuzzed.rs"]
+#[path = "../../../crates/services/schemas/tests/formats/fuzzed.rs"]
 mod fuzzed;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::protobuf(data));

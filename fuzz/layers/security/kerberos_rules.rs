@@ -1,9 +1,9 @@
 #![no_main]
 #![allow(dead_code, reason = "one file of functions for all targets of a crate")]
 
-#[path = "../../../crates/security/tests/sasl/fuzzed.rs"]
+#[path = "../../../crates/server/security/tests/sasl/fuzzed.rs"]
 mod fuzzed;
-#[path = "../../../crates/security/tests/sasl/world.rs"]
+#[path = "../../../crates/server/security/tests/sasl/world.rs"]
 mod world;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::kerberos_rules(data));

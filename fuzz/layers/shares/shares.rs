@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/shares/tests/fuzzed/mod.rs"]
+#[path = "../../../crates/server/shares/tests/fuzzed/mod.rs"]
 mod fuzzed;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::shares(data));

@@ -1,6 +1,6 @@
 #![no_main]
 
-#[path = "../../../crates/transactions/tests/fuzzed/mod.rs"]
+#[path = "../../../crates/server/transactions/tests/fuzzed/mod.rs"]
 mod fuzzed;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| fuzzed::transactions(data));

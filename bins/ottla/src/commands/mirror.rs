@@ -16,7 +16,9 @@ use std::{
 use axum::{Router, http::header::CONTENT_TYPE, routing::get};
 use clap::{Parser, ValueHint};
 use ottla_cli::{Io, parse_arguments};
-use ottla_mirror::{ConfigError, Flow, Mirror, MirrorConfig, MirrorError, Monitor, ParseOptions};
+use ottla_mirror_maker::{
+    ConfigError, Flow, Mirror, MirrorConfig, MirrorError, Monitor, ParseOptions,
+};
 use tokio::net::TcpListener;
 use tracing::{error, info, warn};
 

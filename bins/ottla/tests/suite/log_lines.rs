@@ -76,9 +76,9 @@ fn json_lines_have_the_url_of_the_admin_listener() {
 }
 
 /// The sources whose messages can reach the log of the server, the console or the mirror.
-const LOGGING: &str = "bins/ottla crates/broker crates/console crates/groups crates/http crates/links crates/login \
-    crates/metadata crates/mirror crates/net crates/node crates/quorum crates/raft crates/replication crates/security \
-    crates/shares crates/storage crates/tls crates/transactions";
+const LOGGING: &str = "bins/ottla crates/broker crates/services/console crates/groups crates/server/http crates/server/interbroker crates/server/login \
+    crates/metadata crates/services/mirror-maker crates/server/net crates/server/node crates/server/quorum crates/raft crates/replication crates/server/security \
+    crates/server/shares crates/storage crates/server/tls crates/server/transactions";
 
 /// The lines below `path` that format a value for programmers, outside of tests, assertions and `Debug` itself.
 fn find_debug_formatting(path: &Path, found: &mut Vec<String>) {

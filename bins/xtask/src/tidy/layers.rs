@@ -79,9 +79,7 @@ impl<'t> Layers<'t> {
 
 /// The crate of a source file, and the path of its module. The path of the crate root is empty.
 fn module_path(place: &str) -> Option<(&str, Vec<&str>)> {
-    let package = place
-        .strip_prefix("crates/")
-        .or_else(|| place.strip_prefix("bins/"))?;
+    let package = super::crates::within_group(place).or_else(|| place.strip_prefix("bins/"))?;
     let (krate, file) = package.split_once("/src/")?;
     let mut path: Vec<_> = file.strip_suffix(".rs")?.split('/').collect();
     if path == ["lib"] || path == ["main"] || path.last() == Some(&"mod") {

@@ -1,4 +1,4 @@
-//! Checks that no new function has a tuple of parameters, and that none in a core or server crate fails with a bare `String`.
+//! Checks that no new function has a tuple of parameters, and that none fails with a bare `String` outside the folders in [`UNTYPED`].
 //!
 //! [`OLDER`] lists the functions that are older than these rules. A line has the crate, the type or trait, the function's name and the
 //! names of its parameters, but no file. Each line excuses one function, and a line that excuses none is a finding.
@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    Finding, TidyError, crate_groups, entries,
+    Finding, TidyError, crates, entries,
     functions::{self, Function},
     read,
     tokens::{self, Token, split_list},
@@ -17,8 +17,8 @@ mod tests;
 
 const OLDER: &str = "bins/xtask/older-signatures.txt";
 
-/// The groups of crates whose errors need a type.
-const TYPED_GROUPS: [&str; 2] = ["Core", "Server"];
+/// The folders in which functions may fail with a `String`.
+const UNTYPED: [&str; 4] = ["bins", "crates/client", "crates/services", "crates/tools"];
 
 struct Rule {
     /// The first word of the rule's lines in [`OLDER`].
@@ -42,16 +42,15 @@ struct Violation {
     finding: Finding,
 }
 
-/// Checks the sources of the crates and programs below `root`. `manifest` is the text of the workspace's `Cargo.toml`.
-pub(super) fn check(root: &Path, manifest: &str) -> Result<Vec<Finding>, TidyError> {
+/// Checks the sources of the crates and programs below `root`.
+pub(super) fn check(root: &Path) -> Result<Vec<Finding>, TidyError> {
     let (mut violations, mut findings) = (Vec::new(), Vec::new());
-    for folder in [entries(&root.join("crates"))?, entries(&root.join("bins"))?].concat() {
+    for folder in [crates::folders(root)?, entries(&root.join("bins"))?].concat() {
         let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let groups = crate_groups::of_member(manifest, &name);
         let mut checker = Checker {
             root,
             name: &name,
-            needs_typed_errors: groups.iter().any(|it| TYPED_GROUPS.contains(it)),
+            needs_typed_errors: !UNTYPED.iter().any(|it| folder.starts_with(root.join(it))),
             violations: Vec::new(),
             test_modules: Vec::new(),
             findings: &mut findings,

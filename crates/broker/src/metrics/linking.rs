@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_linking::{Service, State, Status, TopicStatus};
+use ottla_cluster_links::{Service, State, Status, TopicStatus};
 use ottla_metrics::{Scrape, catalog::linking};
 
 pub(super) fn collect(scrape: &mut Scrape, service: &Service) {

@@ -10,7 +10,7 @@ mod login;
 use std::{collections::BTreeMap, fmt, io, sync::Arc, time::Duration};
 
 use ottla_config::BrokerConfig;
-use ottla_links::{Address, LinkEvent, LinkId, LinkOrder};
+use ottla_interbroker::{Address, LinkEvent, LinkId, LinkOrder};
 use ottla_protocol::{Frame, FrameError};
 use ottla_types::{Saturate, text::Escaped};
 use parking_lot::Mutex;

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_linking::{Service, Subject};
+use ottla_cluster_links::{Service, Subject};
 use ottla_metadata::{Image, state::ConfigKind};
 use ottla_node::{MirrorReporter, Resource};
 use ottla_types::cluster_mirror::{MirrorState, STATE, STATE_TOPIC};

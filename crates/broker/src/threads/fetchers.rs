@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_links::{LinkEvent, LinkId};
+use ottla_interbroker::{LinkEvent, LinkId};
 use ottla_node::{FetcherGroup, Node, PeerClient as _};
 use parking_lot::RwLock;
 use tokio::{

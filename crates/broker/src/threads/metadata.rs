@@ -12,7 +12,7 @@ use std::{
 };
 
 use crossbeam_channel::{Receiver, Sender};
-use ottla_links::{LinkEvent, LinkId, LinkOrder};
+use ottla_interbroker::{LinkEvent, LinkId, LinkOrder};
 use ottla_node::Node;
 use ottla_node::health::{Problem, Raised, Severity};
 use ottla_quorum::{MetadataCommand, MetadataLogError, MetadataRequest, Quorum, QuorumOutput};

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use crossbeam_channel::{Receiver, after, never, unbounded};
-use ottla_links::{LinkEvent, LinkId};
+use ottla_interbroker::{LinkEvent, LinkId};
 use ottla_node::{Node, PeerClient};
 use tokio::runtime::Handle;
 

@@ -194,12 +194,12 @@ impl Usage {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let mut files = Vec::new();
         for package in [
-            "crates/security",
-            "crates/node",
-            "crates/quorum",
+            "crates/server/security",
+            "crates/server/node",
+            "crates/server/quorum",
             "crates/broker",
             "crates/metadata",
-            "crates/tls",
+            "crates/server/tls",
             "bins/ottla",
         ] {
             read_code(&root.join(package).join("src"), &mut files);

@@ -8,7 +8,7 @@ use std::{
 use clap::{ArgGroup, Parser, ValueHint};
 use ottla_cli::Io;
 use ottla_config::Properties;
-use ottla_mirror::{MirrorConfig, ParseOptions};
+use ottla_mirror_maker::{MirrorConfig, ParseOptions};
 
 use crate::environment::Environment;
 

@@ -2,7 +2,7 @@
 
 use std::{io, time::Duration};
 
-use ottla_mirror::{Monitor, Snapshot};
+use ottla_mirror_maker::{Monitor, Snapshot};
 use rustix::{process::getpgrp, termios};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};

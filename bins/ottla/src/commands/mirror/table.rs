@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
-use ottla_mirror::{FlowSnapshot, PartitionSnapshot, Snapshot, TopicSnapshot};
+use ottla_mirror_maker::{FlowSnapshot, PartitionSnapshot, Snapshot, TopicSnapshot};
 
 /// The widest column of names. Longer names are cut.
 const MAX_NAME: usize = 40;
@@ -275,7 +275,7 @@ fn count(number: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_mirror::ClusterSnapshot;
+    use ottla_mirror_maker::ClusterSnapshot;
 
     use super::*;
 

@@ -7,7 +7,10 @@ use tempfile::TempDir;
 use super::tls_address;
 use crate::server::{Server, binary, command, overrides};
 
-const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/tls/tests/stores");
+const STORES: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../crates/server/tls/tests/stores"
+);
 const REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation=true";
 
 fn key_store() -> [String; 2] {

@@ -2,7 +2,7 @@
 
 use ottla_broker::{Builder, EmbeddedCluster};
 use ottla_client::{Admin, AlterConfig, ClientConfig, ClientError, ConfigResource};
-use ottla_mirror::{Mirror, MirrorConfig};
+use ottla_mirror_maker::{Mirror, MirrorConfig};
 use ottla_test_wait::{block_on, retry};
 use serde_json::json;
 

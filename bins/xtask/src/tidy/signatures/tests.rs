@@ -1,18 +1,10 @@
-//! Checks small workspaces, in which `log` is a core crate, `net` a server crate, and `cli` a tool.
+//! Checks small workspaces, in which `log` is a supported crate, `net` a server crate, and `cli` a tool.
 
 use std::fs;
 
 use tempfile::TempDir;
 
 use super::*;
-
-const MANIFEST: &str = r#"
-    # Core: formats.
-    "crates/log",
-    # Server: sockets.
-    "crates/net",
-    # Tools and tests: commands.
-    "crates/cli","#;
 
 const LIB: &str = "crates/log/src/lib.rs";
 
@@ -24,7 +16,7 @@ fn findings(older: &str, files: &[(&str, &str)]) -> Vec<Finding> {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    check(root.path(), MANIFEST).unwrap()
+    check(root.path()).unwrap()
 }
 
 fn places(older: &str, files: &[(&str, &str)]) -> Vec<String> {
@@ -108,14 +100,15 @@ fn other_uses_of_a_string_are_accepted() {
 }
 
 #[test]
-fn only_core_and_server_crates_need_typed_errors() {
+fn only_supported_and_server_crates_need_typed_errors() {
     let source = "fn f() -> Result<(), String> {}\nfn g((a, b): Pair) {}";
-    let paths = ["crates/cli", "crates/net", "bins/ottla"].map(|it| format!("{it}/src/lib.rs"));
+    let paths = ["crates/tools/cli", "crates/server/net", "bins/ottla"]
+        .map(|it| format!("{it}/src/lib.rs"));
     let files = paths.each_ref().map(|it| (it.as_str(), source));
     let expected = [
-        "crates/cli/src/lib.rs:2",
-        "crates/net/src/lib.rs:1",
-        "crates/net/src/lib.rs:2",
+        "crates/server/net/src/lib.rs:1",
+        "crates/server/net/src/lib.rs:2",
+        "crates/tools/cli/src/lib.rs:2",
         "bins/ottla/src/lib.rs:2",
     ];
     assert_eq!(places("", &files), expected);
@@ -150,8 +143,8 @@ fn a_line_excuses_one_function_in_any_file_of_its_crate() {
     assert_eq!(places(older, &[moved]), [""; 0]);
     assert_eq!(places(older, &[(LIB, source), moved]).len(), 1);
     assert_eq!(
-        places(older, &[("crates/net/src/lib.rs", source)]),
-        ["crates/net/src/lib.rs:1", OLDER]
+        places(older, &[("crates/server/net/src/lib.rs", source)]),
+        ["crates/server/net/src/lib.rs:1", OLDER]
     );
 }
 

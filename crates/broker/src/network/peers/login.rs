@@ -5,7 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use ottla_links::{
+use ottla_interbroker::{
     Address, LinkEvent, LinkId,
     sasl::{self, LoginFault},
 };

@@ -1,6 +1,6 @@
 //! The links' part of the health report. Each broker reports the partitions that it leads, and one broker the rest.
 
-use ottla_linking::{LinkStatus, State, Status, Subject, TopicStatus};
+use ottla_cluster_links::{LinkStatus, State, Status, Subject, TopicStatus};
 use ottla_node::health::{HealthSource, LASTING, Problem, Severity};
 use ottla_types::{
     Mono,

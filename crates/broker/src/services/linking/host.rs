@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use ottla_linking::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View};
+use ottla_cluster_links::{AppendKind, Host, LocalTopic, OpenTransaction, Position, Replica, View};
 use ottla_metadata::{
     Consent, Image,
     state::{ConfigKind, Topic},
