@@ -296,8 +296,10 @@ fn url(address: SocketAddr, is_tls: bool) -> String {
 }
 
 fn options(tls: Option<ottla_tls::SharedContext>) -> ottla_http::Options {
-    let mut options = ottla_http::Options::default();
-    options.tls = tls;
+    let mut options = ottla_http::Options {
+        tls,
+        ..ottla_http::Options::default()
+    };
     // Visitors must not take the descriptors that logs and connections need.
     let limits = &mut options.limits;
     limits.connections = limits.connections.min(descriptors::for_visitors()).max(8);

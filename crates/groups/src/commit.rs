@@ -3,7 +3,7 @@
 //! Spec: KIP-848 and KIP-1071 (member epochs), KIP-1251 (an older epoch is enough for partitions that the member
 //! had then).
 
-use std::{iter::repeat, sync::Arc};
+use std::sync::Arc;
 
 use ottla_protocol::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetDeleteResponse, TxnOffsetCommitRequest,

@@ -18,7 +18,7 @@ use ottla_types::{
 use crate::{
     classic::group::Group,
     config::{ConfigError, GroupConfig, OwnSettings},
-    consumer::{self, ConsumerGroups, TopicFilter},
+    consumer::{self, ConsumerGroups},
     journal::{Context, Journal, Output, Write},
     member_ids::MemberIds,
     occupancy::Occupancy,

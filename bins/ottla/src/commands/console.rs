@@ -89,8 +89,10 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     let file = properties(arguments.command_config.as_deref(), environment)?;
     let mut access = Access::of(arguments, &file)?;
     let registry = registry::transport(arguments, &file, &mut access.warnings)?;
-    let mut options = ottla_http::Options::default();
-    options.tls = server_tls(arguments)?;
+    let options = ottla_http::Options {
+        tls: server_tls(arguments)?,
+        ..ottla_http::Options::default()
+    };
     let scheme = if options.tls.is_some() {
         "https"
     } else {

@@ -160,7 +160,6 @@ fn load(arguments: &Arguments, environment: Environment) -> Result<MirrorConfig,
             ERROR,
             format!("{error} List two clusters, and set SOURCE->TARGET.enabled=true."),
         ),
-        _ => Failure(ERROR, error.to_string()),
     })
 }
 

@@ -58,13 +58,14 @@ impl Pki {
 
     /// The settings of a client that trusts the authority.
     fn client(&self, key_store: Option<PathBuf>) -> Settings {
-        let mut settings = Settings::default();
-        settings.trust_store = Some(TrustStore::Pem(self.authority.certificate()));
-        settings.key_store = key_store.map(|path| KeyStore::PemFile {
-            path,
-            key_password: None,
-        });
-        settings
+        Settings {
+            trust_store: Some(TrustStore::Pem(self.authority.certificate())),
+            key_store: key_store.map(|path| KeyStore::PemFile {
+                path,
+                key_password: None,
+            }),
+            ..Settings::default()
+        }
     }
 
     /// The settings of a server with the listeners PLAINTEXT and TLS, and the key store `server.pem`.

@@ -56,8 +56,10 @@ fn a_node_with_tls_reaches_itself_without_its_advertised_address() {
     ]));
     let _server = Server::spawn(command, directory);
 
-    let mut tls = Settings::default();
-    tls.trust_store = Some(TrustStore::Pem(authority.certificate()));
+    let tls = Settings {
+        trust_store: Some(TrustStore::Pem(authority.certificate())),
+        ..Settings::default()
+    };
     let client =
         Connector::from(ClientConfig::new(&format!("localhost:{}", mapped.port())).unwrap());
     let client = client

@@ -8,10 +8,7 @@ use std::{
 use ottla_node::Node;
 use ottla_protocol::{
     ApiKey, Frame, Reader, Records, Response, encode_response,
-    messages::{
-        self as m, RequestHeader, StreamsGroupHeartbeatResponse, TxnOffsetCommitRequest,
-        TxnOffsetCommitResponse,
-    },
+    messages::{self as m, RequestHeader},
 };
 use ottla_types::{ErrorCode, Mono};
 
@@ -490,10 +487,10 @@ fn add_partitions_to_txn(it: &mut Refused<'_>) -> Outcome {
 }
 
 fn txn_offset_commit(it: &mut Refused<'_>) -> Outcome {
-    use txn_offset_commit_response::{
+    use m::txn_offset_commit_response::{
         TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
     };
-    let request = TxnOffsetCommitRequest::decode(&mut it.body, it.version)?;
+    let request = m::TxnOffsetCommitRequest::decode(&mut it.body, it.version)?;
     let topics = each(request.topics, |topic| {
         with!(TxnOffsetCommitResponseTopic {
             name: topic.name,
@@ -506,7 +503,7 @@ fn txn_offset_commit(it: &mut Refused<'_>) -> Outcome {
             }),
         })
     });
-    it.answer(&with!(TxnOffsetCommitResponse { topics }))
+    it.answer(&with!(m::TxnOffsetCommitResponse { topics }))
 }
 
 fn create_topics(it: &mut Refused<'_>) -> Outcome {

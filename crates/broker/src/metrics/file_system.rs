@@ -387,10 +387,6 @@ impl File for TimedFile {
         });
     }
 
-    fn let_go(&self, offset: u64, len: u64) {
-        self.advise_unneeded(offset, len);
-    }
-
     fn begin_writing(&self, offset: u64, len: u64) {
         self.time(Operation::BeginWriting, || {
             self.inner.begin_writing(offset, len)

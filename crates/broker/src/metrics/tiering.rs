@@ -208,8 +208,10 @@ mod tests {
             (&[("a", 1), ("b", 2)], 16),
         ] {
             let counts = topics.iter().map(|&(name, bytes)| {
-                let mut counts = RemoteCounts::default();
-                counts.copy_bytes = bytes;
+                let counts = RemoteCounts {
+                    copy_bytes: bytes,
+                    ..RemoteCounts::default()
+                };
                 (name.into(), counts)
             });
             totals.update(&Vec::from_iter(counts));

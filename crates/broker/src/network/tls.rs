@@ -243,10 +243,11 @@ impl ListenerTls {
                 .get(key)
                 .is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
         };
-        let mut rotation = RotationRules::default();
-        rotation.allow_dn_changes = is_set("ssl.allow.dn.changes");
-        rotation.allow_san_changes = is_set("ssl.allow.san.changes");
-        rotation.is_between_nodes = config.identity.roles.broker && name == listeners.inter_broker;
+        let rotation = RotationRules {
+            allow_dn_changes: is_set("ssl.allow.dn.changes"),
+            allow_san_changes: is_set("ssl.allow.san.changes"),
+            is_between_nodes: config.identity.roles.broker && name == listeners.inter_broker,
+        };
         if rotation.is_between_nodes {
             context
                 .check_own_handshake()

@@ -383,8 +383,10 @@ async fn check_lagging_replica(
         }
     }
     let (source, site) = (store.source(), Site::start(store, None, false));
-    let mut options = Options::default();
-    options.backup = Some(newest.id.clone());
+    let options = Options {
+        backup: Some(newest.id.clone()),
+        ..Options::default()
+    };
     let (text, stops) = match Box::pin(Plan::make(source.clone(), &site.admin, &options)).await {
         Ok(plan) => (plan.to_string(), plan.has_obstacles()),
         Err(error) => (error.to_string(), true),
@@ -409,8 +411,10 @@ async fn check_lagging_replica(
 }
 
 async fn plan(source: &Source, admin: &Admin, point: &Point) -> Plan {
-    let mut options = Options::default();
-    options.backup = Some(point.name());
+    let options = Options {
+        backup: Some(point.name()),
+        ..Options::default()
+    };
     Box::pin(Plan::make(source.clone(), admin, &options))
         .await
         .unwrap()

@@ -190,8 +190,10 @@ impl History {
     /// the plan reports a shortfall.
     async fn check(&self, until: i64, kept: &[i64]) -> bool {
         let site = Site::start(&self.store, None, false);
-        let mut options = Options::default();
-        options.until = Some(until);
+        let options = Options {
+            until: Some(until),
+            ..Options::default()
+        };
         let plan = Box::pin(Plan::make(self.store.source(), &site.admin, &options));
         let plan = plan.await.unwrap();
         let (document, after) = (plan.document(), kept.partition_point(|it| *it <= until));

@@ -19,8 +19,8 @@ const LIMITS: [(ApiKey, i16); 5] = [
 /// The highest version of `api` that this client and a broker with the versions `theirs` both support.
 pub(super) fn highest_common(api: ApiKey, theirs: RangeInclusive<i16>) -> Option<i16> {
     let limit = LIMITS.into_iter().find(|(limited, _)| *limited == api);
-    let highest = limit.map_or(*theirs.end(), |(_, limit)| limit.min(*theirs.end()));
-    api.highest_common_version(*theirs.start()..=highest)
+    let limit = limit.map_or(i16::MAX, |(_, limit)| limit);
+    api.highest_common_version(*theirs.start()..=limit.min(*theirs.end()))
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Offsets survive the deletion of their topic, with transactions, failed appends and moves of the coordinator.
 
 use ottla_groups::{
-    Call, CallDetails, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue,
-    Now, Offset, Output, ProducerId, RequestToken, TopicId, TopicState, Uuid, is_saved_offset,
+    Call, Coordinator, ErrorCode, GroupConfig, GroupReply, GroupRequest, KeyValue, Now, Offset,
+    Output, ProducerId, RequestToken, TopicId, TopicState, Uuid, is_saved_offset,
     messages::{
         DeleteGroupsRequest, TxnOffsetCommitRequest,
         offset_fetch_request::OffsetFetchRequestGroup,

@@ -26,8 +26,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let config = ClientConfig::new(value("--bootstrap-server").unwrap_or("localhost:9092"))?;
     let mut connector = Connector::from(config);
     if let Some(path) = value("--ca") {
-        let mut settings = tls::Settings::default();
-        settings.trust_store = Some(tls::TrustStore::PemFile(path.into()));
+        let settings = tls::Settings {
+            trust_store: Some(tls::TrustStore::PemFile(path.into())),
+            ..tls::Settings::default()
+        };
         connector = connector.with_tls(&settings)?;
     }
     let mut console =

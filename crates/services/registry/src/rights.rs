@@ -141,7 +141,6 @@ impl Caller for Rights {
             Right::Write => WRITE,
             Right::Delete => DELETE,
             Right::AlterConfigs => ALTER_CONFIGS,
-            _ => return false,
         };
         match self.topics.get(topic) {
             _ if self.caller.is_none() => true,

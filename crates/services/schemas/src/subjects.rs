@@ -10,11 +10,11 @@
 //!
 //! let mut subjects = Subjects::default();
 //! let request = Request::parse("POST", "/subjects/names-value/versions", br#"{"schema": "\"string\""}"#).unwrap();
-//! for record in subjects.answer(&request, &Unrestricted::default()).records {
+//! for record in subjects.answer(&request, &Unrestricted).records {
 //!     subjects.apply(&record.key, record.value.as_deref(), 0).unwrap();
 //! }
 //! let request = Request::parse("GET", "/subjects", b"").unwrap();
-//! assert_eq!(subjects.answer(&request, &Unrestricted::default()).body, r#"["names-value"]"#);
+//! assert_eq!(subjects.answer(&request, &Unrestricted).body, r#"["names-value"]"#);
 //! # }
 //! ```
 //!

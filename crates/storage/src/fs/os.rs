@@ -273,10 +273,6 @@ impl File for OsFile {
         self.sync_data()
     }
 
-    fn let_go(&self, offset: u64, len: u64) {
-        self.advise_unneeded(offset, len);
-    }
-
     fn advise_unneeded(&self, offset: u64, len: u64) {
         platform::advise_unneeded(&self.file, offset, len);
     }

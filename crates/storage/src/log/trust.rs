@@ -264,10 +264,6 @@ impl File for WatchedFile {
         self.file.advise_unneeded(offset, len);
     }
 
-    fn let_go(&self, offset: u64, len: u64) {
-        self.advise_unneeded(offset, len);
-    }
-
     fn begin_writing(&self, offset: u64, len: u64) {
         self.file.begin_writing(offset, len);
     }

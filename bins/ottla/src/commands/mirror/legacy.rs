@@ -103,8 +103,10 @@ pub(crate) fn run(arguments: &Arguments, io: &Io) -> Result<(), String> {
     file.client("target", "producer", &arguments.producer)?;
     let text = file.finish();
 
-    let mut options = ParseOptions::default();
-    options.environment = Environment::read().into_variables();
+    let options = ParseOptions {
+        environment: Environment::read().into_variables(),
+        ..ParseOptions::default()
+    };
     let checked = MirrorConfig::parse_with(text.as_bytes(), &options);
     io.out.text(text);
     let config = checked.map_err(|error| {

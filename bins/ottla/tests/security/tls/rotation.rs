@@ -20,8 +20,10 @@ async fn set_location(server: &Server, path: &Path) -> Result<(), ClientError> {
 
 /// Whether a new connection gets a certificate from `authority`.
 async fn is_from(authority: &Authority, address: &str) -> bool {
-    let mut settings = ottla_tls::Settings::default();
-    settings.trust_store = Some(TrustStore::Pem(authority.certificate()));
+    let settings = ottla_tls::Settings {
+        trust_store: Some(TrustStore::Pem(authority.certificate())),
+        ..ottla_tls::Settings::default()
+    };
     match Admin::new(connector(address, &settings))
         .list_topics()
         .await

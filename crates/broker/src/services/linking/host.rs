@@ -207,10 +207,11 @@ impl Replica for Led {
         let open = producers
             .filter(|it| !is_copy || it.0.0 >= FIRST_RESTORED_PRODUCER)
             .filter_map(|(id, state)| {
-                let mut open = OpenTransaction::default();
-                open.first_offset = state.current_txn_first_offset?.0;
-                (open.producer, open.timestamp) = ((id.0, state.epoch.0), state.last_timestamp);
-                Some(open)
+                Some(OpenTransaction {
+                    first_offset: state.current_txn_first_offset?.0,
+                    producer: (id.0, state.epoch.0),
+                    timestamp: state.last_timestamp,
+                })
             });
         let mut open = Vec::from_iter(open);
         open.sort_unstable();

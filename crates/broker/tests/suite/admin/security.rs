@@ -24,9 +24,10 @@ fn write_key_store_until(path: &Path, expiry: i64) -> Settings {
     let authority = Authority::new("authority", 0..4_000_000_000).unwrap();
     let issued = authority.issue("node", &["127.0.0.1"], 0..expiry).unwrap();
     fs::write(path, issued.key_store().expose()).unwrap();
-    let mut settings = Settings::default();
-    settings.trust_store = Some(TrustStore::Pem(authority.certificate()));
-    settings
+    Settings {
+        trust_store: Some(TrustStore::Pem(authority.certificate())),
+        ..Settings::default()
+    }
 }
 
 fn with_key_store(directory: &Path) -> Builder {

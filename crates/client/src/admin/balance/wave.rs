@@ -312,10 +312,12 @@ mod tests {
 
     #[test]
     fn only_empty_replicas_wait_for_a_store_that_hangs() {
-        let mut report = TieringReport::default();
-        report.partitions = [0, 1]
-            .map(|it| PartitionReport::new("t".into(), PartitionIndex(it)))
-            .into();
+        let mut report = TieringReport {
+            partitions: [0, 1]
+                .map(|it| PartitionReport::new("t".into(), PartitionIndex(it)))
+                .into(),
+            ..TieringReport::default()
+        };
         report.partitions[0].local_bytes = 1;
         assert_eq!(waiting_for_store(4, &report), []);
         report.oldest_call = Some(Duration::from_secs(5));

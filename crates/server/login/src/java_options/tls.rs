@@ -201,12 +201,14 @@ impl System {
         let Some(option) = part("") else {
             return Ok(None);
         };
-        let mut alone = Settings::default();
-        alone.trust_store = Some(TrustStore::File {
-            path: option.value().into(),
-            format: part("Type").map_or("PKCS12", Property::value).to_owned(),
-            password: part("Password").map(|it| Secret::new(it.value())),
-        });
+        let alone = Settings {
+            trust_store: Some(TrustStore::File {
+                path: option.value().into(),
+                format: part("Type").map_or("PKCS12", Property::value).to_owned(),
+                password: part("Password").map(|it| Secret::new(it.value())),
+            }),
+            ..Settings::default()
+        };
         // A later error would name ssl.truststore.location, which is not set.
         Context::load(&alone).map_err(|error| {
             let cause = error.cause.map(|it| format!(": {it}")).unwrap_or_default();

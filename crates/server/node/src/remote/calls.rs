@@ -114,7 +114,6 @@ impl Calls {
             StoreRequest::Fetch(query) => (CallKind::Read, Some(&query.segment)),
             StoreRequest::Search(query) => (CallKind::Read, query.segments.first().map(|it| &it.0)),
             StoreRequest::LastChange(..) => (CallKind::LastChange, None),
-            _ => (CallKind::Read, None),
         };
         self.begin_as(now, kind, segment)
     }

@@ -8,11 +8,7 @@ use super::{
     call::Call,
     reply::{Parked, Reply},
 };
-use crate::{
-    admission::{Caller, ConnectionFacts},
-    node::Node,
-    partitions::Output,
-};
+use crate::{admission::Caller, node::Node, partitions::Output};
 
 /// A parked request that knows how it continues.
 pub(crate) trait WaitingRequest: fmt::Debug + Send {

@@ -348,7 +348,7 @@ fn only_a_confirmed_coordinator_denies_the_membership_of_a_transaction() {
         let request = m::TxnOffsetCommitRequest {
             transactional_id: "x".into(),
             group_id: "joined-elsewhere".into(),
-            generation_id: 3,
+            generation_id_or_member_epoch: 3,
             member_id: "member".into(),
             topics: vec![TxnOffsetCommitRequestTopic {
                 name: "t".into(),

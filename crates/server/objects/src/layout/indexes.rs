@@ -55,12 +55,13 @@ impl IndexRanges {
                 _ => Ok(Bytes::copy_from_slice(bytes)),
             }
         };
-        let mut indexes = SegmentIndexes::default();
-        indexes.offset = file(0)?;
-        indexes.time = file(1)?;
-        indexes.producer_snapshot = file(2)?;
-        indexes.leader_epochs = file(3)?;
-        indexes.transaction = file(4)?;
+        let indexes = SegmentIndexes {
+            offset: file(0)?,
+            time: file(1)?,
+            producer_snapshot: file(2)?,
+            leader_epochs: file(3)?,
+            transaction: file(4)?,
+        };
         Ok(indexes)
     }
 }

@@ -122,12 +122,13 @@ fn segment(number: u8, size: usize) -> RemoteSegment {
 }
 
 fn indexes() -> SegmentIndexes {
-    let mut indexes = SegmentIndexes::default();
-    indexes.time = contents(1, 24);
-    indexes.producer_snapshot = contents(2, 56);
-    indexes.leader_epochs = contents(3, 8);
-    indexes.transaction = contents(4, 34);
-    indexes
+    SegmentIndexes {
+        time: contents(1, 24),
+        producer_snapshot: contents(2, 56),
+        leader_epochs: contents(3, 8),
+        transaction: contents(4, 34),
+        ..SegmentIndexes::default()
+    }
 }
 
 fn key(segment: &RemoteSegment, kind: ObjectKind) -> String {

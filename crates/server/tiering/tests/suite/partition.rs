@@ -264,11 +264,13 @@ impl Partition {
         segment.size = active.log.len().try_into().unwrap();
         segment.max_timestamp = WallMs(active.largest.map_or(i64::MAX, |largest| largest.0));
         segment.is_txn_index_empty = active.transaction_index.is_empty() && !self.omits_empty_flag;
-        let mut indexes = SegmentIndexes::default();
-        indexes.offset = active.offset_index.into();
-        indexes.time = active.time_index.into();
-        indexes.transaction = active.transaction_index.into();
-        indexes.producer_snapshot = self.snapshot();
+        let indexes = SegmentIndexes {
+            offset: active.offset_index.into(),
+            time: active.time_index.into(),
+            transaction: active.transaction_index.into(),
+            producer_snapshot: self.snapshot(),
+            ..SegmentIndexes::default()
+        };
         self.store
             .memory
             .insert(&segment, active.log.into(), indexes);

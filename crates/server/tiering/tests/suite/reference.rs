@@ -88,12 +88,13 @@ fn load(segment: &RemoteSegment) -> (Bytes, SegmentIndexes) {
     let mut rest = Bytes::from(read("indexes"));
     let mut parts = (manifest.split("\"size\":").skip(1))
         .map(|text| rest.split_to(text.split('}').next().unwrap().parse().unwrap()));
-    let mut indexes = SegmentIndexes::default();
-    indexes.offset = parts.next().unwrap();
-    indexes.time = parts.next().unwrap();
-    indexes.producer_snapshot = parts.next().unwrap();
-    indexes.leader_epochs = parts.next().unwrap();
-    indexes.transaction = parts.next().unwrap_or_default();
+    let indexes = SegmentIndexes {
+        offset: parts.next().unwrap(),
+        time: parts.next().unwrap(),
+        producer_snapshot: parts.next().unwrap(),
+        leader_epochs: parts.next().unwrap(),
+        transaction: parts.next().unwrap_or_default(),
+    };
     (read("log").into(), indexes)
 }
 

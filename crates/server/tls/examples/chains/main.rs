@@ -24,8 +24,10 @@ fn main() {
     for _ in 0..number(2) {
         let case = generator.case();
         let role = case.host.map_or(Role::Client, Role::Server);
-        let mut settings = Settings::default();
-        settings.trust_store = Some(TrustStore::Pem(pki::pem("CERTIFICATE", &case.trusted)));
+        let settings = Settings {
+            trust_store: Some(TrustStore::Pem(pki::pem("CERTIFICATE", &case.trusted))),
+            ..Settings::default()
+        };
         let context = role.context(settings).map_err(|error| error.to_string());
         let verdict = context.and_then(|context| pki::judge(&context, role, &case.chain));
         let encode = |all: &[Vec<u8>]| Vec::from_iter(all.iter().map(|der| STANDARD.encode(der)));

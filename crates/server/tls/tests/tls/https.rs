@@ -9,14 +9,15 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::pki::{PEER_KEY, Template, chain_of, der::Der, pem};
 
 fn settings(own: &[Der], trusted: &[Der]) -> Settings {
-    let mut settings = Settings::default();
-    settings.trust_store = Some(TrustStore::Pem(pem("CERTIFICATE", trusted)));
-    settings.key_store = (!own.is_empty()).then(|| KeyStore::Pem {
-        key: Secret::new(pem("PRIVATE KEY", std::slice::from_ref(&PEER_KEY))),
-        certificate_chain: pem("CERTIFICATE", own),
-        key_password: None,
-    });
-    settings
+    Settings {
+        trust_store: Some(TrustStore::Pem(pem("CERTIFICATE", trusted))),
+        key_store: (!own.is_empty()).then(|| KeyStore::Pem {
+            key: Secret::new(pem("PRIVATE KEY", std::slice::from_ref(&PEER_KEY))),
+            certificate_chain: pem("CERTIFICATE", own),
+            key_password: None,
+        }),
+        ..Settings::default()
+    }
 }
 
 /// The body of a provider's response, which is the subject of the client, or the client's error.

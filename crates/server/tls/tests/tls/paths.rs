@@ -9,8 +9,10 @@ use crate::pki::{self, Key, PAST, Role, Template, chain_of, der, der::Der};
 const ADMITTED: &str = "";
 
 fn judge(role: Role<'_>, sent: &[Der], trusted: &[Der]) -> Result<String, String> {
-    let mut settings = Settings::default();
-    settings.trust_store = Some(TrustStore::Pem(pki::pem("CERTIFICATE", trusted)));
+    let settings = Settings {
+        trust_store: Some(TrustStore::Pem(pki::pem("CERTIFICATE", trusted))),
+        ..Settings::default()
+    };
     pki::judge(&role.context(settings).unwrap(), role, sent)
 }
 

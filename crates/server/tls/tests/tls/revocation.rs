@@ -146,8 +146,10 @@ fn a_certificate_in_the_trust_store_can_be_revoked() {
         setup.write(lists.concat());
         // Signatures differ each time, so the trusted certificates and the sent ones come from one chain.
         let chain = chain_of(&setup.templates);
-        let mut settings = Settings::default();
-        settings.crl_file = Some(setup.directory.path().join("lists"));
+        let mut settings = Settings {
+            crl_file: Some(setup.directory.path().join("lists")),
+            ..Settings::default()
+        };
         let trusted = Vec::from_iter(trusted.iter().map(|it| chain[*it].clone()));
         settings.trust_store = Some(TrustStore::Pem(pki::pem("CERTIFICATE", &trusted)));
         let verdict = pki::judge(

@@ -66,8 +66,10 @@ impl Log {
         let own = history[first..].iter();
         segment.epochs = Vec::from_iter(own.map(|it| (LeaderEpoch(it.0), Offset(it.1.max(start)))));
         let lines = String::from_iter(history.iter().map(|it| format!("{} {}\n", it.0, it.1)));
-        let mut indexes = SegmentIndexes::default();
-        indexes.leader_epochs = format!("0\n{}\n{lines}", history.len()).into();
+        let indexes = SegmentIndexes {
+            leader_epochs: format!("0\n{}\n{lines}", history.len()).into(),
+            ..SegmentIndexes::default()
+        };
         let copy = self
             .source
             .segments

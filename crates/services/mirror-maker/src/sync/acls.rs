@@ -120,9 +120,11 @@ async fn copy(shared: &Shared) -> Result<Outcome<'_>, String> {
 
 /// The ACLs on literal topic names, or `None` if the cluster has no authorizer.
 async fn list(admin: &Admin, alias: &str) -> Result<Option<Vec<Acl>>, String> {
-    let mut filter = AclFilter::default();
-    filter.resource_type = ResourceType::TOPIC;
-    filter.pattern_type = PatternType::LITERAL;
+    let filter = AclFilter {
+        resource_type: ResourceType::TOPIC,
+        pattern_type: PatternType::LITERAL,
+        ..AclFilter::default()
+    };
     let acls = admin.enforced_acls(&filter).await;
     acls.map_err(|error| refusal(alias, &error))
 }

@@ -61,7 +61,7 @@ pub(crate) fn subjects(data: &[u8]) {
             let is_refused = subjects.apply(second.as_bytes(), rest, 0).is_err();
             assert!(!is_refused || subjects.version_count() == count);
         } else if let Ok(request) = Request::parse(first, second, rest.unwrap_or_default()) {
-            for record in subjects.answer(&request, &Unrestricted::default()).records {
+            for record in subjects.answer(&request, &Unrestricted).records {
                 let applied = subjects.apply(&record.key, record.value.as_deref(), 0);
                 assert!(applied.is_ok(), "the registry reads its own records");
             }

@@ -114,10 +114,12 @@ impl Access {
 
     /// Whether the pattern of `acl` covers the resource.
     pub(super) fn is_on(&self, acl: &Acl) -> bool {
-        let mut filter = AclFilter::default();
-        filter.resource_type = self.resource_type;
-        filter.resource_name = Some(self.resource_name.clone());
-        filter.pattern_type = PatternType::MATCH;
+        let filter = AclFilter {
+            resource_type: self.resource_type,
+            resource_name: Some(self.resource_name.clone()),
+            pattern_type: PatternType::MATCH,
+            ..AclFilter::default()
+        };
         filter.matches(acl)
     }
 

@@ -38,14 +38,15 @@ pub(super) fn report(call: &Call<'_>, asked: Option<&BTreeSet<(&str, i32)>>) -> 
     report.store_failure = status.store_failure;
     report.is_object_fault = status.is_object_fault;
     report.oldest_call = status.oldest_call;
-    report.backup = call.node.backup_status(call.now).map(|status| {
-        let mut backup = BackupReport::default();
-        backup.age = status.age;
-        backup.is_overdue = status.is_overdue;
-        backup.problem = status.problem;
-        backup.unprotected_topics = status.unprotected_topics.saturate();
-        backup
-    });
+    report.backup = call
+        .node
+        .backup_status(call.now)
+        .map(|status| BackupReport {
+            age: status.age,
+            is_overdue: status.is_overdue,
+            problem: status.problem,
+            unprotected_topics: status.unprotected_topics.saturate(),
+        });
     report
 }
 

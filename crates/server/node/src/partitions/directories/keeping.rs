@@ -14,7 +14,7 @@ use ottla_metadata::{
     state::Topic,
 };
 use ottla_storage::{
-    Log, LogSummary, OpenState, StorageError,
+    Log, LogSummary, OpenMode, OpenState, StorageError,
     directory::{
         PartitionDirectory, Role,
         inventory::ReplicaId,
@@ -267,21 +267,21 @@ impl Directories {
             ..Now::default()
         };
         let (start, high_watermark) = log_dir.open_state(&directory.partition, false, now);
-        let open = if config.remote_storage_enable {
-            Log::open_tiered
+        let mode = if config.remote_storage_enable {
+            OpenMode::Tiered
         } else {
-            Log::open
+            OpenMode::Plain
         };
         // A clean shutdown does not close the logs that are already retired.
         let unclean = OpenState {
             clean: false,
             ..start
         };
-        let (log, recovered) = open(
+        let (log, recovered) = Log::open(
             self.file_system(),
             directory.path.clone(),
             self.log_config(&config),
-            unclean,
+            unclean.in_mode(mode),
         )?;
         self.close_to_keep(&log)?;
         let mut file = self.kept_file(note, directory.partition.partition, &log, high_watermark);

@@ -11,7 +11,7 @@ use std::{
 use ottla_config::is_same_dir;
 use ottla_metadata::state::Topic;
 use ottla_storage::{
-    Log, LogConfig, OpenState,
+    Log, LogConfig, OpenMode, OpenState,
     directory::{DirectoryError as StorageDirectoryError, PartitionDirectory, Role},
 };
 use ottla_types::{Now, Offset, TopicId, TopicPartition, Uuid};
@@ -95,12 +95,17 @@ impl Directories {
             now,
             ..OpenState::default()
         };
-        let open = if is_tiered {
-            Log::open_tiered
+        let mode = if is_tiered {
+            OpenMode::Tiered
         } else {
-            Log::open
+            OpenMode::Plain
         };
-        let opened = open(Arc::clone(&self.fs), directory.path.clone(), config, start);
+        let opened = Log::open(
+            Arc::clone(&self.fs),
+            directory.path.clone(),
+            config,
+            start.in_mode(mode),
+        );
         Ok(self.report_error(log_dir, opened)?.0)
     }
 
@@ -147,12 +152,17 @@ impl Directories {
             log_start_offset: copy.log_start,
             now,
         };
-        let open = if copy.is_tiered {
-            Log::open_tiered
+        let mode = if copy.is_tiered {
+            OpenMode::Tiered
         } else {
-            Log::open
+            OpenMode::Plain
         };
-        let opened = open(Arc::clone(&self.fs), promoted.path, config, start);
+        let opened = Log::open(
+            Arc::clone(&self.fs),
+            promoted.path,
+            config,
+            start.in_mode(mode),
+        );
         let (log, _) = self.report_error(log_dir, opened)?;
         then(log_dir.partition_log(log));
         Ok(())

@@ -126,12 +126,8 @@ impl Directories {
                 Origin::Found(assigned) if self.needs_segments(id, assigned) => true,
                 Origin::Found(_) | Origin::Kept(..) => directory.listed.contains(id),
             };
-            let evidence = self.evidence(
-                directory,
-                name,
-                origin,
-                !is_replicated && !replica.is_tiered,
-            );
+            let is_only_copy = !is_replicated && !replica.is_tiered;
+            let evidence = self.evidence(directory, name, origin, is_only_copy);
             // A small log has no recovery point after a crash, and no log has one on a new disk.
             if start.recovery_point == Offset(0)
                 && !evidence.outlasts_segments
@@ -144,14 +140,10 @@ impl Directories {
                 committed: high_watermark,
                 ..replica
             };
-            let (fs, path, has_others) = (&self.fs, &found.path, is_replicated && !is_new);
+            let mode = OpenMode::hosted(is_replicated && !is_new, replica, evidence);
             let open_log = |start: OpenState| {
-                Log::open(
-                    Arc::clone(fs),
-                    path.into(),
-                    Arc::clone(config),
-                    start.in_mode(OpenMode::hosted(has_others, replica, evidence)),
-                )
+                let (fs, path) = (self.file_system(), found.path.clone());
+                Log::open(fs, path, Arc::clone(config), start.in_mode(mode))
             };
             let (mut log, mut recovered) = open_log(start)?;
             let end = log.log_end_offset();

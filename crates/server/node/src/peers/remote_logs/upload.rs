@@ -330,12 +330,13 @@ fn starting(turn: &Turn<'_>, partition: &Partition, sealed: Sealed, retention: L
     segment.size = sealed.size;
     segment.epochs = sealed.epochs;
     segment.is_txn_index_empty = sealed.transaction_index.is_empty();
-    let mut indexes = SegmentIndexes::default();
-    indexes.offset = sealed.offset_index.into();
-    indexes.time = sealed.time_index.into();
-    indexes.producer_snapshot = sealed.producer_snapshot.into();
-    indexes.leader_epochs = sealed.leader_epochs.into();
-    indexes.transaction = sealed.transaction_index.into();
+    let indexes = SegmentIndexes {
+        offset: sealed.offset_index.into(),
+        time: sealed.time_index.into(),
+        producer_snapshot: sealed.producer_snapshot.into(),
+        leader_epochs: sealed.leader_epochs.into(),
+        transaction: sealed.transaction_index.into(),
+    };
     let (segment, data) = (Arc::new(segment), Arc::new(LocalData(sealed.reader)));
     let request = StoreRequest::Copy(Arc::clone(&segment), data, indexes);
     Stage::Starting(segment, Box::new(request))

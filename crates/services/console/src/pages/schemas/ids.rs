@@ -69,7 +69,6 @@ pub(in crate::pages) async fn versions_with(
                 versions.extend(client.versions_of(id, Some(&context)).await?);
             }
         }
-        _ => return Err(Error::invalid("This kind of schema id is unknown.")),
     }
     versions.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
     (registry

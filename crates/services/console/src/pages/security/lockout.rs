@@ -64,8 +64,10 @@ pub(super) async fn check_acls(
     {
         return change;
     }
-    let mut filter = AclFilter::default();
-    filter.resource_type = ResourceType::CLUSTER;
+    let filter = AclFilter {
+        resource_type: ResourceType::CLUSTER,
+        ..AclFilter::default()
+    };
     // This also keeps the node's principals from visitors who may not describe the cluster.
     let current = match visit.admin().describe_acls(&filter).await {
         Ok(current) => current,

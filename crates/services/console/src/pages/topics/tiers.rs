@@ -209,8 +209,10 @@ mod tests {
 
     #[test]
     fn sizes_need_a_report_with_a_loaded_catalogue() {
-        let mut loading = TieringReport::default();
-        loading.is_enabled = true;
+        let loading = TieringReport {
+            is_enabled: true,
+            ..TieringReport::default()
+        };
         for (answer, words) in [
             (None, "in time"),
             (Some(Ok(None)), "only Ottla"),

@@ -259,8 +259,10 @@ async fn a_failing_topic_is_reported_and_retried_and_stops_no_other() {
     until_problem(&mirror, "Mirroring the topic denied", "uthoriz").await;
     read(&clusters.b, "A.fine", 0, 1).await;
 
-    let mut denials = AclFilter::default();
-    denials.permission = Permission::DENY;
+    let denials = AclFilter {
+        permission: Permission::DENY,
+        ..AclFilter::default()
+    };
     admin(&clusters.b).delete_acls(&[denials]).await.unwrap();
     until_topic_exists(&clusters.b, "A.denied").await;
     until_status(&mirror, "the end of the problem", |flow| {

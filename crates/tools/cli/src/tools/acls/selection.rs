@@ -43,10 +43,12 @@ pub(super) type Acls = BTreeMap<Pattern, BTreeSet<Entry>>;
 impl Pattern {
     /// The filter for `entry` on this pattern, or for all entries.
     pub(super) fn filter(&self, entry: Option<&Entry>) -> AclFilter {
-        let mut filter = AclFilter::default();
-        filter.resource_type = self.resource_type;
-        filter.resource_name = Some(self.name.clone());
-        filter.pattern_type = self.pattern_type;
+        let mut filter = AclFilter {
+            resource_type: self.resource_type,
+            resource_name: Some(self.name.clone()),
+            pattern_type: self.pattern_type,
+            ..AclFilter::default()
+        };
         if let Some(entry) = entry {
             filter.principal = Some(entry.principal.clone());
             filter.host = Some(entry.host.clone());

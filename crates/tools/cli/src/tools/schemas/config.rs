@@ -101,8 +101,10 @@ async fn change(client: &RegistryClient, config: &Config) -> Result<(), Registry
     if let Some(mode) = first {
         client.set_mode(scope, mode, false).await?;
     }
-    let mut changes = schemas::Config::default();
-    changes.level = config.compatibility.as_deref().map(str::to_ascii_uppercase);
+    let mut changes = schemas::Config {
+        level: config.compatibility.as_deref().map(str::to_ascii_uppercase),
+        ..schemas::Config::default()
+    };
     changes.others.extend(config.settings.iter().cloned());
     if changes != schemas::Config::default() {
         client.set_config(scope, &changes).await?;

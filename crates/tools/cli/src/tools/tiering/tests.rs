@@ -272,8 +272,10 @@ fn verification_finds_damage_anywhere_in_a_segment() {
     let problem = |file: &[u8], indexed: usize| {
         let mut stored = (*segment(1, 10..15, &[(0, 10)])).clone();
         stored.size = file.len() as u64;
-        let mut indexes = SegmentIndexes::default();
-        indexes.offset = (indexed as u64 | 1 << 32).to_be_bytes().to_vec().into();
+        let indexes = SegmentIndexes {
+            offset: (indexed as u64 | 1 << 32).to_be_bytes().to_vec().into(),
+            ..SegmentIndexes::default()
+        };
         let (store, io) = (MemorySegments::new(), Io::captured(b"").0);
         store.insert(&stored, file.to_vec().into(), indexes);
         let checks = block_on(check_all(&store, vec![Arc::new(stored)], true, &io.err)).unwrap();

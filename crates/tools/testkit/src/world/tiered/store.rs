@@ -49,7 +49,6 @@ impl Operation {
             StoreRequest::Fetch(_) => Self::Fetch,
             StoreRequest::Search(_) => Self::Search,
             StoreRequest::LastChange(..) => Self::LastChange,
-            other => panic!("the simulated store does not know {other:?}"),
         }
     }
 
