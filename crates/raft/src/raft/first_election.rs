@@ -131,15 +131,19 @@ impl Raft {
         self.guard.is_overruled
     }
 
-    /// Takes note of the ballots of a pre-vote. A voter rejects an empty log only if it has or knows of another one.
-    pub(super) fn note_ballots(&mut self) {
+    /// Takes note of a voter that has compared the logs and refused its vote. It refuses a pre-vote for an empty log only if
+    /// it has or knows of another one.
+    pub(super) fn note_refused_vote(&mut self) {
+        self.guard.needs_all |= self.is_guarding() && matches!(self.role, Role::Prospective(_));
+    }
+
+    /// Takes note of the time at which a pre-vote first has a majority.
+    pub(super) fn note_majority(&mut self) {
         if let Role::Prospective(election) = &self.role
             && self.is_guarding()
+            && election.is_won()
         {
-            self.guard.needs_all |= !election.voters_with(Ballot::Rejected).is_empty();
-            if election.is_won() {
-                self.guard.majority_since.get_or_insert(self.now);
-            }
+            self.guard.majority_since.get_or_insert(self.now);
         }
     }
 

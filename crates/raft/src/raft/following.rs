@@ -75,6 +75,9 @@ impl Raft {
                 if error.is_none() || error == ErrorCode::INVALID_VOTER_KEY =>
             {
                 if let Some(voter) = voter {
+                    if error.is_none() && !granted {
+                        self.note_refused_vote();
+                    }
                     self.on_vote_response(voter, granted && error.is_none());
                 }
             }

@@ -113,7 +113,7 @@ impl Raft {
     }
 
     pub(super) fn count_votes(&mut self) {
-        self.note_ballots();
+        self.note_majority();
         match &self.role {
             Role::Prospective(election) if election.is_won() && self.may_begin_log(election) => {
                 self.become_candidate()

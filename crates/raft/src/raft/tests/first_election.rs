@@ -7,6 +7,17 @@ fn empty(voters: &[i32], has_peers: bool) -> Node {
 
 /// Lets `seconds` pass, in which `granting` grant every vote and `rejecting` reject it. Returns whether the node leads.
 fn run(node: &mut Node, seconds: u64, granting: &[i32], rejecting: &[i32]) -> bool {
+    run_with(node, seconds, granting, rejecting, ErrorCode::NONE)
+}
+
+/// Like [`run`], where a rejection has the code `error`.
+fn run_with(
+    node: &mut Node,
+    seconds: u64,
+    granting: &[i32],
+    rejecting: &[i32],
+    error: ErrorCode,
+) -> bool {
     for _ in 0..seconds * 10 {
         node.pass(Duration::from_millis(100));
         for order in node.take() {
@@ -18,7 +29,9 @@ fn run(node: &mut Node, seconds: u64, granting: &[i32], rejecting: &[i32]) -> bo
             let (granted, rejected) = (is_among(granting), is_among(rejecting));
             node.give(
                 if matches!(request, Request::Vote(_)) && (granted || rejected) {
-                    let outcome = node.raft.outcome(ErrorCode::NONE);
+                    let outcome = node
+                        .raft
+                        .outcome(if granted { ErrorCode::NONE } else { error });
                     let response = Response::Vote { outcome, granted };
                     Input::Response { id, response }
                 } else {
@@ -62,6 +75,14 @@ fn a_voter_that_has_rejected_the_empty_log_is_awaited() {
     assert!(!run(&mut node, 5, &[2], &[3]));
     assert!(!run(&mut node, 120, &[2], &[]));
     assert!(run(&mut node, 5, &[2, 3], &[]));
+}
+
+#[test]
+fn a_voter_with_a_replaced_disk_counts_as_absent() {
+    let mut node = empty(&[1, 2, 3], true);
+    let error = ErrorCode::INVALID_VOTER_KEY;
+    assert!(!run_with(&mut node, 10, &[2], &[3], error));
+    assert!(run_with(&mut node, 10, &[2], &[3], error));
 }
 
 #[test]
