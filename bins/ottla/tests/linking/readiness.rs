@@ -1,6 +1,8 @@
 //! The checks of `--create`, and the answer of `--describe`.
 
+use ottla_client::ConfigResource;
 use ottla_test_wait as wait;
+use ottla_types::{Offset, loss::Loss};
 use serde_json::{Value, json};
 
 use crate::{
@@ -118,6 +120,13 @@ fn aborted_late_records_stay_no_loss_after_the_source_has_deleted_them() {
     wait_for_health(&target, &["Degraded", "t-0 has lost offset 0 "]);
     open.end(false);
     wait_for_health(&target, &["Healthy"]);
+    // The link may find the record aborted one round before it counts the marker.
+    wait::until("the link has acknowledged the marker", || {
+        let cluster = [ConfigResource::new(ConfigResource::BROKER, "")];
+        let stored = target.admin(async |admin| admin.describe_configs(&cluster).await.unwrap());
+        let losses = Loss::all(stored.into_iter().flat_map(|it| it.1).map(|it| it.name));
+        losses.iter().any(|it| !it.is_open() && it.end == Offset(2))
+    });
     source.delete_before(2).unwrap();
     target.kafka.restart().unwrap();
     target.mirrors("--verify");
