@@ -14,8 +14,8 @@ const UPGRADE_STEPS: &[(&str, &str)] = &[("v4_4::", "")];
 /// The page of the manual that has Rust programs. The READMEs of the supported crates have the others.
 const GUIDE: &str = "docs/guide/embedding.md";
 
-/// The examples to which the user docs refer.
-const EXAMPLES: [&str; 15] = [
+/// The examples to which the user docs refer, except those that include files of their crate's tests.
+const EXAMPLES: [&str; 14] = [
     "crates/broker/examples/integration_test.rs",
     "crates/broker/examples/server.rs",
     "crates/client/examples/exactly_once",
@@ -27,7 +27,6 @@ const EXAMPLES: [&str; 15] = [
     "crates/protocol/examples/parse-capture.rs",
     "crates/raft/examples/counter",
     "crates/raft/examples/three_nodes.rs",
-    "crates/records/examples/check-batches.rs",
     "crates/replication/examples/failover.rs",
     "crates/storage/examples/event_log.rs",
     "crates/storage/examples/key_value.rs",
