@@ -1,6 +1,6 @@
 //! [`MetadataCommand::Generic`] and its reply, which carry any [`Command`] of the controller.
 //!
-//! They serve the commands that this crate only passes on, and that are refused as a whole.
+//! A command can be generic if this crate only passes it to the controller, and one error code can refuse all of it.
 
 use std::{any::Any, fmt, panic::RefUnwindSafe, sync::Arc};
 

@@ -142,7 +142,8 @@ impl Directories {
             };
             let mode = OpenMode::hosted(is_replicated && !is_new, replica, evidence);
             let open_log = |start: OpenState| {
-                let (fs, path) = (self.file_system(), found.path.clone());
+                let fs = self.file_system();
+                let path = found.path.clone();
                 Log::open(fs, path, Arc::clone(config), start.in_mode(mode))
             };
             let (mut log, mut recovered) = open_log(start)?;
